@@ -1,6 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Abd;
 using Paxi.Protocols.Chain;
+using Paxi.Protocols.EPaxos;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.Protocols.WPaxos;
@@ -19,6 +20,7 @@ public static class ProtocolList
         new PaxosGroupsProtocol(),
         new AbdProtocol(),
         new ChainProtocol(),
+        new EPaxosProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>

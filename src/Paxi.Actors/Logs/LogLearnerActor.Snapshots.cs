@@ -18,23 +18,8 @@ public sealed partial class LogLearnerActor
     /// <returns>The length of its parts.</returns>
     private int Restore(SnapshotHeader header)
     {
-        try
-        {
-            using var target = _state.BeginRestore();
-            var longest = 1;
-            foreach (var part in SnapshotJournal.ReadChunks(_context.Store, header))
-            {
-                longest = Math.Max(longest, part.Length);
-                target.Add(part);
-            }
-
-            target.Complete();
-            return longest;
-        }
-        catch (WireFormatException damage)
-        {
-            throw new JournalException($"the snapshot of slot {header.Slot} in the journal cannot be read: {damage.Message}", damage);
-        }
+        using var target = _state.BeginRestore();
+        return SnapshotJournal.Restore(_context.Store, header, target);
     }
 
     private void Restored(SnapshotHeader header)

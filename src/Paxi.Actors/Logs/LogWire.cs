@@ -13,8 +13,14 @@ public static class LogWire
     {
         registry.Register(firstTag, roles.Keeper, WriteCatchUp, ReadCatchUp);
         registry.Register((byte)(firstTag + 1), roles.Learner, WriteCatchUpEntries, ReadCatchUpEntries);
-        registry.Register((byte)(firstTag + 2), roles.Learner, WriteSnapshotRequest, ReadSnapshotRequest);
-        registry.Register((byte)(firstTag + 3), roles.Learner, WriteSnapshotChunk, ReadSnapshotChunk);
+        RegisterSnapshots(registry, (byte)(firstTag + 2), roles.Learner);
+    }
+
+    /// <summary>Registers the download of snapshots, which takes two tags.</summary>
+    internal static void RegisterSnapshots(WireRegistry registry, byte firstTag, string role)
+    {
+        registry.Register(firstTag, role, WriteSnapshotRequest, ReadSnapshotRequest);
+        registry.Register((byte)(firstTag + 1), role, WriteSnapshotChunk, ReadSnapshotChunk);
     }
 
     /// <summary>Registers what <see cref="LogSyncActor"/> needs, which takes two tags.</summary>

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Logs;
@@ -23,6 +24,10 @@ internal static class SnapshotJournal
 
     /// <summary>Drops the parts of a snapshot that will never count.</summary>
     public static JournalWrite Drop(long slot) => JournalWrite.DeleteRange(SnapshotTable, ChunkKey(slot, 0), ChunkKey(slot + 1, 0));
+
+    /// <summary>Drops the parts of all snapshots of higher slots.</summary>
+    public static JournalWrite DropAbove(long slot) =>
+        JournalWrite.DeleteRange(SnapshotTable, ChunkKey(slot + 1, 0), ChunkKey(long.MaxValue, 0));
 
     /// <summary>Makes the snapshot count, and drops all parts but its own and those of the slots that stay.</summary>
     /// <param name="header">All its parts are written.</param>
@@ -89,6 +94,29 @@ internal static class SnapshotJournal
         if (number != header.Chunks || left != 0)
         {
             throw new JournalException($"the snapshot of slot {header.Slot} has {number} of {header.Chunks} parts in the journal");
+        }
+    }
+
+    /// <summary>Hands the target all parts of the snapshot that counts, and completes it.</summary>
+    /// <returns>The length of its parts.</returns>
+    /// <exception cref="JournalException">One is missing, or they are no snapshot.</exception>
+    public static int Restore(IJournalStore store, SnapshotHeader header, ISnapshotTarget target)
+    {
+        try
+        {
+            var longest = 1;
+            foreach (var part in ReadChunks(store, header))
+            {
+                longest = Math.Max(longest, part.Length);
+                target.Add(part);
+            }
+
+            target.Complete();
+            return longest;
+        }
+        catch (WireFormatException damage)
+        {
+            throw new JournalException($"the snapshot of slot {header.Slot} in the journal cannot be read: {damage.Message}", damage);
         }
     }
 

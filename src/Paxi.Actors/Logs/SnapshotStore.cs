@@ -61,11 +61,15 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     /// <summary>Freezes the state and begins to write it, instead of one that is being written; <see cref="OnPersisted"/> goes on.</summary>
     /// <param name="isInstall">It has more than the log.</param>
     /// <param name="self">Whom the journal answers.</param>
-    public void Write(long slot, Ballot ballot, ReplicatedState state, bool isInstall, IActorRef self)
+    public void Write(long slot, Ballot ballot, ReplicatedState state, bool isInstall, IActorRef self) =>
+        Write(slot, ballot, state.BeginSnapshot, isInstall, self);
+
+    /// <summary>The same, of whatever <paramref name="freeze"/> gives.</summary>
+    public void Write(long slot, Ballot ballot, Func<ISnapshotParts> freeze, bool isInstall, IActorRef self)
     {
         Abandon();
         var writing = _writing = new Writing(slot, isInstall, options.ChunkBytes) { Rows = new SnapshotRows(slot, ballot) };
-        if (Try(slot, () => writing.Parts = state.BeginSnapshot(), self))
+        if (Try(slot, () => writing.Parts = freeze(), self))
         {
             WriteNext(writing, self);
         }

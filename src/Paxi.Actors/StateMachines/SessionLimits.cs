@@ -24,6 +24,12 @@ public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding 
     /// </summary>
     public bool IsProposedOnce { get; init; }
 
+    /// <summary>
+    /// A full table forgets the session that was opened first, however recently it was used: for protocols whose
+    /// replicas open sessions in one order, and use them in different ones.
+    /// </summary>
+    public bool ForgetsFirstOpened { get; init; }
+
     /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
     internal SessionLimits Checked()
     {

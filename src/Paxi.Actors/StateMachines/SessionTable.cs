@@ -148,7 +148,7 @@ internal sealed class SessionTable(SessionLimits limits)
 
     private void Touch(Session session)
     {
-        if (session.Use.Next is null)
+        if (session.Use.Next is null || limits.ForgetsFirstOpened)
         {
             return;
         }

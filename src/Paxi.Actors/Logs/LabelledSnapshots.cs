@@ -1,0 +1,271 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Logs;
+
+/// <summary>
+/// Snapshots for a learner without slots. Replicas that execute in different orders never have the same snapshot, so
+/// each numbers its own, a label says what one covers, and a download stays with one replica. They are written, kept
+/// and sent as those of a log: in parts, while commands go on. Takes the journal's tables 1 and 3.
+/// </summary>
+public sealed class LabelledSnapshots : IDisposable
+{
+    /// <summary>The most bytes of a label.</summary>
+    public const int MaxLabelBytes = 64 << 20;
+
+    /// <summary>A download that has brought nothing for so long, and for four retransmit intervals, is given up.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    private readonly ReplicaContext _context;
+    private readonly LogOptions _options;
+    private readonly ReplicatedState _state;
+    private readonly ILabelledState _learner;
+    private readonly IActorRef _self;
+    private readonly IScheduler _clock;
+    private readonly ILoggingAdapter _log;
+    private readonly SnapshotStore _store;
+    private readonly SnapshotDue _due;
+
+    /// <summary>Of those that the store has or writes, by their numbers.</summary>
+    private SortedDictionary<long, byte[]> _labels = [];
+
+    /// <summary>Rises with each batch and each snapshot; the store takes it for the slot.</summary>
+    private long _number;
+
+    private Incoming? _incoming;
+
+    /// <param name="actor">The learner's; it passes what it does not know to <see cref="Handle"/>.</param>
+    public LabelledSnapshots(
+        ReplicaContext context, LogOptions options, ReplicatedState state, ILabelledState learner, IActorContext actor)
+    {
+        (_context, _options, _state, _learner) = (context, options, state, learner);
+        (_self, _clock, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
+        _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed);
+        _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length);
+    }
+
+    /// <summary>Whether one is being written or downloaded; no other begins meanwhile.</summary>
+    public bool IsBusy => _store.IsWriting || IsDownloading;
+
+    /// <summary>Whether one is on its way from another replica; <see cref="AskAgain"/> is due from time to time then.</summary>
+    public bool IsDownloading => _incoming is not null;
+
+    /// <summary>Registers the messages of a download.</summary>
+    /// <param name="firstTag">They take this tag and the next.</param>
+    /// <param name="role">The learner's name.</param>
+    public static void Register(WireRegistry registry, byte firstTag, string role) =>
+        LogWire.RegisterSnapshots(registry, firstTag, role);
+
+    /// <summary>At a start: the state becomes that of the journal's snapshot.</summary>
+    /// <returns>Its label; null when there is none.</returns>
+    /// <exception cref="JournalException">It cannot be read.</exception>
+    public byte[]? Open()
+    {
+        if (SnapshotJournal.ReadHeader(_context.Store) is not { } header)
+        {
+            return null;
+        }
+
+        using var target = new LabelledTarget(_state.BeginRestore());
+        _store.Keep(header, SnapshotJournal.Restore(_context.Store, header, target));
+        return _labels[_number = header.Slot] = target.Label!;
+    }
+
+    /// <summary>Instead of <see cref="Open"/>, where the state was kept from the epoch before.</summary>
+    /// <returns>The label of the newest durable snapshot; null when there is none.</returns>
+    public byte[]? Follow(LabelledSnapshots last)
+    {
+        _store.Follow(last._store);
+        _due.Follow(last._due);
+        (_labels, _number) = (last._labels, last._number);
+        return _labels.GetValueOrDefault(_store.DurableSlot);
+    }
+
+    /// <summary>The learner stops, and that of the next epoch will <see cref="Follow"/>.</summary>
+    public void EndEpoch()
+    {
+        _store.EndEpoch(_self);
+        if (_store.IsWriting)
+        {
+            _due.GiveUp();
+        }
+    }
+
+    /// <summary>Another batch was executed: whether a snapshot is due. The settings count it as a slot.</summary>
+    public bool Count(Batch batch) =>
+        _due.IsDue(new LogEntry(++_number, Ballot.Zero, batch), _store.LastSlot, _store.DurableLength);
+
+    /// <summary>Begins to write the present state, unless it <see cref="IsBusy"/>.</summary>
+    public void Write()
+    {
+        if (!IsBusy)
+        {
+            var label = _labels[++_number] = _learner.Label();
+            _due.Begin();
+            _store.Write(_number, Ballot.Zero, () => new LabelledParts(label, _state.BeginSnapshot()), isInstall: false, _self);
+        }
+    }
+
+    /// <summary>Sends the first part of the newest durable one; that replica asks for the rest if it wants it.</summary>
+    public void Offer(ReplicaId peer) => _store.Answer(new SnapshotRequest(peer, 0, 0));
+
+    /// <summary>Somebody still gets what follows a snapshot that it has downloaded: that one stays, for a bounded time.</summary>
+    public void Stay() => _store.Stay(_store.NeededFrom + 1);
+
+    /// <summary>Takes the messages of downloads and the journal's answers; false for any other.</summary>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case SnapshotRequest request:
+                _store.Answer(request);
+                return true;
+            case SnapshotChunk chunk:
+                OnChunk(chunk);
+                return true;
+            case Persisted { Token: PartWritten part }:
+                part.Arrival.Download.Durable += part.Bytes;
+                Ask();
+                return true;
+            case Persisted persisted:
+                OnPersisted(persisted.Token);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <summary>Asks for parts that have not come, or gives the download up.</summary>
+    public void AskAgain()
+    {
+        if (_incoming is not { Arrival.Download.IsAnswered: false } incoming)
+        {
+            return;
+        }
+
+        var silence = _clock.MonotonicClock - incoming.HeardAt;
+        if (silence > Patience && silence > 4 * _options.RetransmitInterval)
+        {
+            EndDownload();
+        }
+        else if (silence >= _options.RetransmitInterval * (1 << incoming.Repeats))
+        {
+            incoming.Repeats++;
+            incoming.Arrival.Download.AskAgain();
+            Ask();
+        }
+    }
+
+    /// <summary>Gives up what is under way.</summary>
+    public void Dispose()
+    {
+        EndDownload();
+        _store.Dispose();
+    }
+
+    private void OnFailed(long number, Exception fault)
+    {
+        _due.Fail(number);
+        _labels.Remove(number);
+        _log.Error("no snapshot, so the journal grows until one succeeds: {0}: {1}",
+            fault.GetType().Name, fault.Message.ReplaceLineEndings(" "));
+    }
+
+    private void OnPersisted(object token)
+    {
+        if (_store.OnPersisted(token, _self) is not { } number)
+        {
+            return;
+        }
+
+        foreach (var gone in _labels.Keys.TakeWhile(kept => kept < _store.NeededFrom).ToArray())
+        {
+            _labels.Remove(gone);
+        }
+
+        _learner.Stored(_labels[number], _labels[_store.NeededFrom]);
+    }
+
+    private void OnChunk(SnapshotChunk chunk)
+    {
+        var isNewer = _incoming?.Peer == chunk.From && chunk.Slot > _incoming.Arrival.Download.Slot;
+        if (chunk is { Offset: 0, Bytes.IsEmpty: false } && (!IsBusy || isNewer))
+        {
+            EndDownload();
+            DropAbandoned();
+            var target = new LabelledTarget(_state.BeginRestore());
+            var arrival = new SnapshotArrival(new SnapshotDownload(chunk), target, ++_number);
+            _incoming = new Incoming(chunk.From, arrival, target);
+        }
+
+        if (_incoming?.Peer != chunk.From || !_incoming.Arrival.Download.IsSane(chunk))
+        {
+            return;
+        }
+
+        try
+        {
+            Take(_incoming, chunk);
+        }
+        catch (WireFormatException damage)
+        {
+            _log.Warning("refused a snapshot from {0}: {1}", chunk.From, damage.Message);
+            EndDownload();
+        }
+    }
+
+    /// <summary>The parts of downloads that were given up; else they would pile up until one succeeds.</summary>
+    private void DropAbandoned() =>
+        _context.Journal.Tell(new Persist([SnapshotJournal.DropAbove(_store.DurableSlot)], _number), _self);
+
+    private void Take(Incoming incoming, SnapshotChunk chunk)
+    {
+        var arrival = incoming.Arrival;
+        (incoming.HeardAt, incoming.Repeats) = (_clock.MonotonicClock, 0);
+        foreach (var part in arrival.Download.Take(chunk))
+        {
+            _context.Journal.Tell(new Persist([arrival.Add(part)], new PartWritten(arrival, part.Length)), _self);
+        }
+
+        if (incoming.Target.Label is { } label && !_learner.Wants(label))
+        {
+            EndDownload();
+        }
+        else if (arrival.Download.IsTaken)
+        {
+            var header = arrival.Complete();
+            _due.Begin();
+            _store.Install(header, arrival.Download.ChunkBytes, _self);
+            EndDownload();
+            _learner.Restored(_labels[header.Slot] = incoming.Target.Label!);
+        }
+
+        Ask();
+    }
+
+    private void Ask()
+    {
+        foreach (var offset in _incoming?.Arrival.Download.Due() ?? [])
+        {
+            _context.Links.Send(_incoming!.Peer, new SnapshotRequest(_context.Self, _incoming.Arrival.Download.Slot, offset));
+        }
+    }
+
+    private void EndDownload()
+    {
+        _incoming?.Arrival.Dispose();
+        _incoming = null;
+    }
+
+    private sealed record Incoming(ReplicaId Peer, SnapshotArrival Arrival, LabelledTarget Target)
+    {
+        public TimeSpan HeardAt { get; set; }
+
+        public int Repeats { get; set; }
+    }
+}

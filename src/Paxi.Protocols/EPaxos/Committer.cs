@@ -1,0 +1,90 @@
+using Akka.Actor;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>What coordinators and recoverers end with: phase 2 of Paxos, and the commit.</summary>
+/// <param name="committed">Told each instance that is committed here, once; gives what the learner is told.</param>
+internal sealed class Committer(
+    ReplicaContext context, InstanceTable table, Outbox outbox, Attempts attempts, Func<InstanceState, Execute> committed)
+{
+    /// <summary>Goes on to phase 2, in the same ballot.</summary>
+    /// <param name="proposal">Null for a no-op.</param>
+    /// <param name="first">Whom to ask at first; null for all.</param>
+    public void Accept(Attempt before, Proposal? proposal, Frontier dependencies, VoteSet? first = null) => attempts.Begin(
+        new Accepting(before.State, new Accept(context.Self, before.State.Id, before.Ballot, proposal, dependencies)) { First = first });
+
+    public void On(Accepted answer)
+    {
+        if (attempts.Take<Accepting>(answer.Instance, answer.Ballot, answer.From) is { Question: Accept accept } attempt
+            && context.Quorums.IsPhase2Quorum(attempt.Answered))
+        {
+            Decide(attempt, accept.Proposal, accept.Dependencies);
+        }
+    }
+
+    /// <summary>
+    /// The attempt has its quorum. Nobody hears so before it is durable: a recovery takes the coordinator's word that
+    /// it has not committed.
+    /// </summary>
+    public void Decide(Attempt attempt, Proposal? proposal, Frontier dependencies)
+    {
+        var execute = Store(attempt.State, proposal, dependencies);
+        var commit = attempt.State.ToCommit(context.Self);
+        outbox.Then(() =>
+        {
+            Hand(execute);
+            for (var member = 0; member < context.Members.Length; member++)
+            {
+                if (context.Members[member] != context.Self)
+                {
+                    context.Links.Send(context.Members[member], attempt.Asked.Contains(member) ? commit with { Proposal = null } : commit);
+                }
+            }
+        });
+    }
+
+    /// <summary>Takes it whatever ballot was joined, and executes it before it is durable here: it is so elsewhere.</summary>
+    /// <returns>False when its proposal has not come.</returns>
+    public bool TryTake(Commit commit)
+    {
+        if (table.Open(commit.Instance) is not { IsCommitted: false } state)
+        {
+            return true;
+        }
+
+        var proposal = commit.IsNoOp ? null : state.Proposal ?? commit.Proposal;
+        if (proposal is null && !commit.IsNoOp)
+        {
+            return false;
+        }
+
+        Hand(Store(state, proposal, commit.Dependencies));
+        return true;
+    }
+
+    /// <summary>To the learner.</summary>
+    public void Hand(Execute execute)
+    {
+        if (context.Observer.Watches)
+        {
+            context.Observer.Committed(context.Self, execute.Instance, execute.Proposal?.Batch ?? Batch.NoOp, execute.Dependencies.ToRanges());
+        }
+
+        context.Role(EPaxosProtocol.Learner).Tell(execute);
+    }
+
+    private Execute Store(InstanceState state, Proposal? proposal, Frontier dependencies)
+    {
+        (state.Phase, state.IsNoOp, state.Dependencies) = (Phase.Committed, proposal is null, dependencies);
+        table.Save(state, proposal);
+        table.See(dependencies);
+        table[state.Id.Owner].Advance();
+        attempts.End(state.Id);
+        return committed(state);
+    }
+
+    private sealed class Accepting(InstanceState state, Accept question) : Attempt(state, question.Ballot, question);
+}

@@ -1,0 +1,52 @@
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>The instances that a state has executed: of each owner a prefix, and some beyond it. A snapshot's label.</summary>
+internal sealed class ExecutedSet
+{
+    private readonly HashSet<Instance> _beyond = [];
+
+    public Frontier Prefix { get; private set; } = Frontier.Empty;
+
+    public long Count { get; private set; }
+
+    /// <exception cref="WireFormatException">The bytes are not what <see cref="ToBytes"/> gives.</exception>
+    public static ExecutedSet Read(byte[] bytes)
+    {
+        var reader = new WireReader(bytes);
+        var prefix = reader.ReadFrontier();
+        var executed = new ExecutedSet { Prefix = prefix, Count = prefix.ToRanges().Sum(static range => range.Last) };
+        while (!reader.End)
+        {
+            executed.Add(reader.ReadInstance());
+        }
+
+        return executed;
+    }
+
+    public bool Contains(Instance instance) => Prefix.Contains(instance) || _beyond.Contains(instance);
+
+    /// <summary>One that is not in it.</summary>
+    public void Add(Instance instance)
+    {
+        Count++;
+        if (instance.Index != Prefix[instance.Owner] + 1)
+        {
+            _beyond.Add(instance);
+            return;
+        }
+
+        while (_beyond.Remove(instance with { Index = instance.Index + 1 }))
+        {
+            instance = instance with { Index = instance.Index + 1 };
+        }
+
+        Prefix = Prefix.With(instance);
+    }
+
+    public InstanceRange[] ToRanges() => [.. Prefix.ToRanges(), .. _beyond.Order().Select(static instance => new InstanceRange(instance))];
+
+    public byte[] ToBytes() => _beyond.Order().Aggregate(new WireWriter().Put(Prefix), EPaxosWire.Put).ToArray();
+}

@@ -1,0 +1,208 @@
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>
+/// Orders committed instances: strongly connected components, dependencies first, and inside one by clock and id
+/// (Tarjan 1972, without recursion). Of two instances that depend on each other the earlier does not wait for the
+/// later, which keeps components small under skew. That looks at the two commits alone, so all replicas prune alike.
+/// </summary>
+/// <param name="executed">Goes on growing.</param>
+/// <param name="machine">Says what conflicts.</param>
+/// <param name="execute">Called for each instance in its turn.</param>
+internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine, Action<Execute> execute)
+{
+    private readonly Dictionary<ReplicaId, Owner> _owners = [];
+    private readonly PriorityQueue<Node, (long, Instance)> _roots = new();
+    private readonly Stack<Node> _path = new();
+    private readonly List<Node> _visited = [];
+
+    public ExecutedSet Executed => executed;
+
+    /// <summary>How many are committed and wait for others.</summary>
+    public int Pending { get; private set; }
+
+    /// <summary>Takes a commit, and executes whole components as far as it can; one that it has is passed over.</summary>
+    public void Add(Execute commit)
+    {
+        var (owner, node) = (OwnerOf(commit.Instance.Owner), new Node(commit));
+        if (executed.Contains(commit.Instance) || !owner.Nodes.TryAdd(commit.Instance.Index, node))
+        {
+            return;
+        }
+
+        Pending++;
+        _roots.Enqueue(node, node.Order);
+        Advance(owner);
+        while (_roots.TryDequeue(out var root, out _))
+        {
+            if (!root.IsDone && Search(root) is { } missing)
+            {
+                OwnerOf(missing.Owner).Parked.Enqueue(root, missing.Index);
+            }
+        }
+    }
+
+    private Owner OwnerOf(ReplicaId id)
+    {
+        if (!_owners.TryGetValue(id, out var owner))
+        {
+            owner = _owners[id] = new Owner(id) { Known = executed.Prefix[id] };
+        }
+
+        return owner;
+    }
+
+    private void Advance(Owner owner)
+    {
+        while (owner.Nodes.ContainsKey(owner.Known + 1) || executed.Contains(new Instance(owner.Id, owner.Known + 1)))
+        {
+            owner.Known++;
+        }
+
+        while (owner.Parked.TryPeek(out var parked, out var index) && index <= owner.Known)
+        {
+            _roots.Enqueue(owner.Parked.Dequeue(), parked.Order);
+        }
+    }
+
+    /// <returns>Null when the root is executed; else it waits until that owner's instances up to this one are committed.</returns>
+    private Instance? Search(Node root)
+    {
+        var missing = Visit(root);
+        while (missing is null && _path.TryPeek(out var node))
+        {
+            if (node.NextEdge == node.Edges!.Count)
+            {
+                Leave(_path.Pop());
+            }
+            else if (node.Edges[node.NextEdge++] is { IsDone: false } next)
+            {
+                missing = next.Place < 0 ? Visit(next) : null;
+                node.Low = Math.Min(node.Low, next.Place);
+            }
+        }
+
+        foreach (var node in _visited)
+        {
+            (node.Place, node.Missing) = (-1, missing);
+        }
+
+        _visited.Clear();
+        _path.Clear();
+        return missing;
+    }
+
+    private Instance? Visit(Node node)
+    {
+        if (node.Missing is { } missing && !IsKnown(missing))
+        {
+            return missing;
+        }
+
+        foreach (var last in node.Commit.Dependencies.Lasts)
+        {
+            if (!IsKnown(last))
+            {
+                return last;
+            }
+        }
+
+        node.Edges ??= EdgesOf(node);
+        (node.Place, node.Low, node.NextEdge) = (_visited.Count, _visited.Count, 0);
+        _visited.Add(node);
+        _path.Push(node);
+        return null;
+    }
+
+    private bool IsKnown(Instance last) => last.Index <= OwnerOf(last.Owner).Known;
+
+    private List<Node> EdgesOf(Node node)
+    {
+        var edges = new List<Node>();
+        foreach (var last in node.Commit.Dependencies.Lasts)
+        {
+            var nodes = OwnerOf(last.Owner).Nodes;
+            if (nodes.Count == 0)
+            {
+                continue;
+            }
+
+            foreach (var (index, other) in nodes)
+            {
+                if (index > last.Index)
+                {
+                    break;
+                }
+
+                var isPruned = other.Order.CompareTo(node.Order) >= 0 && other.Commit.Dependencies.Contains(node.Commit.Instance);
+                if (!isPruned && other.Commit.Proposal is { } theirs && node.Commit.Proposal?.Conflicts(theirs, machine) == true)
+                {
+                    edges.Add(other);
+                }
+            }
+        }
+
+        return edges;
+    }
+
+    private void Leave(Node node)
+    {
+        if (node.Low < node.Place)
+        {
+            _path.Peek().Low = Math.Min(_path.Peek().Low, node.Low);
+            return;
+        }
+
+        var component = _visited[node.Place..];
+        _visited.RemoveRange(node.Place, component.Count);
+        component.Sort(static (one, other) => one.Order.CompareTo(other.Order));
+        foreach (var member in component)
+        {
+            (member.IsDone, member.Edges) = (true, null);
+            OwnerOf(member.Commit.Instance.Owner).Nodes.Remove(member.Commit.Instance.Index);
+            executed.Add(member.Commit.Instance);
+            Pending--;
+            execute(member.Commit);
+        }
+    }
+
+    private sealed class Owner(ReplicaId id)
+    {
+        public ReplicaId Id { get; } = id;
+
+        /// <summary>Committed and not executed, by index.</summary>
+        public SortedDictionary<long, Node> Nodes { get; } = [];
+
+        /// <summary>All up to this index are committed.</summary>
+        public long Known { get; set; }
+
+        /// <summary>Of any owner, by the index that <see cref="Known"/> must reach before they are looked at again.</summary>
+        public PriorityQueue<Node, long> Parked { get; } = new();
+    }
+
+    private sealed class Node(Execute commit)
+    {
+        public Execute Commit { get; } = commit;
+
+        public (long Clock, Instance Id) Order { get; } = (commit.Proposal?.Clock ?? 0, commit.Instance);
+
+        /// <summary>Null until all its dependencies are committed.</summary>
+        public List<Node>? Edges { get; set; }
+
+        /// <summary>What stopped the last search through it.</summary>
+        public Instance? Missing { get; set; }
+
+        /// <summary>Among the visited of this search; negative when it is none of them.</summary>
+        public int Place { get; set; } = -1;
+
+        /// <summary>The lowest place that it is known to reach.</summary>
+        public int Low { get; set; }
+
+        public int NextEdge { get; set; }
+
+        public bool IsDone { get; set; }
+    }
+}

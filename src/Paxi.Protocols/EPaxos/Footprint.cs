@@ -1,0 +1,118 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>
+/// What a batch touches, sorted so that two are compared in one pass. Commands conflict when the state machine says
+/// so; it is not asked about two reads, nor about commands that name different objects. The session table is state
+/// too: writes of one session conflict, and opening a session, which may push out any other, conflicts with all writes.
+/// </summary>
+internal sealed class Footprint
+{
+    /// <summary>Two batches that would take more questions to the state machine count as conflicting.</summary>
+    private const long MostPairs = 4096;
+
+    private readonly List<Touch> _reads = [];
+    private readonly List<Touch> _writes = [];
+    private readonly HashSet<ulong> _sessions = [];
+    private readonly bool _opensSession;
+
+    /// <summary>Some command names no objects: it is compared with all.</summary>
+    private readonly bool _isUnnamed;
+
+    public Footprint(Batch batch, IStateMachine machine)
+    {
+        var objects = new List<ObjectKey>();
+        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        {
+            while (reader.NextCommand())
+            {
+                var isRead = !reader.Body.IsEmpty && machine.IsReadOnly(reader.Body.Span);
+                if (!isRead)
+                {
+                    _sessions.Add(reader.Session);
+                }
+
+                _opensSession |= reader.Body.IsEmpty;
+                _isUnnamed |= !reader.Body.IsEmpty && !TryName(reader.Body, machine, objects, isRead ? _reads : _writes);
+            }
+        }
+
+        _reads.Sort();
+        _writes.Sort();
+    }
+
+    public bool Meets(Footprint other, IStateMachine machine)
+    {
+        var bothWrite = _sessions.Count > 0 && other._sessions.Count > 0;
+        if (bothWrite && (_opensSession || other._opensSession || _sessions.Overlaps(other._sessions)))
+        {
+            return true;
+        }
+
+        var comparison = new Comparison(machine, _isUnnamed || other._isUnnamed);
+        return comparison.Meet(_writes, other._writes) || comparison.Meet(_writes, other._reads) || comparison.Meet(other._writes, _reads);
+    }
+
+    private static bool TryName(ReadOnlyMemory<byte> command, IStateMachine machine, List<ObjectKey> objects, List<Touch> touches)
+    {
+        objects.Clear();
+        try
+        {
+            (machine as IObjectStateMachine)?.ListObjects(command.Span, objects);
+        }
+        catch (InvalidCommandException)
+        {
+            objects.Clear();
+        }
+
+        foreach (var key in objects)
+        {
+            touches.Add(new Touch(StableHash.Of(key), command));
+        }
+
+        if (objects.Count == 0)
+        {
+            touches.Add(new Touch(0, command));
+        }
+
+        return objects.Count > 0;
+    }
+
+    private readonly record struct Touch(ulong Object, ReadOnlyMemory<byte> Command) : IComparable<Touch>
+    {
+        public int CompareTo(Touch other) => Object.CompareTo(other.Object);
+    }
+
+    private ref struct Comparison(IStateMachine machine, bool takesAllPairs)
+    {
+        private long _pairs;
+
+        public bool Meet(List<Touch> left, List<Touch> right)
+        {
+            var first = 0;
+            foreach (var one in left)
+            {
+                while (!takesAllPairs && first < right.Count && right[first].Object < one.Object)
+                {
+                    first++;
+                }
+
+                for (var next = first; next < right.Count && (takesAllPairs || right[next].Object == one.Object); next++)
+                {
+                    if (++_pairs > MostPairs || Conflict(one.Command.Span, right[next].Command.Span))
+                    {
+                        return true;
+                    }
+                }
+            }
+
+            return false;
+        }
+
+        /// <summary>Both ways: replicas would diverge over a state machine that answers by the order of its arguments.</summary>
+        private readonly bool Conflict(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) =>
+            machine.Conflicts(one, other) || machine.Conflicts(other, one);
+    }
+}

@@ -1,0 +1,45 @@
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>What a replica knows of an instance; the paper's names stand in the comments.</summary>
+internal sealed class InstanceState(Instance id)
+{
+    public Instance Id { get; } = id;
+
+    public Phase Phase { get; set; }
+
+    /// <summary><c>bal</c>: the highest ballot joined. Zero is the coordinator's.</summary>
+    public Ballot Promised { get; set; }
+
+    /// <summary><c>abal</c>: the ballot of the last <see cref="Accept"/>.</summary>
+    public Ballot Voted { get; set; }
+
+    /// <summary>
+    /// <c>initCmd</c> and <c>initDep</c>. It stays when a no-op takes its place: recovery concludes from a vote that
+    /// the voter had never seen what the vote lacks.
+    /// </summary>
+    public Proposal? Proposal { get; set; }
+
+    public bool IsNoOp { get; set; }
+
+    /// <summary><c>dep</c>.</summary>
+    public Frontier Dependencies { get; set; } = Frontier.Empty;
+
+    /// <summary>When a recoverer's ballot was joined; not durable.</summary>
+    public TimeSpan? JoinedAt { get; set; }
+
+    /// <summary>The most that a <see cref="Waiting"/> has told; not durable.</summary>
+    public int WaitsWithVotes { get; set; }
+
+    public bool IsCommitted => Phase == Phase.Committed;
+
+    /// <summary><c>cmd</c>: null for a no-op, and without a vote.</summary>
+    public Proposal? Value => IsNoOp || Phase == Phase.None ? null : Proposal;
+
+    /// <summary>About how many bytes of memory it takes.</summary>
+    public int Size => 256 + (Proposal?.Size ?? 0);
+
+    public Commit ToCommit(ReplicaId from) => new(from, Id, IsNoOp, Value, Dependencies);
+}

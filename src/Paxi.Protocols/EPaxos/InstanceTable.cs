@@ -1,0 +1,174 @@
+using Paxi.Actors;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>The instances since the last checkpoint: in memory, and through the outbox in the journal.</summary>
+internal sealed class InstanceTable
+{
+    /// <summary>Of one owner. Reached only where snapshots fail.</summary>
+    private const int MostStates = 1 << 21;
+
+    /// <summary>What a replica that lags takes of one owner beyond a gap, and beyond two windows.</summary>
+    private const long MostBytesAhead = 16 << 20;
+
+    private readonly Outbox _outbox;
+    private readonly List<Column> _columns = [];
+
+    /// <summary>Reads the journal.</summary>
+    public InstanceTable(IJournalStore store, Outbox outbox)
+    {
+        _outbox = outbox;
+        (Floor, var cut, FirstOwn) = EPaxosJournal.ReadMarks(store);
+        See(Floor);
+        foreach (var last in cut.Lasts)
+        {
+            this[last.Owner].CutTo(last.Index);
+        }
+
+        foreach (var state in EPaxosJournal.ReadStates(store))
+        {
+            this[state.Id.Owner].Add(state);
+            See(state.Dependencies);
+        }
+
+        foreach (var (id, proposal) in EPaxosJournal.ReadProposals(store))
+        {
+            Keep(Find(id) ?? throw new JournalException($"instance {id} has a proposal and no state in the journal"), proposal);
+        }
+
+        _columns.ForEach(static column => column.Advance());
+    }
+
+    /// <summary>Ascending by owner.</summary>
+    public IReadOnlyList<Column> Columns => _columns;
+
+    /// <summary>Every new vote depends on these; see <see cref="Checkpointer"/>.</summary>
+    public Frontier Floor { get; private set; }
+
+    /// <summary>The first index that this journal may propose in; zero while that is not known.</summary>
+    public long FirstOwn { get; private set; }
+
+    /// <summary>The highest of the proposals here.</summary>
+    public long Clock { get; private set; }
+
+    public Frontier Committed => Collect(static column => column.Committed);
+
+    public Frontier Seen => Collect(static column => column.Seen);
+
+    public Frontier Gone => Collect(static column => column.Gone);
+
+    public Frontier Cut => Collect(static column => column.Cut);
+
+    public Column this[ReplicaId owner]
+    {
+        get
+        {
+            var place = 0;
+            while (place < _columns.Count && _columns[place].Owner < owner)
+            {
+                place++;
+            }
+
+            if (place == _columns.Count || _columns[place].Owner != owner)
+            {
+                _columns.Insert(place, new Column(owner));
+            }
+
+            return _columns[place];
+        }
+    }
+
+    public InstanceState? Find(Instance id) => this[id.Owner][id.Index];
+
+    /// <summary>Its state, new if need be; null when it was cut, or there is no room.</summary>
+    public InstanceState? Open(Instance id)
+    {
+        var column = this[id.Owner];
+        var hasRoom = id.Index <= column.Committed + (2 * EPaxosOptions.Window) || column.BytesAhead < MostBytesAhead;
+        return column[id.Index] ?? (id.Index > column.Cut && hasRoom ? column.Add(new InstanceState(id)) : null);
+    }
+
+    /// <summary>Whether that owner must propose no more until some are cut.</summary>
+    public bool IsFull(ReplicaId owner) => this[owner].Count >= MostStates;
+
+    /// <summary>The state has changed.</summary>
+    /// <param name="proposal">Kept with it, where it has none.</param>
+    public void Save(InstanceState state, Proposal? proposal = null)
+    {
+        if (proposal is not null && state.Proposal is null)
+        {
+            Keep(state, proposal);
+            _outbox.Write(EPaxosJournal.ProposalOf(state));
+        }
+
+        _outbox.Write(EPaxosJournal.StateOf(state));
+    }
+
+    public void See(Frontier instances)
+    {
+        foreach (var last in instances.Lasts)
+        {
+            this[last.Owner].See(last.Index);
+        }
+    }
+
+    public void RaiseFloor(Frontier floor)
+    {
+        if (!Floor.Covers(floor))
+        {
+            Floor = Floor.Union(floor);
+            See(floor);
+            SaveMarks();
+        }
+    }
+
+    public void BeginAt(long firstOwn)
+    {
+        FirstOwn = firstOwn;
+        SaveMarks();
+    }
+
+    /// <summary>Forgets these, which the floor covers.</summary>
+    public void CutTo(Frontier cut)
+    {
+        foreach (var last in cut.Lasts)
+        {
+            var column = this[last.Owner];
+            if (last.Index > column.Cut)
+            {
+                _outbox.Write(EPaxosJournal.Drop(EPaxosJournal.ProposalTable, column.Cut + 1, last));
+                _outbox.Write(EPaxosJournal.Drop(EPaxosJournal.StateTable, column.Cut + 1, last));
+                column.CutTo(last.Index);
+            }
+        }
+
+        SaveMarks();
+    }
+
+    /// <summary>Of each owner all up to the index that is given for its column.</summary>
+    public Frontier Collect(Func<Column, long> last)
+    {
+        var lasts = _columns.Count <= VoteSet.MaxMembers ? stackalloc Instance[_columns.Count] : new Instance[_columns.Count];
+        var count = 0;
+        foreach (var column in _columns)
+        {
+            if (last(column) is > 0 and var index)
+            {
+                lasts[count++] = new Instance(column.Owner, index);
+            }
+        }
+
+        return Frontier.Of(lasts[..count]);
+    }
+
+    private void Keep(InstanceState state, Proposal proposal)
+    {
+        this[state.Id.Owner].SetProposal(state, proposal);
+        Clock = Math.Max(Clock, proposal.Clock);
+    }
+
+    private void SaveMarks() => _outbox.Write(EPaxosJournal.Marks(Floor, Cut, FirstOwn));
+}

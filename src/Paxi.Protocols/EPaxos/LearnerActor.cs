@@ -1,0 +1,187 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>
+/// Executes what is committed, answers the clients of this replica, and keeps snapshots. Another replica's snapshot
+/// may lack instances that were executed here; it is taken if it has all of the last own one, and the rest is
+/// executed again.
+/// </summary>
+internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, IDisposable
+{
+    private readonly ReplicaContext _context;
+    private readonly EPaxosOptions _options;
+    private readonly ReplicatedState _state;
+    private readonly LabelledSnapshots _snapshots;
+    private readonly RoleCounter _commands;
+    private ExecutionGraph _graph;
+
+    /// <summary>What the newest durable snapshot has.</summary>
+    private Frontier _stored;
+
+    private bool _isSnapshotDue;
+
+    public LearnerActor(ReplicaContext context)
+    {
+        (_context, _options) = (context, new EPaxosOptions(context.Settings));
+        _commands = new RoleCounter(EPaxosMetrics.Executed, context.Self);
+        var last = context.KeptFromLastEpoch<Kept>(EPaxosProtocol.Learner);
+        if (last is null)
+        {
+            (context.OwnStateMachine as IObjectStateMachine)?.OrderEachObject();
+        }
+
+        _state = last?.State ?? context.ReplicatedState(context.OwnStateMachine, _options.Sessions);
+        _snapshots = new LabelledSnapshots(context, _options.Snapshots, _state, this, Context);
+        var label = last is null ? _snapshots.Open() : _snapshots.Follow(last.Snapshots);
+        var stored = label is null ? new ExecutedSet() : ExecutedSet.Read(label);
+        (_stored, _graph) = (stored.Prefix, GraphBehind(last?.Executed ?? stored));
+        if (last is null && label is not null)
+        {
+            context.Observer.Restored(context.Self, stored.ToRanges());
+        }
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private IActorRef Instances => _context.Role(EPaxosProtocol.Instances);
+
+    public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new LearnerActor(context));
+
+    public void Dispose() => _snapshots.Dispose();
+
+    byte[] ILabelledState.Label() => _graph.Executed.ToBytes();
+
+    bool ILabelledState.Wants(byte[] label) =>
+        ExecutedSet.Read(label).Prefix is var covered && covered.Covers(_stored) && !_graph.Executed.Prefix.Covers(covered);
+
+    void ILabelledState.Restored(byte[] label)
+    {
+        _graph = GraphBehind(ExecutedSet.Read(label));
+        _context.Observer.Restored(_context.Self, _graph.Executed.ToRanges());
+        Instances.Tell(new Replay(_graph.Executed.Prefix));
+    }
+
+    void ILabelledState.Stored(byte[] label, byte[] oldest)
+    {
+        _stored = ExecutedSet.Read(label).Prefix;
+        Instances.Tell(new SnapshotStored(_stored, ExecutedSet.Read(oldest).Prefix));
+    }
+
+    protected override void PostStop()
+    {
+        if (_context.EndsEpoch)
+        {
+            _snapshots.EndEpoch();
+            _context.KeepForNextEpoch(EPaxosProtocol.Learner, new Kept(_state, _graph.Executed, _snapshots), hasStateMachine: true);
+        }
+
+        Dispose();
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Execute commit: OnCommit(commit); break;
+            case ReadRequests reads: Answer(0, _state.Read(reads.Batch)); break;
+            case SnapshotNeeded needed: OnNeeded(needed); break;
+            case SnapshotQuery query: OnQuery(query); break;
+            case PeerCatchesUp: _snapshots.Stay(); break;
+            case Tick: _snapshots.AskAgain(); break;
+            case RolesStarted: OnStarted(); break;
+            case StatusQuery: Sender.Tell(Status()); break;
+            case var _ when _snapshots.Handle(message): break;
+            default: Unhandled(message); break;
+        }
+
+        if (_snapshots.IsDownloading && !Timers.IsTimerActive(Tick.Instance))
+        {
+            Timers.StartSingleTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
+        }
+    }
+
+    private ExecutionGraph GraphBehind(ExecutedSet executed) => new(executed, _context.OwnStateMachine, Apply);
+
+    private void OnStarted()
+    {
+        Instances.Tell(new SnapshotStored(_stored, _stored));
+        Instances.Tell(new Replay(_graph.Executed.Prefix));
+    }
+
+    private void OnCommit(Execute commit)
+    {
+        if (commit.IsAsked && _graph.Executed.Contains(commit.Instance))
+        {
+            Instances.Tell(new Answered(commit.Instance.Index));
+        }
+
+        _graph.Add(commit);
+        if (_isSnapshotDue)
+        {
+            // Not before: half a component would be ordered differently by whoever starts from it.
+            _isSnapshotDue = false;
+            _snapshots.Write();
+        }
+    }
+
+    private void Apply(Execute commit)
+    {
+        var batch = commit.Proposal?.Batch ?? Batch.NoOp;
+        var results = _state.Execute(batch, wantsResults: commit.IsAsked);
+        commit.Proposal?.DropFootprint();
+        _commands.Add(batch.Count);
+        _context.Observer.Executed(_context.Self, commit.Instance, batch);
+        _isSnapshotDue |= _snapshots.Count(batch);
+        if (commit.IsAsked)
+        {
+            Answer(commit.Instance.Index, results);
+            Instances.Tell(new Answered(commit.Instance.Index));
+        }
+    }
+
+    private void Answer(long index, IReadOnlyList<ResultBlock> results) =>
+        _context.Role(KernelRoles.Gateway).Tell(new Executed(index, Ballot.Zero, _graph.Executed.Count, results));
+
+    private void OnNeeded(SnapshotNeeded needed)
+    {
+        if (!_graph.Executed.Prefix.Covers(needed.Gone) && !_snapshots.IsBusy)
+        {
+            _context.Links.Send(needed.Peer, new SnapshotQuery(_context.Self, _stored.Union(needed.Gone)));
+        }
+        else if (!_stored.Covers(needed.Gone))
+        {
+            _snapshots.Write();
+        }
+    }
+
+    /// <summary>A snapshot that is begun for the asker is offered when it asks again.</summary>
+    private void OnQuery(SnapshotQuery query)
+    {
+        if (_stored.Covers(query.Needed))
+        {
+            _snapshots.Offer(query.From);
+        }
+        else if (_graph.Executed.Prefix.Covers(query.Needed))
+        {
+            _snapshots.Write();
+        }
+    }
+
+    private RoleStatus Status() => new(EPaxosProtocol.Learner,
+    [
+        new("executed", _graph.Executed.Count.ToString(CultureInfo.InvariantCulture)),
+        new("pending", _graph.Pending.ToString(CultureInfo.InvariantCulture)),
+        new("commands", _commands.ToString()),
+        new("snapshot", _stored.ToString()),
+        new("catch_up", _snapshots.IsDownloading ? "snapshot" : "none"),
+    ]);
+
+    private sealed record Kept(ReplicatedState State, ExecutedSet Executed, LabelledSnapshots Snapshots);
+}

@@ -1,0 +1,183 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>
+/// Finishes an instance in a ballot of this replica (the paper's figure 5): as it may have been committed, else as a
+/// no-op. <see cref="RecoveryTimes"/> says when.
+/// </summary>
+internal sealed class Recoverer(
+    ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, Attempts attempts, Acceptor acceptor, Committer committer)
+{
+    /// <summary>False when no recovery waits for rivals, which spares each commit the search.</summary>
+    private bool _mayWait;
+
+    public RoleCounter Begun { get; } = new(EPaxosMetrics.Recoveries, context.Self);
+
+    /// <summary>The instances under validation, which hangs on others, each with its rivals.</summary>
+    public IEnumerable<(InstanceState State, IEnumerable<Instance> Rivals)> Validations =>
+        attempts.All<Validating>().Select(static attempt => (attempt.State, (IEnumerable<Instance>)attempt.Rivals));
+
+    /// <summary>The ballot is durable before it is used, so it is never used twice.</summary>
+    public void Begin(InstanceState state)
+    {
+        Begun.Add();
+        acceptor.Join(state, state.Promised.Next(context.Self));
+        attempts.Begin(new Recovering(state));
+    }
+
+    public void On(Recovered answer)
+    {
+        if (attempts.Take<Recovering>(answer.Instance, answer.Ballot, answer.From) is { } attempt)
+        {
+            attempt.Answers.Add(answer);
+            if (context.Quorums.IsPhase1Quorum(attempt.Answered) && !TryConclude(attempt, attempt.Answers))
+            {
+                CountVotes(attempt);
+            }
+        }
+        else if (attempts.Find(answer.Instance) is Validating late && late.Ballot == answer.Ballot)
+        {
+            _ = TryConclude(late, [answer]);
+        }
+    }
+
+    public void On(Validated answer)
+    {
+        if (attempts.Take<Validating>(answer.Instance, answer.Ballot, answer.From) is not { } attempt)
+        {
+            return;
+        }
+
+        // With no vote to spare, all outside the quorum were in the fast one; a rival's coordinator cannot have been.
+        var hasNoneToSpare = attempt.Votes == LeastVotes(attempt.Quorum);
+        if (answer.IsRefuted || (hasNoneToSpare && answer.Rivals.Any(rival => !rival.IsOrphan && !Has(attempt.Quorum, rival.Instance.Owner))))
+        {
+            AcceptNoOp(attempt);
+            return;
+        }
+
+        attempt.Rivals.UnionWith(answer.Rivals.Select(static rival => rival.Instance));
+        if (IsValidated(attempt) && !TryEndWaiting(attempt))
+        {
+            var waiting = new Waiting(answer.Instance, attempt.Votes);
+            _mayWait = true;
+            outbox.Broadcast(waiting);
+            On(waiting);
+        }
+    }
+
+    public void On(Waiting message)
+    {
+        if (table.Open(message.Instance) is { } state)
+        {
+            state.WaitsWithVotes = Math.Max(state.WaitsWithVotes, message.Votes);
+            LookAtRivals();
+        }
+    }
+
+    /// <summary>Something has become known that a recovery may have waited for.</summary>
+    public void LookAtRivals()
+    {
+        if (!_mayWait)
+        {
+            return;
+        }
+
+        _mayWait = false;
+        foreach (var attempt in attempts.All<Validating>().Where(IsValidated))
+        {
+            _mayWait |= !TryEndWaiting(attempt);
+        }
+    }
+
+    /// <summary>
+    /// A value that was accepted goes on, as in Paxos. A coordinator that has joined the ballot has not taken the fast
+    /// path, and never will.
+    /// </summary>
+    private bool TryConclude(Attempt attempt, List<Recovered> answers)
+    {
+        if (answers.Where(static answer => answer.Phase == Phase.Accepted).MaxBy(static answer => answer.Voted) is { } accepted)
+        {
+            committer.Accept(attempt, accepted.Proposal, accepted.Dependencies);
+            return true;
+        }
+
+        if (answers.Exists(static answer => answer.From == answer.Instance.Owner))
+        {
+            AcceptNoOp(attempt);
+            return true;
+        }
+
+        return false;
+    }
+
+    private void CountVotes(Recovering attempt)
+    {
+        var votes = attempt.Answers.FindAll(answer =>
+            Has(voters.Counted, answer.From) && answer.Proposal?.After.Covers(answer.Dependencies) == true);
+        if (votes.Count < LeastVotes(attempt.Answered) || voters.IsOrphan(attempt.State.Id, votes[0].Proposal!))
+        {
+            AcceptNoOp(attempt);
+            return;
+        }
+
+        var others = VoteSet.All(context.Members.Length).Except(attempt.Answered);
+        attempts.Begin(new Validating(attempt, votes[0].Proposal!, votes.Count) { Answered = others });
+    }
+
+    /// <summary>
+    /// A rival that is committed without this instance refutes it. So does one with so many votes that, with its
+    /// coordinator, too few voters are left for a fast quorum; that is what keeps two from waiting for each other.
+    /// </summary>
+    private bool TryEndWaiting(Validating attempt)
+    {
+        var rivals = attempt.Rivals.Select(table.Find).ToList();
+        if (rivals.Exists(rival => rival is { IsCommitted: true }
+            ? !rival.IsNoOp && !rival.Dependencies.Contains(attempt.State.Id)
+            : rival?.WaitsWithVotes > voters.FewestVotes))
+        {
+            AcceptNoOp(attempt);
+            return true;
+        }
+
+        if (rivals.TrueForAll(static rival => rival is { IsCommitted: true }))
+        {
+            committer.Accept(attempt, attempt.Proposal, attempt.Proposal.After);
+            return true;
+        }
+
+        return false;
+    }
+
+    private void AcceptNoOp(Attempt attempt) => committer.Accept(attempt, null, Frontier.Empty);
+
+    /// <summary>|Q| − e: so many of these were in any fast quorum.</summary>
+    private int LeastVotes(VoteSet quorum) => quorum.Intersect(voters.Counted).Count - voters.Spared;
+
+    private bool Has(VoteSet members, ReplicaId replica) => members.Contains(context.Quorums.IndexOf(replica));
+
+    private bool IsValidated(Validating attempt) => attempt.Answered.Count == context.Members.Length;
+
+    private sealed class Recovering(InstanceState state) : Attempt(state, state.Promised, new Recover(state.Id, state.Promised))
+    {
+        public List<Recovered> Answers { get; } = [];
+    }
+
+    private sealed class Validating(Recovering before, Proposal proposal, int votes)
+        : Attempt(before.State, before.Ballot, new Validate(before.State.Id, before.Ballot, proposal))
+    {
+        /// <summary>Q: those that answered the recovery. The others are not asked, and count as having answered.</summary>
+        public VoteSet Quorum { get; } = before.Answered;
+
+        public Proposal Proposal { get; } = proposal;
+
+        /// <summary>|R|: how many of them have voted for the proposal as it stands.</summary>
+        public int Votes { get; } = votes;
+
+        /// <summary>I.</summary>
+        public SortedSet<Instance> Rivals { get; } = [];
+    }
+}

@@ -1,0 +1,90 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>
+/// When an instance is recovered. Too soon would turn a living coordinator's batch into a no-op, and two at once would
+/// take turns to spoil each other's ballots. So the replicas wait by rank, and longer with each ballot.
+/// </summary>
+internal sealed class RecoveryTimes(
+    ReplicaContext context, EPaxosOptions options, InstanceTable table, Peers peers, Attempts attempts, Recoverer recoverer, IScheduler clock)
+{
+    private const int MostDoublings = 8;
+
+    /// <summary>By owner: its instances up to that index have been known since then, and some are not committed.</summary>
+    private readonly Dictionary<ReplicaId, (long Index, TimeSpan Since)> _open = [];
+
+    /// <summary>Begins the recoveries that are due, a window of each owner's at most.</summary>
+    public void BeginDue()
+    {
+        if (!context.Quorums.IsPhase1Quorum(peers.InTouch))
+        {
+            _open.Clear();
+            return;
+        }
+
+        foreach (var column in table.Columns)
+        {
+            var last = Math.Min(LastDue(column), column.Committed + EPaxosOptions.Window);
+            for (var index = column.Committed + 1; index <= last; index++)
+            {
+                BeginIfIdle(new Instance(column.Owner, index));
+            }
+        }
+
+        foreach (var (state, rivals) in recoverer.Validations.Where(validation => IsQuiet(validation.State)))
+        {
+            foreach (var rival in rivals)
+            {
+                BeginIfIdle(rival);
+            }
+
+            recoverer.Begin(state);
+        }
+    }
+
+    private long LastDue(Column column)
+    {
+        if (!_open.TryGetValue(column.Owner, out var open) || open.Index <= column.Committed)
+        {
+            open = _open[column.Owner] = (column.Seen, clock.MonotonicClock);
+        }
+
+        if (open.Index <= column.Committed)
+        {
+            return 0;
+        }
+
+        var (age, turn) = (clock.MonotonicClock - open.Since, options.ElectionTimeout / 2 * peers.Rank(column.Owner));
+        var isLeft = column.Owner == context.Self || (age >= turn && peers.SuspectedFor(column.Owner) >= turn);
+        return isLeft && !peers.HaveCommitted(new Instance(column.Owner, column.Committed + 1)) ? column.Seen
+            : age >= options.LongestPatience + turn ? open.Index
+            : 0;
+    }
+
+    private void BeginIfIdle(Instance instance)
+    {
+        if (attempts.Find(instance) is null && table.Open(instance) is { IsCommitted: false } state && IsQuiet(state))
+        {
+            recoverer.Begin(state);
+        }
+    }
+
+    /// <summary>Whether the last recoverer has had its time.</summary>
+    private bool IsQuiet(InstanceState state)
+    {
+        if (state.JoinedAt is not { } joinedAt)
+        {
+            return true;
+        }
+
+        var doubled = options.ElectionTimeout * (1 << (int)Math.Min(state.Promised.Counter, MostDoublings));
+        var patience = doubled < options.LongestPatience ? doubled : options.LongestPatience;
+
+        // Who has just failed comes last.
+        var rank = state.Promised.Owner == context.Self ? peers.InTouch.Count : peers.Rank(state.Promised.Owner);
+        return clock.MonotonicClock - joinedAt >= patience + (options.ElectionTimeout / 2 * rank);
+    }
+}
