@@ -10,12 +10,14 @@ namespace Paxi.TestKit.Checks;
 /// <param name="book">Knows what conflicts.</param>
 public sealed class ConflictOrderCheck(InstanceBook book) : Check
 {
-    private readonly SortedDictionary<ReplicaId, HashSet<Instance>> _executed = [];
+    private readonly SortedDictionary<ReplicaId, Places> _executed = [];
 
     /// <summary>
     /// By the first execution anywhere. Of two that conflict that one came first everywhere: whoever executed the later one had executed it before.
     /// </summary>
     private readonly Dictionary<Instance, int> _order = [];
+
+    private readonly List<Instance> _ordered = [];
 
     public override string Name => "one order of conflicts";
 
@@ -25,64 +27,75 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
 
     public override void Executed(ReplicaId replica, Instance instance, BatchView batch)
     {
-        var executed = Of(replica);
-        if (!executed.Add(instance))
+        if (_order.TryAdd(instance, _ordered.Count))
         {
-            Violate($"{replica} executes {instance} a second time");
-            return;
+            _ordered.Add(instance);
         }
 
-        _order.TryAdd(instance, _order.Count);
-        Compare(replica, instance, executed);
+        var executed = _executed.GetValueOrDefault(replica) ?? (_executed[replica] = new Places());
+        if (!executed.Add(_order[instance]))
+        {
+            Violate($"{replica} executes {instance} a second time");
+        }
+        else if (FindOvertaken(instance, executed) is { } other)
+        {
+            Violate($"{replica} executes {instance} before {other}, which conflicts with it; another start of a replica had them the other way round");
+        }
     }
 
     public override void Restored(ReplicaId replica, InstanceSet executed, RestoredState state)
     {
-        var now = Of(replica);
-        now.Clear();
-        now.UnionWith(book.All.Select(static committed => committed.Instance).Where(executed.Contains));
-        foreach (var instance in now)
+        var now = _executed[replica] = new Places();
+        var instances = book.All.Select(static committed => committed.Instance).Where(executed.Contains);
+        foreach (var instance in instances.OrderBy(instance => _order.GetValueOrDefault(instance, -1)))
         {
-            if (!_order.ContainsKey(instance))
+            if (!_order.TryGetValue(instance, out var place))
             {
                 Violate($"{replica} was restored with {instance}, which no replica has executed");
                 return;
             }
 
-            foreach (var other in book.Find(instance)!.Rivals)
+            if (now.Add(place) && FindOvertaken(instance, now) is { } other)
             {
-                if (IsEarlier(other.Instance, instance) && !now.Contains(other.Instance))
-                {
-                    Violate($"{replica} was restored with {instance}, and without {other.Instance}, which comes before it");
-                    return;
-                }
-            }
-        }
-    }
-
-    private HashSet<Instance> Of(ReplicaId replica)
-    {
-        if (!_executed.TryGetValue(replica, out var executed))
-        {
-            _executed.Add(replica, executed = []);
-        }
-
-        return executed;
-    }
-
-    private void Compare(ReplicaId replica, Instance instance, HashSet<Instance> executed)
-    {
-        foreach (var other in book.Find(instance)?.Rivals ?? [])
-        {
-            var isDone = executed.Contains(other.Instance);
-            if (isDone != IsEarlier(other.Instance, instance))
-            {
-                Violate($"{replica} executes {instance} {(isDone ? "after" : "before")} {other.Instance}, which conflicts with it; another start of a replica had them the other way round");
+                Violate($"{replica} was restored with {instance}, and without {other}, which comes before it");
                 return;
             }
         }
     }
 
-    /// <summary>False also where the first was never executed.</summary>
-    private bool IsEarlier(Instance one, Instance other) => _order.TryGetValue(one, out var place) && place < _order[other];
+    /// <summary>An instance that comes before this one, conflicts with it, and is not executed.</summary>
+    private Instance? FindOvertaken(Instance instance, Places executed)
+    {
+        var (own, committed) = (_order[instance], book.Find(instance));
+        for (var place = executed.FirstMissing; place < own && committed is not null; place++)
+        {
+            if (!executed.Contains(place) && book.Find(_ordered[place]) is { } other && book.Conflict(committed, other, writesOnly: true))
+            {
+                return other.Instance;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>What a replica has executed, by the places in the order.</summary>
+    private sealed class Places
+    {
+        private readonly HashSet<int> _beyond = [];
+
+        public int FirstMissing { get; private set; }
+
+        public bool Contains(int place) => place < FirstMissing || _beyond.Contains(place);
+
+        public bool Add(int place)
+        {
+            var isNew = place >= FirstMissing && _beyond.Add(place);
+            while (_beyond.Remove(FirstMissing))
+            {
+                FirstMissing++;
+            }
+
+            return isNew;
+        }
+    }
 }

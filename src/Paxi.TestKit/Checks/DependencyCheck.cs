@@ -21,9 +21,10 @@ public sealed class DependencyCheck(InstanceBook book) : Check
             return;
         }
 
-        foreach (var other in book.Commit(replica, instance, batch, dependencies).Conflicts)
+        var committed = book.Commit(replica, instance, batch, dependencies);
+        foreach (var other in book.Outside(dependencies))
         {
-            if (!dependencies.Contains(other.Instance) && !other.Dependencies.Contains(instance))
+            if (other != committed && !other.Dependencies.Contains(instance) && book.Conflict(committed, other, writesOnly: false))
             {
                 Violate($"{instance} and {other.Instance} conflict, and neither depends on the other: {dependencies} and {other.Dependencies}");
                 return;

@@ -28,8 +28,8 @@ public sealed class ExecutionLedger
     private readonly SortedDictionary<string, long> _positions = new(StringComparer.Ordinal);
     private readonly ArrayBufferWriter<byte> _discarded = new();
 
-    /// <summary>Those that any replica has executed; each is a log of its own with one slot.</summary>
-    private readonly SortedDictionary<string, Instance> _instances = new(StringComparer.Ordinal);
+    /// <summary>Those that any replica has executed, with what took effect in them, and a digest of that.</summary>
+    private readonly Dictionary<Instance, (UInt128[] Bodies, UInt128 Chain)> _instances = [];
 
     /// <summary>Commands over several objects that took effect in the log of the first, and not yet in the log of this one on any replica.</summary>
     private readonly HashSet<(UInt128 Command, string Log)> _halves = [];
@@ -44,7 +44,7 @@ public sealed class ExecutionLedger
     public IStateMachine Reference { get; }
 
     /// <summary>Whether the protocol reports what it executes.</summary>
-    public bool IsFollowed => _slots.Count > 0;
+    public bool IsFollowed => _positions.Count > 0;
 
     /// <summary>Whether every command over several objects that took effect in one of them did so in all.</summary>
     public bool IsWhole => _halves.Count == 0;
@@ -137,21 +137,41 @@ public sealed class ExecutionLedger
             NoteHalves(effect, log, isNew);
             if (isNew)
             {
-                _discarded.ResetWrittenCount();
-                (_references.GetValueOrDefault(log) ?? Reference).Execute(effect.Body, _discarded);
-                TookEffectFirst?.Invoke(effect.Digest);
+                TakeEffectFirst(_references.GetValueOrDefault(log) ?? Reference, effect);
             }
         }
 
         return new SlotEffects(bodies, bodies, IsFirst: true);
     }
 
-    /// <summary>The replica has executed the instance.</summary>
+    /// <summary>
+    /// The replica has executed the instance. Instances have no one order, so their number stands for the position in
+    /// the log, and the sum of their digests for its chain.
+    /// </summary>
     internal SlotEffects Executed(ReplicaId replica, Instance instance)
     {
-        var log = instance.ToString();
-        _instances[log] = instance;
-        return Executed(replica, log, 1);
+        var execution = _replicas[replica];
+        var effects = execution.Pending.ToArray();
+        var bodies = Array.ConvertAll(effects, static effect => effect.Digest);
+        var chain = Chain(new UInt128(instance.Owner.Packed, (ulong)instance.Index), bodies);
+        execution.Pending.Clear();
+        execution.Positions[""] = execution.Positions.GetValueOrDefault("") + 1;
+        execution.Chains[""] = execution.Chains.GetValueOrDefault("") + (bodies.Length > 0 ? chain : 0);
+        if (!_instances.TryAdd(instance, (bodies, bodies.Length > 0 ? chain : 0)))
+        {
+            return new SlotEffects(bodies, _instances[instance].Bodies, IsFirst: false);
+        }
+
+        _positions[""] = _instances.Count;
+        Array.ForEach(effects, effect => TakeEffectFirst(Reference, effect));
+        return new SlotEffects(bodies, bodies, IsFirst: true);
+    }
+
+    private void TakeEffectFirst(IStateMachine reference, PendingEffect effect)
+    {
+        _discarded.ResetWrittenCount();
+        reference.Execute(effect.Body, _discarded);
+        TookEffectFirst?.Invoke(effect.Digest);
     }
 
     private void NoteHalves(PendingEffect effect, string log, bool isNew)
@@ -192,17 +212,14 @@ public sealed class ExecutionLedger
         var execution = _replicas[replica];
         execution.Pending.Clear();
         execution.Positions.Clear();
-        var expected = new List<UInt128>();
-        foreach (var (log, instance) in _instances)
+        var expected = UInt128.Zero;
+        foreach (var (_, known) in _instances.Where(known => executed.Contains(known.Key)))
         {
-            if (executed.Contains(instance))
-            {
-                execution.Positions[log] = 1;
-                expected.Add(_slots[(log, 1)].Chain);
-            }
+            execution.Positions[""] = execution.Positions.GetValueOrDefault("") + 1;
+            expected += known.Chain;
         }
 
-        return new RestoredState(Chain(0, [.. execution.Chains.Values]), Chain(0, [.. expected.Where(static chain => chain != 0)]), execution.Machine.IsFaithful);
+        return new RestoredState(execution.Chains.GetValueOrDefault(""), expected, execution.Machine.IsFaithful);
     }
 
     private ReplicaExecution Of(ReplicaId replica, string log) => _parts.GetValueOrDefault((log, replica)) ?? _replicas[replica];

@@ -14,6 +14,8 @@ public sealed class InstanceBook(IStateMachine machine)
     /// <summary>In the order in which they were first committed.</summary>
     private readonly List<CommittedInstance> _all = [];
 
+    private readonly SortedDictionary<ReplicaId, long> _highest = [];
+
     public IReadOnlyList<CommittedInstance> All => _all;
 
     public CommittedInstance? Find(Instance instance) => _committed.GetValueOrDefault(instance);
@@ -27,14 +29,50 @@ public sealed class InstanceBook(IStateMachine machine)
         }
 
         var added = new CommittedInstance(replica, instance, BatchView.Of(batch), dependencies, Commands(batch));
-        foreach (var other in _all)
-        {
-            added.Compare(other, machine);
-        }
-
+        _highest[instance.Owner] = Math.Max(instance.Index, _highest.GetValueOrDefault(instance.Owner));
         _committed.Add(instance, added);
         _all.Add(added);
         return added;
+    }
+
+    /// <summary>The committed instances that are not in the set.</summary>
+    public IEnumerable<CommittedInstance> Outside(InstanceSet set)
+    {
+        // As a rule the set has all but the last few; indices may also be far apart.
+        var few = _highest.Sum(highest => Math.Max(0, highest.Value - set.PrefixOf(highest.Key))) < _all.Count;
+        return (few ? BeyondPrefixes(set) : _all).Where(other => !set.Contains(other.Instance));
+    }
+
+    /// <summary>Whether a command of one does not commute with a command of the other.</summary>
+    /// <param name="writesOnly">Only two commands that both write count.</param>
+    public bool Conflict(CommittedInstance one, CommittedInstance other, bool writesOnly)
+    {
+        foreach (var (body, isRead) in one.Commands)
+        {
+            foreach (var (otherBody, isOtherRead) in other.Commands)
+            {
+                if (!(writesOnly ? isRead || isOtherRead : isRead && isOtherRead) && machine.Conflicts(body, otherBody))
+                {
+                    return true;
+                }
+            }
+        }
+
+        return false;
+    }
+
+    private IEnumerable<CommittedInstance> BeyondPrefixes(InstanceSet set)
+    {
+        foreach (var (owner, highest) in _highest)
+        {
+            for (var index = set.PrefixOf(owner) + 1; index <= highest; index++)
+            {
+                if (Find(new Instance(owner, index)) is { } found)
+                {
+                    yield return found;
+                }
+            }
+        }
     }
 
     private List<(byte[] Body, bool IsRead)> Commands(Batch batch)
@@ -58,12 +96,8 @@ public sealed class InstanceBook(IStateMachine machine)
 /// <summary>An instance as it was committed first.</summary>
 public sealed class CommittedInstance
 {
-    private readonly List<(byte[] Body, bool IsRead)> _commands;
-    private readonly List<CommittedInstance> _conflicts = [];
-    private readonly List<CommittedInstance> _rivals = [];
-
     internal CommittedInstance(ReplicaId by, Instance instance, BatchView batch, InstanceSet dependencies, List<(byte[] Body, bool IsRead)> commands) =>
-        (By, Instance, Batch, Dependencies, _commands) = (by, instance, batch, dependencies, commands);
+        (By, Instance, Batch, Dependencies, Commands) = (by, instance, batch, dependencies, commands);
 
     /// <summary>The replica that told it first.</summary>
     public ReplicaId By { get; }
@@ -74,36 +108,5 @@ public sealed class CommittedInstance
 
     public InstanceSet Dependencies { get; }
 
-    /// <summary>Other instances with a command that does not commute with one of this.</summary>
-    public IReadOnlyList<CommittedInstance> Conflicts => _conflicts;
-
-    /// <summary>Those of them where both commands write.</summary>
-    public IReadOnlyList<CommittedInstance> Rivals => _rivals;
-
-    internal void Compare(CommittedInstance other, IStateMachine machine)
-    {
-        var (conflict, rival) = (false, false);
-        foreach (var (body, isRead) in _commands)
-        {
-            foreach (var (otherBody, isOtherRead) in other._commands)
-            {
-                if (!rival && !(isRead && isOtherRead) && machine.Conflicts(body, otherBody))
-                {
-                    (conflict, rival) = (true, !isRead && !isOtherRead);
-                }
-            }
-        }
-
-        if (conflict)
-        {
-            _conflicts.Add(other);
-            other._conflicts.Add(this);
-        }
-
-        if (rival)
-        {
-            _rivals.Add(other);
-            other._rivals.Add(this);
-        }
-    }
+    internal List<(byte[] Body, bool IsRead)> Commands { get; }
 }

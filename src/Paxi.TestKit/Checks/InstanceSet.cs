@@ -11,7 +11,9 @@ public sealed class InstanceSet : IEquatable<InstanceSet>
 
     public InstanceSet(IEnumerable<InstanceRange> ranges)
     {
-        foreach (var range in ranges.OrderBy(static range => (range.Owner, range.First)))
+        var sorted = ranges.ToArray();
+        Array.Sort(sorted, static (one, other) => new Instance(one.Owner, one.First).CompareTo(new Instance(other.Owner, other.First)));
+        foreach (var range in sorted)
         {
             if (_ranges.Count > 0 && _ranges[^1] is var last && last.Owner == range.Owner && range.First <= last.Last + 1)
             {
@@ -27,6 +29,9 @@ public sealed class InstanceSet : IEquatable<InstanceSet>
     public long Count => _ranges.Sum(static range => range.Last - range.First + 1);
 
     public bool Contains(Instance instance) => _ranges.Exists(range => range.Owner == instance.Owner && range.First <= instance.Index && instance.Index <= range.Last);
+
+    /// <summary>It has all instances of that owner up to this index.</summary>
+    public long PrefixOf(ReplicaId owner) => _ranges.Find(range => range.Owner == owner && range.First <= 1).Last;
 
     public bool IsWithin(InstanceSet other) =>
         _ranges.TrueForAll(range => other._ranges.Exists(wide => wide.Owner == range.Owner && wide.First <= range.First && range.Last <= wide.Last));
