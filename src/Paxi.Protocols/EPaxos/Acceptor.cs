@@ -7,7 +7,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.EPaxos;
 
 /// <summary>A replica's votes: what the paper's figures 3 and 5 have it do when it is asked.</summary>
-internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, IScheduler clock)
+internal sealed class Acceptor(ReplicaContext context, InstanceTable table, Outbox outbox, Voters voters, ITimeProvider clock)
 {
     /// <summary>Of one owner. What lies further back counts as conflicting, which is always safe.</summary>
     private const int MostCompared = 4 * EPaxosOptions.Window;

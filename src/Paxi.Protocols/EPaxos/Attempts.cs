@@ -22,7 +22,7 @@ internal abstract class Attempt(InstanceState state, Ballot ballot, IWireMessage
 }
 
 /// <summary>What this replica is asking, as a coordinator or a recoverer: at most one question for an instance.</summary>
-internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Outbox outbox, IScheduler clock)
+internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Outbox outbox, ITimeProvider clock)
 {
     private readonly SortedDictionary<Instance, Attempt> _open = [];
 

@@ -17,7 +17,7 @@ namespace Paxi.Protocols.EPaxos;
 /// </summary>
 /// <param name="asked">Told when the table knows what a majority has seen.</param>
 internal sealed class Checkpointer(
-    ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, IScheduler clock, Action asked)
+    ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, ITimeProvider clock, Action asked)
 {
     private readonly OpenRounds<Asking> _rounds = new(context);
     private long _number = context.Random("checkpoints").NextInt64(1L << 48);

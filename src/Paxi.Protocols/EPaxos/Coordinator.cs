@@ -14,7 +14,7 @@ namespace Paxi.Protocols.EPaxos;
 /// </summary>
 internal sealed class Coordinator(
     ReplicaContext context, EPaxosOptions options, InstanceTable table, Voters voters, Peers peers,
-    Attempts attempts, Acceptor acceptor, Committer committer, IScheduler clock)
+    Attempts attempts, Acceptor acceptor, Committer committer, ITimeProvider clock)
 {
     private readonly WaitingBatches _waiting = new(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
     private readonly NearestQuorum? _nearest = options.IsThrifty && !context.Epoch.IsJoint ? new(context, voters.FastQuorum, clock) : null;

@@ -7,7 +7,7 @@ namespace Paxi.Protocols.EPaxos;
 
 /// <summary>Gets the commits that this replica has missed, from one peer at a time, and hands out its own.</summary>
 internal sealed class Fetcher(
-    ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Committer committer, IScheduler clock)
+    ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Committer committer, ITimeProvider clock)
 {
     /// <summary>An answer has so many chunks' worth of commits, and no more than an envelope takes; or a single one.</summary>
     private const int Chunks = 8;

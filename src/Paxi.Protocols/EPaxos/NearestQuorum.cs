@@ -6,7 +6,7 @@ namespace Paxi.Protocols.EPaxos;
 
 /// <summary>Whom a thrifty coordinator asks: once a second everybody, and in between those that answered first then.</summary>
 /// <param name="size">Of a fast quorum.</param>
-internal sealed class NearestQuorum(ReplicaContext context, int size, IScheduler clock)
+internal sealed class NearestQuorum(ReplicaContext context, int size, ITimeProvider clock)
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
 

@@ -10,13 +10,13 @@ internal sealed class Peers
 {
     private readonly ReplicaContext _context;
     private readonly TimeSpan _timeout;
-    private readonly IScheduler _clock;
+    private readonly ITimeProvider _clock;
     private readonly int _self;
 
     /// <summary>By member: its last beat, when that came, and when it last heard a quorum.</summary>
     private readonly (Beat? Beat, TimeSpan HeardAt, TimeSpan AbleAt)[] _members;
 
-    public Peers(ReplicaContext context, EPaxosOptions options, IScheduler clock)
+    public Peers(ReplicaContext context, EPaxosOptions options, ITimeProvider clock)
     {
         (_context, _timeout, _clock) = (context, options.ElectionTimeout, clock);
         _self = context.Quorums.IndexOf(context.Self);

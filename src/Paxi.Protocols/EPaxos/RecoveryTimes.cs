@@ -9,7 +9,7 @@ namespace Paxi.Protocols.EPaxos;
 /// take turns to spoil each other's ballots. So the replicas wait by rank, and longer with each ballot.
 /// </summary>
 internal sealed class RecoveryTimes(
-    ReplicaContext context, EPaxosOptions options, InstanceTable table, Peers peers, Attempts attempts, Recoverer recoverer, IScheduler clock)
+    ReplicaContext context, EPaxosOptions options, InstanceTable table, Peers peers, Attempts attempts, Recoverer recoverer, ITimeProvider clock)
 {
     private const int MostDoublings = 8;
 

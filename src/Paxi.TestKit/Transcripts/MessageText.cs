@@ -91,7 +91,7 @@ internal static class MessageText
         Batch batch => $"[{Describe(batch)}]",
         IEnumerable list => $"[{string.Join("; ", list.Cast<object?>().Select(Value))}]",
         IFormattable formattable => formattable.ToString(null, System.Globalization.CultureInfo.InvariantCulture),
-        ReplicaId or Ballot or Paxi.Actors.Epochs.Epoch => value.ToString()!,
+        ReplicaId or Ballot or Paxi.Actors.Replicas.Instance or Paxi.Actors.Epochs.Epoch => value.ToString()!,
         _ when FieldsOf(value.GetType()).Length > 0 => $"{{{Show(value).TrimStart()}}}",
         _ => value.ToString() ?? "",
     };

@@ -1,0 +1,176 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors.Detector;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.EPaxos;
+
+/// <summary>The parts of <see cref="InstancesActor"/> around their one table, and which of them takes which message.</summary>
+internal sealed class Agreement
+{
+    private readonly ReplicaContext _context;
+    private readonly bool _isMember;
+    private readonly Peers _peers;
+    private readonly Attempts _attempts;
+    private readonly Acceptor _acceptor;
+    private readonly Committer _committer;
+    private readonly RecoveryTimes _recoveries;
+    private readonly Fetcher _fetcher;
+    private long _ticks;
+
+    /// <param name="self">The role's actor.</param>
+    public Agreement(ReplicaContext context, EPaxosOptions options, ITimeProvider clock, IActorRef self)
+    {
+        var voters = new Voters(context);
+        (_context, _isMember) = (context, context.Members.Contains(context.Self));
+        Outbox = new Outbox(context, self);
+        Table = new InstanceTable(context.Store, Outbox);
+        _peers = new Peers(context, options, clock);
+        _attempts = new Attempts(context, options, Outbox, clock);
+        _acceptor = new Acceptor(context, Table, Outbox, voters, clock);
+        _committer = new Committer(context, Table, Outbox, _attempts, OnCommitted);
+        Coordinator = new Coordinator(context, options, Table, voters, _peers, _attempts, _acceptor, _committer, clock);
+        Recoverer = new Recoverer(context, Table, Outbox, voters, _attempts, _acceptor, _committer);
+        _recoveries = new RecoveryTimes(context, options, Table, _peers, _attempts, Recoverer, clock);
+        Checkpointer = new Checkpointer(context, options, Table, Outbox, clock, () => Begin(hasAskedMajority: true));
+        _fetcher = new Fetcher(context, options, Table, Outbox, _committer, clock);
+    }
+
+    public Outbox Outbox { get; }
+
+    public InstanceTable Table { get; }
+
+    public Coordinator Coordinator { get; }
+
+    public Recoverer Recoverer { get; }
+
+    public Checkpointer Checkpointer { get; }
+
+    /// <returns>False for a message that is none of the protocol's.</returns>
+    public bool Take(IWireMessage message)
+    {
+        switch (message)
+        {
+            case PreAccept preAccept: _acceptor.On(preAccept); break;
+            case PreAccepted preAccepted: Coordinator.On(preAccepted); break;
+            case Accept accept: _acceptor.On(accept); break;
+            case Accepted accepted: _committer.On(accepted); break;
+            case Commit commit: OnCommit(commit); break;
+            case Refused refused: OnRefused(refused); break;
+            case Recover recover: _acceptor.On(recover); break;
+            case Recovered recovered: Recoverer.On(recovered); break;
+            case Validate validate: _acceptor.On(validate); break;
+            case Validated validated: Recoverer.On(validated); break;
+            case Waiting waiting: Recoverer.On(waiting); break;
+            case Checkpoint checkpoint: Checkpointer.On(checkpoint); break;
+            case Checkpointed checkpointed: Checkpointer.On(checkpointed); break;
+            case Beat beat: OnBeat(beat); break;
+            case Fetch fetch: _fetcher.On(fetch); break;
+            case Fetched fetched: _fetcher.On(fetched); break;
+            default: return false;
+        }
+
+        return true;
+    }
+
+    public void OnStarted()
+    {
+        Begin(hasAskedMajority: false);
+        Outbox.Broadcast(OwnBeat());
+    }
+
+    public void OnTick()
+    {
+        if (Outbox.IsFull)
+        {
+            return;
+        }
+
+        _peers.Update();
+        Coordinator.OnTick();
+        _attempts.Repeat(Table);
+        Checkpointer.OnTick();
+        if (_isMember)
+        {
+            _recoveries.BeginDue();
+        }
+
+        if (++_ticks % 2 == 0)
+        {
+            Outbox.Broadcast(OwnBeat());
+        }
+    }
+
+    public void OnReplay(Replay replay)
+    {
+        Coordinator.On(replay);
+        var committed = Table.Columns.SelectMany(column => column.Between(replay.Executed[column.Owner], column.Top))
+            .Where(static state => state.IsCommitted).OrderBy(static state => state.Value?.Clock).Select(ToExecute).ToList();
+        Outbox.Then(() => committed.ForEach(_committer.Hand));
+    }
+
+    public RoleStatus Status() => new(EPaxosProtocol.Instances,
+    [
+        new("committed", Table.Committed.ToString()),
+        new("seen", Table.Seen.ToString()),
+        new("cut", Table.Cut.ToString()),
+        new("open", _attempts.Count.ToString(CultureInfo.InvariantCulture)),
+        new("waiting", Coordinator.WaitingCommands.ToString(CultureInfo.InvariantCulture)),
+        new("fast", Coordinator.Fast.ToString()),
+        new("slow", Coordinator.Slow.ToString()),
+        new("recoveries", Recoverer.Begun.ToString()),
+    ]);
+
+    private void Begin(bool hasAskedMajority)
+    {
+        if (_isMember)
+        {
+            Coordinator.Begin(hasAskedMajority);
+            _recoveries.BeginDue();
+        }
+    }
+
+    private Beat OwnBeat() => new(_context.Self, _peers.Heard, Table.Committed, Table.Seen);
+
+    /// <summary>A replica without a vote is sent nothing unasked; it follows by the answers to its own beats.</summary>
+    private void OnBeat(Beat beat)
+    {
+        Table.See(beat.Seen);
+        if (_context.Quorums.IndexOf(beat.From) is >= 0 and var member)
+        {
+            var before = _peers.Take(member, beat);
+            _fetcher.On(beat, _isMember ? before : null);
+        }
+        else if (_isMember)
+        {
+            Outbox.Send(beat.From, OwnBeat());
+        }
+    }
+
+    private void OnCommit(Commit commit)
+    {
+        if (!_committer.TryTake(commit))
+        {
+            _fetcher.Ask(commit.From);
+        }
+    }
+
+    private void OnRefused(Refused refused)
+    {
+        if (Table.Find(refused.Instance) is { } state)
+        {
+            _acceptor.Join(state, refused.Promised);
+        }
+    }
+
+    private Execute OnCommitted(InstanceState state)
+    {
+        Coordinator.OnCommitted(state);
+        Recoverer.LookAtRivals();
+        Checkpointer.CutIfReady();
+        return ToExecute(state);
+    }
+
+    private Execute ToExecute(InstanceState state) => new(state.Id, state.Value, state.Dependencies, Coordinator.IsAsked(state.Id));
+}
