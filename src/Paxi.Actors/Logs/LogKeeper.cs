@@ -19,6 +19,9 @@ public sealed class LogKeeper : LogStore
     /// <summary>With more bytes of entries than that on their way to the disk, it <see cref="IsDiskBehind"/>.</summary>
     public const long MostUnwrittenBytes = 64 << 20;
 
+    /// <summary>Bytes of stored entries that go into the learner's mailbox at a start; it reads the rest itself.</summary>
+    private const long MostHandedBytes = 64 << 20;
+
     private readonly ReplicaContext _context;
     private readonly LogOptions _options;
 
@@ -149,10 +152,26 @@ public sealed class LogKeeper : LogStore
     /// <summary>What the journal knows to be decided, also beyond the snapshot that the learner has read.</summary>
     private void HandDecided()
     {
-        foreach (var entry in Read(Math.Max(Truncated, _restored) + 1, Decided, long.MaxValue))
+        // What was decided when the epoch before ended has clients that wait for it.
+        ReplicaId? asked = _isNext ? _context.Self : null;
+        var next = Math.Max(Truncated, _restored) + 1;
+        Hand(MostHandedBytes);
+        if (Math.Min(Decided, Durable) is var stored && next <= stored)
         {
-            // What was decided when the epoch before ended has clients that wait for it.
-            Learner.Tell(new Learn(entry.Slot, entry.Ballot, entry.Batch, _isNext && entry.Ballot.Owner == _context.Self ? entry.Batch : null));
+            Learner.Tell(new LearnStored(next, stored, asked));
+            next = stored + 1;
+        }
+
+        // What is not durable is in memory anyway.
+        Hand(long.MaxValue);
+
+        void Hand(long bytes)
+        {
+            foreach (var entry in Read(next, Decided, bytes))
+            {
+                Learner.Tell(LearnStored.Of(entry, asked));
+                next = entry.Slot + 1;
+            }
         }
     }
 

@@ -2,7 +2,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Logs;
 
-/// <content>Catch-up: what was decided without this replica, by entries of the log.</content>
+/// <content>Catch-up: what was decided without this replica or before its start, by entries of the log.</content>
 public sealed partial class LogLearnerActor
 {
     /// <summary>Bytes of entries from other replicas that may be on their way to the own disk before more are asked for.</summary>
@@ -12,6 +12,16 @@ public sealed partial class LogLearnerActor
     private readonly Queue<Learned> _unkept = new();
 
     private long _unkeptBytes;
+
+    /// <summary>In one turn, as the snapshot before it was read: the messages behind it count on its execution.</summary>
+    private void OnStored(LearnStored stored)
+    {
+        var entries = LogJournal.ReadEntries(_context.Store, stored.First);
+        foreach (var entry in entries.TakeWhile(entry => entry.Slot <= stored.Last))
+        {
+            OnLearn(LearnStored.Of(entry, stored.Asked));
+        }
+    }
 
     /// <summary>Slots up to this one are decided, and what was decided must be asked for.</summary>
     private void Want(long slot, ReplicaId peer)

@@ -114,6 +114,9 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
             case Learn learn:
                 OnLearn(learn);
                 break;
+            case LearnStored stored:
+                OnStored(stored);
+                break;
             case ReadAt read:
                 OnRead(read);
                 break;

@@ -38,6 +38,14 @@ public sealed record LearnerLate(Ballot Ballot) : INoSerializationVerificationNe
 /// </param>
 public sealed record Learn(long Slot, Ballot Ballot, Batch Batch, Batch? Asked = null) : INoSerializationVerificationNeeded;
 
+/// <summary>Acceptor → learner, at a start: stands for a <see cref="Learn"/> of each of these slots, which are durable.</summary>
+/// <param name="Asked">Somebody waits for the results of what this replica proposed; null when nobody waits.</param>
+internal sealed record LearnStored(long First, long Last, ReplicaId? Asked) : INoSerializationVerificationNeeded
+{
+    public static Learn Of(LogEntry entry, ReplicaId? asked) =>
+        new(entry.Slot, entry.Ballot, entry.Batch, entry.Ballot.Owner == asked ? entry.Batch : null);
+}
+
 /// <summary>Acceptor or leader → learner: slots up to this one are decided, and <paramref name="Peer"/> says so, but what was decided is not known here.</summary>
 public sealed record CommitSeen(long Slot, ReplicaId Peer) : INoSerializationVerificationNeeded;
 
