@@ -39,7 +39,8 @@ public sealed partial class LogLearnerActor
     private void OnSnapshotFailed(long slot, Exception fault)
     {
         _due.Fail(slot);
-        _log.Error("no snapshot of slot {0}, so the log grows until one succeeds: {1}: {2}", slot, fault.GetType().Name, fault.Message.ReplaceLineEndings(" "));
+        _log.Error("no snapshot of slot {0}, so the log grows until one succeeds, and takes no commands beyond {1} slots: {2}: {3}",
+            slot, LogStore.LargestWindow, fault.GetType().Name, fault.Message.ReplaceLineEndings(" "));
     }
 
     private void OnPersisted(object token)

@@ -29,6 +29,13 @@ public interface IStateMachine
     bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right);
 
     /// <summary>Writes the whole state; equal states write equal bytes.</summary>
+    /// <remarks>
+    /// At most 1 GiB (<see cref="ReplicatedState.MaxWholeSnapshotBytes"/>); a larger state needs
+    /// <see cref="IPartedStateMachine"/>. Beyond that the writer throws <see cref="SnapshotTooLargeException"/>: the
+    /// replica logs it and goes on without cutting its log, which takes no commands beyond
+    /// <see cref="Logs.LogStore.LargestWindow"/> slots. To stay below the bound, let <see cref="Execute"/> refuse what
+    /// would pass it, by <see cref="InvalidCommandException"/>.
+    /// </remarks>
     void WriteSnapshot(IBufferWriter<byte> snapshot);
 
     /// <summary>Replaces the whole state by what <see cref="WriteSnapshot"/> wrote.</summary>

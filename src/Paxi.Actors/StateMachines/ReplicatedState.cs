@@ -30,6 +30,7 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
 {
     /// <summary>
     /// The most bytes of a snapshot of a state machine that is no <see cref="IPartedStateMachine"/>: it is made and read as a whole, in memory, while nothing is executed.
+    /// One that exists already is read up to 2 GiB.
     /// </summary>
     public const int MaxWholeSnapshotBytes = 1 << 30;
 

@@ -12,9 +12,10 @@ internal sealed class WholeTarget(string machine, Action<ReadOnlyMemory<byte>> r
 
     public void Add(ReadOnlyMemory<byte> part)
     {
-        if (part.Length > ReplicatedState.MaxWholeSnapshotBytes - _whole.WrittenCount)
+        // Released versions, and subclasses with a Snapshot of their own, store this much and cut the log behind it.
+        if (part.Length > Array.MaxLength - _whole.WrittenCount)
         {
-            throw new WireFormatException(SnapshotTooLargeException.Line(machine, ReplicatedState.MaxWholeSnapshotBytes));
+            throw new WireFormatException(SnapshotTooLargeException.Line(machine, Array.MaxLength));
         }
 
         _whole.Write(part.Span);
