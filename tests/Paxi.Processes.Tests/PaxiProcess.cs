@@ -29,6 +29,8 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
         };
         // A dozen young processes on few cores compile more than they work; profiles are worth their time only to those that run for long.
         start.Environment["DOTNET_TieredPGO"] = "0";
+        // A large first generation, which the test host may have, is fresh memory to fault in for each of them.
+        start.Environment.Remove("DOTNET_GCgen0size");
         start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, assembly));
         foreach (var argument in arguments)
         {
