@@ -41,7 +41,7 @@ public static class Conflicts
         return new PaperFindings(rows);
     }
 
-    private static WanSettings Settings(PaperScale scale, int percent, int fz, int ohio)
+    internal static WanSettings Settings(PaperScale scale, int percent, int fz, int ohio)
     {
         var regions = RegionMatrix.Composite.Regions.Count;
         return OfWPaxos(scale, WanWorkload.Conflict(regions, percent, Keys(KeysEach)), fz) with

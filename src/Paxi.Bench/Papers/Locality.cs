@@ -20,8 +20,8 @@ public static class Locality
     private const double Swing = 0.2;
 
     private const int AllKeys = 1000;
-    private const double At70 = 100;
-    private const double At95 = 50;
+    internal const double At70 = 100;
+    internal const double At95 = 50;
 
     public static PaperFindings Static(PaperScale scale, CancellationToken cancellation)
     {
@@ -77,7 +77,7 @@ public static class Locality
     /// The regions ask equally often, whatever they wait. In closed loops a region that is served locally asks a hundred times as often as one that is not; then the owners of the keys between
     /// two means are in the faster region, by right, and it becomes faster still: a nearest mean is no measure of that.
     /// </summary>
-    private static WanSettings Settings(PaperScale scale, double sigma, int fz, string more) =>
+    internal static WanSettings Settings(PaperScale scale, double sigma, int fz, string more) =>
         OfWPaxos(scale, WanWorkload.Normal(RegionMatrix.Composite.Regions.Count, Keys(AllKeys, AllKeys) with { Sigma = sigma }), fz, more) with
         {
             Preload = Homes(),

@@ -10,6 +10,8 @@ public static class PaperSections
         new("capacity", "Capacity of one leader in a local network", LocalAreaModel.Capacity),
         new("queue", "Latency under load in a local network", LocalAreaModel.HockeyStick),
         new("chains", "Chain replication and CRAQ in a local network", Chains.Run),
+        new("epaxos", "EPaxos over five regions: the fast path, and the tail beside Multi-Paxos", EPaxosLatencies.Run),
+        new("leaderless", "EPaxos beside WPaxos and HPaxos: conflict and locality", LeaderlessComparison.Run),
         new("locality", "Locality", Locality.Static),
         new("conflict", "Conflict, the hot key in Ohio", Conflicts.Run),
         new("shifting", "Shifting locality", Locality.Shifting),

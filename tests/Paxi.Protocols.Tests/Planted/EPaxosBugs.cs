@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.EPaxos;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 
 namespace Paxi.Protocols.Tests.Planted;
@@ -24,14 +26,15 @@ internal static class EPaxosBugs
 
     public static ImmutableArray<PlantedBug> All { get; } =
     [
-        new("a ballot that is not remembered", "an acceptor has one ballot for an instance, and tells the one that it has joined as that of its vote",
+        new("a ballot that is not remembered", "an acceptor has one ballot for an instance, and tells others the one that it has joined as that of its vote",
             "Sutra, On the correctness of Egalitarian Paxos (2020)")
         {
             Protocol = new EPaxosProtocol(),
             Checks = [InstancesAgree],
-            Options = Runs.Five,
-            Plans = Lossy,
-            Plants = Sends(static message => message is Recovered answer ? answer with { Voted = answer.Ballot } : message),
+            Options = Runs.Busy,
+            Plans = new PlanChange("a replica is cut off, and then the one that has nearly recovered its instances", CutOffInTurn),
+            Plants = Sends(static message =>
+                message is Recovered answer && answer.From != answer.Ballot.Owner ? answer with { Voted = answer.Ballot } : message),
         },
         new("a recovery that counts identical answers", "enough equal votes are proposed again as in Fast Paxos, without validation",
             "Ryabinin, Gotsman and Sutra, Making Democracy Work (2025), example 6")
@@ -75,6 +78,18 @@ internal static class EPaxosBugs
                 static context => context with { Quorums = new UncheckedQuorums(context.Quorums, null, static votes => votes.Count >= 5) })),
         },
     ];
+
+    private static FaultPlan CutOffInTurn(FaultPlan plan)
+    {
+        ImmutableArray<ReplicaId> all = [new(1, 1), new(1, 2), new(1, 3)];
+        PartitionEvent CutOff(int replica, int from, int length) => new(
+            TimeSpan.FromMilliseconds(from), TimeSpan.FromMilliseconds(length), [all[replica % 3]], all.RemoveAt(replica % 3), CutDirection.Both);
+        return Lossy.Change(plan)! with
+        {
+            Conditions = Conditions.Calm with { Delay = DelayDistribution.Uniform(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(20)) },
+            Events = [.. Enumerable.Range(1, 17).SelectMany(step => new[] { CutOff(step, 650 * step, 120), CutOff(step + 1, (650 * step) + 121, 330) })],
+        };
+    }
 
     private static ImmutableDictionary<string, Plant> In(string role, Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(role, plant);
 

@@ -1,0 +1,85 @@
+using Paxi.Bench.Wan;
+using Paxi.Bench.Workloads;
+using Paxi.Protocols;
+using static Paxi.Bench.Papers.PaperExperiments;
+
+namespace Paxi.Bench.Papers;
+
+/// <summary>
+/// Without conflicts a command takes the round trip to the farthest replica of the nearest fast quorum. Under skew
+/// most still do, and the others wait for a second round and for what they depend on.
+/// </summary>
+public static class EPaxosLatencies
+{
+    internal const string Paper = "EPaxos, SOSP 2013, section 4";
+    internal const string Revisited = "EPaxos Revisited, NSDI 2021";
+
+    /// <summary>About so many round trips bound execution where dependencies are pruned.</summary>
+    private const int PrunedTrips = 3;
+
+    private static readonly RegionMatrix s_matrix = RegionMatrix.Composite;
+
+    /// <summary>That bound in ms, by the longest round trip.</summary>
+    internal static double Bound => PrunedTrips * Enumerable.Range(0, s_matrix.Regions.Count).Max(static region => s_matrix.Nearest(region)[^1]);
+
+    public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
+    {
+        var regions = s_matrix.Regions.Count;
+        var apart = Instead(OfWPaxos(scale, WanWorkload.Local(regions, 1, Keys(1000)), 0), "epaxos") with
+        {
+            Clients = 3,
+            Length = TimeSpan.FromSeconds(scale.Choose(1, 10)),
+        };
+        var skewed = apart with
+        {
+            Workload = WanWorkload.Same(regions, Keys(1_000_000) with { Distribution = "zipfian", ZipfianS = 0.9 }),
+            Rate = 200,
+            Clients = 80,
+            Length = TimeSpan.FromSeconds(scale.Choose(3, 30)),
+        };
+        var results = RunAll([apart, apart with { Nodes = 3 }, skewed, Instead(skewed, "paxos") with { LeaderRegion = s_matrix.IndexOf("O") }], cancellation);
+        return new PaperFindings([.. FastPath(results[0]), .. FastPath(results[1]), .. Tail(results[2].Samples, results[3].Samples)]);
+    }
+
+    /// <summary>The same load on a protocol without owners, with one replica in each region. Sessions are opened in the warm-up.</summary>
+    internal static WanSettings Instead(WanSettings settings, string algorithm) =>
+        settings with { Protocol = ProtocolList.Find(algorithm), Nodes = 1, Preload = [], Configuration = "", WarmUp = TimeSpan.FromSeconds(3) };
+
+    /// <summary>In ms, with the client's round trip. A fast quorum is F + ⌊(F + 1) / 2⌋ of 2F + 1.</summary>
+    internal static double FastTrip(int region, int nodes = 1)
+    {
+        var faults = nodes * s_matrix.Regions.Count / 2;
+        var otherRegions = (faults + ((faults + 1) / 2) - 1) / nodes;
+        return Local + s_matrix.Nearest(region)[otherRegions - 1];
+    }
+
+    private static IEnumerable<PaperRow> FastPath(WanResult result)
+    {
+        var replicas = $"{result.Settings.Nodes * s_matrix.Regions.Count} replicas";
+        return s_matrix.Regions.Select((name, region) => new PaperRow(Paper, $"{name}: mean without conflicts, {replicas}", "ms",
+            FastTrip(region, result.Settings.Nodes), result.Samples.Mean(region), Tolerance)
+        {
+            Place = new PaperPlace(new PaperChart("The fast path of EPaxos (ms) over the region"), replicas, region) { Name = name },
+        });
+    }
+
+    private static IEnumerable<PaperRow> Tail(WanSamples epaxos, WanSamples paxos)
+    {
+        var chart = new PaperChart("EPaxos under Zipf 0.9 (ms) over the region") { Note = "Expected at p99 is at least what Multi-Paxos has there, led from Ohio." };
+        foreach (var (region, name) in s_matrix.Regions.Index())
+        {
+            yield return new(Revisited, $"{name}: median under Zipf 0.9, one round trip", "ms", FastTrip(region), epaxos.Percentile(50, region), Tolerance)
+            {
+                Place = new PaperPlace(chart, "median", region) { Name = name },
+            };
+            yield return new(Revisited, $"{name}: p99 under Zipf 0.9, against that of paxos", "ms", paxos.Percentile(99, region), epaxos.Percentile(99, region), 0, PaperRelation.AtLeast)
+            {
+                Place = new PaperPlace(chart, "p99", region) { Name = name },
+            };
+        }
+
+        var worst = Enumerable.Range(0, s_matrix.Regions.Count).Max(region => epaxos.Percentile(99.9, region) / paxos.Percentile(99.9, region));
+        yield return new(Revisited, "p99.9 over that of paxos, in the region where that is most", "ratio", 4, worst, 0, PaperRelation.AtLeast);
+        yield return new(Revisited, "the longest operation: pruning bounds it by three round trips", "ms", Bound, epaxos.Percentile(100), 0, PaperRelation.AtMost);
+    }
+}
