@@ -41,6 +41,12 @@ public interface IReplicaObserver
     /// <summary>A replica has won phase 1 and leads.</summary>
     void Led(ReplicaId replica, string log, Ballot ballot);
 
+    /// <summary>
+    /// The leader makes its ballot a fast one from that slot on (Lamport, Fast Paxos): anybody proposes there, and only
+    /// a fast quorum decides. Told before anybody hears so.
+    /// </summary>
+    void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) { }
+
     /// <summary>A replica knows that this is the slot's command for ever.</summary>
     void Decided(ReplicaId replica, string log, long slot, Batch batch);
 

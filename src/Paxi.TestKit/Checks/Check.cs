@@ -51,6 +51,9 @@ public abstract class Check
     /// <summary>A replica has won phase 1 and leads.</summary>
     public virtual void Led(ReplicaId replica, string log, Ballot ballot) { }
 
+    /// <summary>From that slot on the ballot is a fast one: anybody proposes.</summary>
+    public virtual void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) { }
+
     /// <summary>A replica knows the slot's command.</summary>
     public virtual void Decided(ReplicaId replica, string log, long slot, BatchView batch) { }
 

@@ -141,6 +141,16 @@ public sealed partial class CheckSuite
         }
     }
 
+    /// <inheritdoc cref="Check.Opened"/>
+    public void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot)
+    {
+        CountStep();
+        foreach (var check in _checks)
+        {
+            check.Opened(replica, log, ballot, firstSlot);
+        }
+    }
+
     /// <inheritdoc cref="Check.Decided"/>
     public void Decided(ReplicaId replica, string log, long slot, Batch batch)
     {

@@ -3,15 +3,18 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>A slot is decided only when a phase-2 quorum has durable votes for that command in one ballot.</summary>
+/// <summary>A slot is decided only when a phase-2 quorum has durable votes for that command in one ballot; where the ballot is fast, a fast quorum.</summary>
 /// <param name="book">Votes count in the epoch in which the acceptor gave them.</param>
 public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 {
     private readonly Dictionary<(string Log, long Slot), Slot> _slots = [];
+    private readonly FastBallots _fast = new();
 
     public override string Name => "decided by a quorum";
 
     public override string Source => "Lamport, Paxos Made Simple (2001), section 2.2; Howard et al., Flexible Paxos (2016), section 4";
+
+    public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) => _fast.Open(log, ballot, firstSlot);
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch)
     {
@@ -23,7 +26,7 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
         var epoch = book.EpochOf(replica);
         if (book.QuorumsOf(epoch, log).IndexOf(replica) is >= 0 and var member)
         {
-            votes.Add(epoch, ballot, batch, member);
+            votes.Add(epoch, ballot, batch, member, _fast.Has(log, ballot, slot));
         }
     }
 
@@ -31,16 +34,19 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
     {
         if (!_slots.TryGetValue((log, slot), out var votes) || !votes.IsChosen(batch, book, log))
         {
-            Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but no phase-2 quorum has voted for it in one ballot and epoch");
+            var quorum = votes?.HasFastVotes == true ? "phase-2 quorum (in a fast ballot: fast quorum)" : "phase-2 quorum";
+            Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but no {quorum} has voted for it in one ballot and epoch");
         }
     }
 
     private sealed class Slot
     {
-        private readonly List<(long Epoch, Ballot Ballot, BatchView Batch, VoteSet Votes)> _ballots = [];
+        private readonly List<(long Epoch, Ballot Ballot, BatchView Batch, VoteSet Votes, bool IsFast)> _ballots = [];
         private BatchView? _chosen;
 
-        public void Add(long epoch, Ballot ballot, BatchView batch, int member)
+        public bool HasFastVotes => _ballots.Exists(static known => known.IsFast);
+
+        public void Add(long epoch, Ballot ballot, BatchView batch, int member, bool isFast)
         {
             // The latest ballot is the one that is voted for now, nearly always.
             for (var index = _ballots.Count - 1; index >= 0; index--)
@@ -53,7 +59,7 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
                 }
             }
 
-            _ballots.Add((epoch, ballot, batch, VoteSet.Empty.With(member)));
+            _ballots.Add((epoch, ballot, batch, VoteSet.Empty.With(member), isFast));
         }
 
         public bool IsChosen(BatchView batch, EpochBook book, string log)
@@ -65,7 +71,8 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 
             foreach (var known in _ballots)
             {
-                if (known.Batch == batch && book.QuorumsOf(known.Epoch, log).IsPhase2Quorum(known.Votes))
+                if (known.Batch == batch && book.QuorumsOf(known.Epoch, log).IsPhase2Quorum(known.Votes)
+                    && (!known.IsFast || FastBallots.IsQuorum(book.QuorumsOf(known.Epoch, log), known.Votes)))
                 {
                     _chosen = batch;
                     return true;

@@ -84,6 +84,15 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
+    public void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Checks.Opened(replica, log, ballot, firstSlot);
+            cluster.Coverage["fast ballots"]++;
+        }
+    }
+
     public void Decided(ReplicaId replica, string log, long slot, Batch batch)
     {
         if (!system.IsDead)

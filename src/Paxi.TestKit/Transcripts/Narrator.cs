@@ -33,6 +33,9 @@ internal sealed class Narrator : Check
 
     public override void Led(ReplicaId replica, string log, Ballot ballot) => Note($"{replica} leads in {ballot}{In(log)}");
 
+    public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) =>
+        Note($"{replica} opens {ballot} to all from slot {Number(firstSlot)}{In(log)}");
+
     public override void Decided(ReplicaId replica, string log, long slot, BatchView batch) =>
         _lines.Add(() => $"{replica} knows slot {Number(slot)}{In(log)} to be decided: {Show(batch)}");
 

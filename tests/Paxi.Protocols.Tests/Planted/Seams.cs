@@ -72,6 +72,8 @@ internal class ObserverTap(IReplicaObserver right) : IReplicaObserver
 
     public virtual void Led(ReplicaId replica, string log, Ballot ballot) => right.Led(replica, log, ballot);
 
+    public virtual void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) => right.Opened(replica, log, ballot, firstSlot);
+
     public virtual void Decided(ReplicaId replica, string log, long slot, Batch batch) => right.Decided(replica, log, slot, batch);
 
     public virtual void Executed(ReplicaId replica, string log, long slot, Batch batch) => right.Executed(replica, log, slot, batch);

@@ -1,0 +1,22 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+
+namespace Paxi.TestKit.Checks;
+
+/// <summary>Where acceptors may vote for different commands in one ballot (Lamport, Fast Paxos, 2006).</summary>
+internal sealed class FastBallots
+{
+    private readonly Dictionary<(string Log, Ballot Ballot), long> _firstSlots = [];
+
+    /// <summary>
+    /// Whether any two sets of that size and any phase-1 quorum have a member in common (Howard et al., Fast Flexible
+    /// Paxos, 2021). The protocol is not asked what it takes for a fast quorum.
+    /// </summary>
+    public static bool IsQuorum(QuorumSystem quorums, VoteSet votes) =>
+        quorums.SmallestPhase1(0).Count + (2 * votes.Count) > 2 * quorums.Members.Length;
+
+    /// <summary>The first word counts: a slot never changes its kind.</summary>
+    public void Open(string log, Ballot ballot, long firstSlot) => _firstSlots.TryAdd((log, ballot), firstSlot);
+
+    public bool Has(string log, Ballot ballot, long slot) => _firstSlots.TryGetValue((log, ballot), out var first) && slot >= first;
+}
