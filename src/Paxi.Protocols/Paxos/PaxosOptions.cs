@@ -58,6 +58,9 @@ public sealed record PaxosOptions : ProtocolOptions
     /// <summary>A read that cannot be answered for this long is refused: no lease, no quorum, or a slot that nobody decides.</summary>
     public TimeSpan ReadPatience => 4 * ElectionTimeout;
 
+    /// <summary>A quorum read asks all acceptors at once, and not the smallest quorum first.</summary>
+    internal bool ReadsAskAll { get; init; }
+
     /// <summary>How the log is kept, with what was changed here.</summary>
     internal LogOptions Log => _log with
     {

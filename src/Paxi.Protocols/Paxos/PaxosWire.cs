@@ -12,34 +12,38 @@ internal static class PaxosWire
 {
     private const byte FirstTag = 32;
 
-    public static void Register(WireRegistry registry)
+    public static void Register(WireRegistry registry) => Register(registry, PaxosRoles.Leader, PaxosRoles.Acceptor);
+
+    /// <summary>For a protocol in which roles of other names take them.</summary>
+    public static void Register(WireRegistry registry, string leader, string acceptor)
     {
+        var log = PaxosRoles.Log with { Keeper = acceptor, Proposer = leader };
         DetectorWire.Register(registry);
-        registry.Register(FirstTag, PaxosRoles.Acceptor, WriteAccept, ReadAccept);
-        registry.Register<Accepted>(FirstTag + 1, PaxosRoles.Leader,
+        registry.Register(FirstTag, acceptor, WriteAccept, ReadAccept);
+        registry.Register<Accepted>(FirstTag + 1, leader,
             static (message, writer) => WriteSlot(message.Ballot, message.Slot, writer),
             static (ref WireReader reader, ReplicaId from) => new Accepted(from, reader.Ballot(), reader.VarInt()));
-        registry.Register(FirstTag + 2, PaxosRoles.Acceptor, WriteCommit, ReadCommit);
-        registry.Register<Prepare>(FirstTag + 3, PaxosRoles.Acceptor,
+        registry.Register(FirstTag + 2, acceptor, WriteCommit, ReadCommit);
+        registry.Register<Prepare>(FirstTag + 3, acceptor,
             static (message, writer) => WriteSlot(message.Ballot, message.FirstSlot, writer),
             static (ref WireReader reader, ReplicaId from) => new Prepare(from, reader.Ballot(), reader.VarInt()));
-        registry.Register(FirstTag + 4, PaxosRoles.Leader, WritePromise, ReadPromise);
-        registry.Register(FirstTag + 5, PaxosRoles.Leader, WriteReject, ReadReject);
-        PaxosRoles.Log.Register(registry, FirstTag + 6);
-        registry.Register<ReadQuery>(FirstTag + 10, PaxosRoles.Acceptor,
+        registry.Register(FirstTag + 4, leader, WritePromise, ReadPromise);
+        registry.Register(FirstTag + 5, leader, WriteReject, ReadReject);
+        log.Register(registry, FirstTag + 6);
+        registry.Register<ReadQuery>(FirstTag + 10, acceptor,
             static (message, writer) => writer.VarInt(message.Round),
             static (ref WireReader reader, ReplicaId from) => new ReadQuery(from, reader.VarInt()));
         registry.Register(FirstTag + 11, PaxosRoles.Reader, WriteReadAnswer, ReadReadAnswer);
-        PaxosRoles.Log.RegisterSync(registry, FirstTag + 12);
-        registry.Register<Confirm>(FirstTag + 14, PaxosRoles.Acceptor,
+        log.RegisterSync(registry, FirstTag + 12);
+        registry.Register<Confirm>(FirstTag + 14, acceptor,
             static (message, writer) => WriteSlot(message.Ballot, message.Round, writer),
             static (ref WireReader reader, ReplicaId from) => new Confirm(from, reader.Ballot(), reader.VarInt()));
-        registry.Register<Confirmed>(FirstTag + 15, PaxosRoles.Leader,
+        registry.Register<Confirmed>(FirstTag + 15, leader,
             static (message, writer) => WriteSlot(message.Ballot, message.Round, writer),
             static (ref WireReader reader, ReplicaId from) => new Confirmed(from, reader.Ballot(), reader.VarInt()));
     }
 
-    private static void WriteSlot(Ballot ballot, long slot, WireWriter writer)
+    public static void WriteSlot(Ballot ballot, long slot, WireWriter writer)
     {
         writer.Ballot(ballot);
         writer.VarInt(slot);

@@ -47,7 +47,8 @@ internal sealed class ReaderActor : UntypedActor, IWithTimers
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
         _refusedCommands = new RoleCounter(PaxosMetrics.RefusedCommands, context.Self);
         // A replica that is no voter yet asks like the first one.
-        _asked = context.Quorums.SmallestPhase1(Math.Max(context.Quorums.IndexOf(context.Self), 0));
+        _asked = options.ReadsAskAll ? VoteSet.All(context.Members.Length)
+            : context.Quorums.SmallestPhase1(Math.Max(context.Quorums.IndexOf(context.Self), 0));
         _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadPatience);
     }
 
