@@ -1,0 +1,156 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Detector;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.Paxos;
+
+namespace Paxi.Protocols.HPaxos;
+
+/// <content>The coordinator: has majorities decide until it opens its ballot, and watches from then on.</content>
+internal sealed partial class VoterActor
+{
+    private void Lead(Preparing won)
+    {
+        var leading = new Leading(new Phase2(won.Phase1, _context.Quorums), won.Votes);
+        (_term, _fresh) = (leading, (_promised, leading.Slots.Barrier + 1));
+        if (_coordinator != _self)
+        {
+            _logger.Info("{0} coordinates with ballot {1} from slot {2}", _self, _promised, _log.Decided + 1);
+        }
+
+        _context.Observer.Led(_self, "", _promised);
+        Follow(_self);
+        OnTick(leading);
+    }
+
+    /// <summary>While the pipeline has room: first what phase 1 found, then what waits.</summary>
+    private void ProposeWaiting(Leading leading)
+    {
+        var slots = leading.Slots;
+        while (slots.Open < Classic.Pipeline && CanVote(slots.Last + 1)
+            && (slots.HasRecovered ? leading.Found.Choose(slots.Last + 1) : TakeWaiting(slots.Open)) is { } batch)
+        {
+            var entry = new LogEntry(slots.Propose(batch, asked: null, Now), _promised, batch);
+            leading.Found.DropTo(entry.Slot);
+            _context.Links.Broadcast(new Accept(_self, _promised, entry.Slot, slots.Decided, batch));
+            _log.Write(entry, new Vote(entry, Offered: null));
+        }
+
+        // The count by which a slot is recovered holds for one set of voters, and a joint epoch has two.
+        if (!slots.HasRecovered && _waiting.IsEmpty && !_context.Epoch.IsJoint
+            && leading.Contact >= _options.FastQuorum && _contention.IsCalm(Now))
+        {
+            _open.Opened = new Open(_self, _promised, slots.Last + 1, _log.Decided);
+            _open.MarkTaken(slots.Last);
+            _context.Observer.Opened(_self, "", _promised, slots.Last + 1);
+            Announce(leading);
+        }
+    }
+
+    private void OnAccepted(Accepted accepted)
+    {
+        if (_term is not Leading { Slots: var slots } leading || accepted.Ballot != _promised
+            || !slots.Vote(accepted.Slot, _context.Quorums.IndexOf(accepted.From)))
+        {
+            return;
+        }
+
+        while (slots.TakeDecided(out _, out _, out _))
+        {
+            _classic.Add();
+        }
+
+        DecideClassic(slots.Decided);
+        Fill();
+        if (slots.Open == 0)
+        {
+            Announce(leading);
+        }
+    }
+
+    /// <summary>Tells what is decided, and whether the ballot is open.</summary>
+    private void Announce(Leading leading) => _context.Links.Broadcast(_open.Opened is { } open
+        ? open with { Decided = _log.Decided }
+        : new Commit(_self, _promised, leading.Slots.Decided, _fresh.Slot));
+
+    private void OnTick(Leading leading)
+    {
+        var now = Now;
+        if (!IsOpen || _open.Taken <= _log.Decided || leading.Slots.Open > 0)
+        {
+            leading.Awaited = default;
+        }
+        else if (leading.Awaited.Slot <= _log.Decided)
+        {
+            leading.Awaited = (_log.Decided + 1, now);
+        }
+        else if (now - leading.Awaited.Since >= Patience)
+        {
+            Close(_stalls);
+            return;
+        }
+
+        Detector.Tell(new Beat(_promised));
+        Announce(leading);
+        SendAgain(leading.Slots, now);
+        Fill();
+    }
+
+    private void SendAgain(Phase2 slots, TimeSpan now)
+    {
+        var others = VoteSet.All(_context.Members.Length).Without(_index);
+        for (var slot = 0L; slots.TryFindSilent(slot + 1, now - Patience, now, out slot, out var batch, out var votes);)
+        {
+            foreach (var member in others.Except(votes))
+            {
+                _context.Links.Send(_context.Members[member], new Accept(_self, _promised, slot, slots.Decided, batch));
+            }
+        }
+    }
+
+    private void OnContact(Leading leading, ContactChanged changed)
+    {
+        (leading.Contact, _roundTrip) = (changed.Members.Count, changed.RoundTrip);
+        if (leading.Contact < _options.FastQuorum)
+        {
+            Close(_stalls);
+        }
+
+        Fill();
+    }
+
+    private void OnUnsettled(Unsettled unsettled)
+    {
+        if (unsettled.Ballot == _promised)
+        {
+            _open.MarkTaken(unsettled.Slot);
+        }
+    }
+
+    /// <summary>Ends the ballot, if it is open and this replica coordinates it.</summary>
+    private void Close(RoleCounter reason)
+    {
+        if (_term is Leading && _open.Opened is { } open)
+        {
+            reason.Add();
+            _contention.Closed(_log.Decided + 1 - open.FirstSlot, Now);
+            Stand();
+        }
+    }
+
+    private sealed class Leading(Phase2 slots, ReportedVotes found) : Term
+    {
+        /// <summary>Those that the coordinator fills itself.</summary>
+        public Phase2 Slots { get; } = slots;
+
+        public ReportedVotes Found { get; } = found;
+
+        /// <summary>How many have acknowledged a heartbeat of this ballot lately.</summary>
+        public int Contact { get; set; }
+
+        /// <summary>The open slot that holds up the log; 0 when none does.</summary>
+        public (long Slot, TimeSpan Since) Awaited { get; set; }
+    }
+}

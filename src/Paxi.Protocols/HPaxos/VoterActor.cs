@@ -1,0 +1,239 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Detector;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Rounds;
+using Paxi.Protocols.Paxos;
+
+namespace Paxi.Protocols.HPaxos;
+
+/// <summary>
+/// Proposer, acceptor and, when elected, coordinator. They are one actor because an offer is its proposer's own vote:
+/// no other offer may come between the choice of a slot and that vote.
+/// </summary>
+internal sealed partial class VoterActor : UntypedActor, IWithTimers
+{
+    private readonly ReplicaContext _context;
+    private readonly HPaxosOptions _options;
+    private readonly ReplicaId _self;
+    private readonly int _index;
+    private readonly Random _random;
+    private readonly LogKeeper _log;
+    private readonly WaitingBatches _waiting;
+    private readonly Contention _contention;
+    private readonly RoleCounter _fast;
+    private readonly RoleCounter _classic;
+    private readonly RoleCounter _collisions;
+    private readonly RoleCounter _stalls;
+    private readonly RoleCounter _refused;
+    private readonly ILoggingAdapter _logger = Context.GetLogger();
+
+    /// <summary>Where requests go that are not offered; null while nobody is known.</summary>
+    private ReplicaId? _coordinator;
+    private TimeSpan _proposedAt;
+    private bool _isFlushQueued;
+
+    public VoterActor(ReplicaContext context, HPaxosOptions options)
+    {
+        (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
+        _random = context.Random(HPaxosProtocol.Role);
+        _log = LogKeeper.Open(context, options.Log);
+        _promised = Ballot.Max(PaxosJournal.ReadPromised(context.Store), _log.HighestBallot);
+        _open = new OpenSlots(_log.Decided, options.FastQuorum);
+        _waiting = new WaitingBatches(Classic.MaxWaiting, Classic.MaxWait, Classic.MaxBatchCommands, Classic.MaxBatchBytes);
+        _contention = new Contention(options.ReopenAfter);
+        _fast = new RoleCounter(HPaxosMetrics.Fast, _self);
+        _classic = new RoleCounter(HPaxosMetrics.Classic, _self);
+        _collisions = new RoleCounter(HPaxosMetrics.Collisions, _self);
+        _stalls = new RoleCounter(HPaxosMetrics.Stalls, _self);
+        _refused = new RoleCounter(HPaxosMetrics.Refused, _self);
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private PaxosOptions Classic => _options.Classic;
+
+    private IActorRef Gateway => field ??= _context.Role(KernelRoles.Gateway);
+
+    private IActorRef Detector => field ??= _context.Role(KernelRoles.Detector);
+
+    private IActorRef Learner => field ??= _context.Role(HPaxosProtocol.Log.Learner);
+
+    public static Props Props(ReplicaContext context, HPaxosOptions options) =>
+        Akka.Actor.Props.Create(() => new VoterActor(context, options));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Propose propose:
+                OnPropose(propose);
+                break;
+            case Flush:
+                _isFlushQueued = false;
+                Fill();
+                break;
+            case Persisted { Token: Vote vote }:
+                OnWritten(vote);
+                break;
+            case Offer offer when IsMember(offer.From) && IsSane(offer.Ballot.Owner, offer.Ballot) && offer.Slot > 0:
+                OnOffer(offer);
+                break;
+            case Voted voted when IsMember(voted.From):
+                OnVoted(voted);
+                break;
+            case Accept accept when IsSane(accept.From, accept.Ballot) && accept.Slot > 0:
+                OnAccept(accept);
+                break;
+            case Accepted accepted when IsMember(accepted.From):
+                OnAccepted(accepted);
+                break;
+            case Commit commit when IsSane(commit.From, commit.Ballot):
+                OnCommit(commit);
+                break;
+            case Open open when IsSane(open.From, open.Ballot) && open.FirstSlot > 0:
+                OnOpen(open);
+                break;
+            case Unsettled unsettled when IsMember(unsettled.From):
+                OnUnsettled(unsettled);
+                break;
+            case ReadQuery query when IsMember(query.From):
+                _context.Links.Send(query.From, new ReadAnswer(_self, query.Round, HighestLiveVote()));
+                break;
+            case OwnerQuery:
+                Sender.Tell(new OwnerAnswer(IsOpen ? _self : _coordinator, _promised));
+                break;
+            case StatusQuery:
+                Sender.Tell(Status());
+                break;
+            case var _ when HandleElection(message) || HandleLog(message):
+                break;
+            case Actors.Wire.IWireMessage or HeartbeatHeard:
+                _refused.Add();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void OnPropose(Propose propose)
+    {
+        if (_term is null && (!IsOpen || _isInstalling))
+        {
+            SendTo(_coordinator, propose.Batch);
+            return;
+        }
+
+        if (IsOpen && propose.Hops == 1 && propose.Asked != _self && IsMember(propose.Asked))
+        {
+            // It has crossed the news that the ballot is open. Offered here it would collide with its sender's next.
+            SendTo(propose.Asked, propose.Batch);
+            return;
+        }
+
+        _contention.Asked(propose.Asked, isBusy: !_waiting.IsEmpty || _term is Leading { Slots.Open: > 0 }, Now);
+        Enqueue(propose.Batch);
+    }
+
+    private void Enqueue(Batch batch)
+    {
+        if (!_waiting.TryAdd(batch, Now))
+        {
+            Gateway.Tell(new ProposalRefused(batch, RefusalReason.Overloaded, null));
+        }
+        else if (!_isFlushQueued)
+        {
+            // Behind all that is in the mailbox, so that what came together takes one slot.
+            _isFlushQueued = true;
+            Self.Tell(Flush.Instance);
+        }
+    }
+
+    /// <summary>For a batch that was never proposed. With nobody to send it to, the gateway holds it.</summary>
+    private void SendTo(ReplicaId? replica, Batch batch) =>
+        Gateway.Tell(new ProposalRefused(batch, RefusalReason.NoLeader, replica));
+
+    private void SendWaitingOn()
+    {
+        while (!_waiting.IsEmpty)
+        {
+            SendTo(_coordinator, _waiting.Take());
+        }
+    }
+
+    private void Fill()
+    {
+        if (IsOpen)
+        {
+            OfferWaiting();
+        }
+        else if (_term is Leading leading)
+        {
+            ProposeWaiting(leading);
+        }
+    }
+
+    /// <summary>The batch for another slot, beside so many under way; null when there is none, or not yet.</summary>
+    private Batch? TakeWaiting(int underWay)
+    {
+        if (_waiting.IsEmpty)
+        {
+            return null;
+        }
+
+        var now = Now;
+        var wait = Pacing.Wait(underWay == 0, _waiting.IsFullBatch, _proposedAt, Classic.Pace, now);
+        if (wait == TimeSpan.Zero)
+        {
+            _proposedAt = now;
+            return _waiting.TakeJoined();
+        }
+
+        if (!Timers.IsTimerActive(Flush.Instance))
+        {
+            Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);
+        }
+
+        return null;
+    }
+
+    private void Follow(ReplicaId? coordinator)
+    {
+        _coordinator = coordinator;
+        Gateway.Tell(new LeaderChanged(coordinator, _promised));
+    }
+
+    private bool IsMember(ReplicaId id) => _context.Quorums.IndexOf(id) >= 0;
+
+    private bool IsSane(ReplicaId from, Ballot ballot) =>
+        ballot.Owner == from && IsMember(from) && ballot.Counter is > 0 and < Ballot.LargestCounter;
+
+    private RoleStatus Status() => new(HPaxosProtocol.Role,
+    [
+        new("state", _term is Preparing ? "phase 1" : IsOpen ? "fast" : "classic"),
+        new("promised", _promised.ToString()),
+        new("decided", _log.Decided.ToString(CultureInfo.InvariantCulture)),
+        new("last", _log.Last.ToString(CultureInfo.InvariantCulture)),
+        new("truncated", _log.Truncated.ToString(CultureInfo.InvariantCulture)),
+        new("waiting", _waiting.Commands.ToString(CultureInfo.InvariantCulture)),
+        new("fast", _fast.ToString()),
+        new("classic", _classic.ToString()),
+        new("collisions", _collisions.ToString()),
+        new("stalls", _stalls.ToString()),
+        new("refused", _refused.ToString()),
+    ]);
+
+    private sealed record Flush : INoSerializationVerificationNeeded
+    {
+        public static readonly Flush Instance = new();
+    }
+}
