@@ -2,6 +2,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Protocols.Abd;
 using Paxi.Protocols.Chain;
 using Paxi.Protocols.EPaxos;
+using Paxi.Protocols.HPaxos;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.Protocols.WPaxos;
@@ -21,6 +22,7 @@ public static class ProtocolList
         new AbdProtocol(),
         new ChainProtocol(),
         new EPaxosProtocol(),
+        new HPaxosProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>
