@@ -37,6 +37,11 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
             var quorum = votes?.HasFastVotes == true ? "phase-2 quorum (in a fast ballot: fast quorum)" : "phase-2 quorum";
             Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but no {quorum} has voted for it in one ballot and epoch");
         }
+        else if (votes.FastChosenBeside(batch, book, log) is { } other)
+        {
+            // Often nobody learns of it: the votes are overtaken by the next ballot.
+            Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but a fast quorum has voted for {other}");
+        }
     }
 
     private sealed class Slot
@@ -60,6 +65,19 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
             }
 
             _ballots.Add((epoch, ballot, batch, VoteSet.Empty.With(member), isFast));
+        }
+
+        public BatchView? FastChosenBeside(BatchView batch, EpochBook book, string log)
+        {
+            foreach (var known in _ballots)
+            {
+                if (known.IsFast && known.Batch != batch && FastBallots.IsQuorum(book.QuorumsOf(known.Epoch, log), known.Votes))
+                {
+                    return known.Batch;
+                }
+            }
+
+            return null;
         }
 
         public bool IsChosen(BatchView batch, EpochBook book, string log)
