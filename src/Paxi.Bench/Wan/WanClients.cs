@@ -36,6 +36,11 @@ internal sealed class WanClients
         _begun = _cluster.World.NowTicks;
         for (var region = 0; region < _regions.Length; region++)
         {
+            if (_settings.AskingRegion is { } asking && asking != region)
+            {
+                continue;
+            }
+
             if (_settings.Rate is { } rate)
             {
                 var random = _random.Fork(_settings.Matrix.Regions[region]);

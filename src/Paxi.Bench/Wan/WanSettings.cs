@@ -22,6 +22,9 @@ public sealed record WanSettings
     /// <summary>Clients in each region, each with one operation under way; each asks a replica of its region first.</summary>
     public int Clients { get; init; } = 20;
 
+    /// <summary>The only region, from 0, whose clients ask; null: those of all do.</summary>
+    internal int? AskingRegion { get; init; }
+
     /// <summary>Operations a second in each region, as a Poisson process, their latency from when they were due; null: closed loops.</summary>
     public double? Rate { get; init; }
 
