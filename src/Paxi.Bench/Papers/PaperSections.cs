@@ -12,6 +12,7 @@ public static class PaperSections
         new("chains", "Chain replication and CRAQ in a local network", Chains.Run),
         new("epaxos", "EPaxos over five regions: the fast path, and the tail beside Multi-Paxos", EPaxosLatencies.Run),
         new("leaderless", "EPaxos beside WPaxos and HPaxos: conflict and locality", LeaderlessComparison.Run),
+        new("hpaxos", "HPaxos, composite matrix, five regions of one replica", FastQuorums.Run),
         new("locality", "Locality", Locality.Static),
         new("conflict", "Conflict, the hot key in Ohio", Conflicts.Run),
         new("shifting", "Shifting locality", Locality.Shifting),
