@@ -38,6 +38,12 @@ public interface IReplicaObserver
     /// <summary>An acceptor's vote is durable.</summary>
     void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch);
 
+    /// <summary>
+    /// A batch is durable at an acceptor that does not know its slot yet. For a protocol whose phase 1 can work the slot
+    /// out: there it counts as a vote of this ballot, in a slot above <paramref name="after"/>.
+    /// </summary>
+    void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, Batch batch) { }
+
     /// <summary>A replica has won phase 1 and leads.</summary>
     void Led(ReplicaId replica, string log, Ballot ballot);
 

@@ -48,6 +48,9 @@ public abstract class Check
     /// <summary>An acceptor's vote is durable.</summary>
     public virtual void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) { }
 
+    /// <summary>A batch is durable at an acceptor, for a slot above <paramref name="after"/> that it does not know yet.</summary>
+    public virtual void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) { }
+
     /// <summary>A replica has won phase 1 and leads.</summary>
     public virtual void Led(ReplicaId replica, string log, Ballot ballot) { }
 

@@ -131,6 +131,17 @@ public sealed partial class CheckSuite
         }
     }
 
+    /// <inheritdoc cref="Check.Witnessed"/>
+    public void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, Batch batch)
+    {
+        CountStep();
+        var view = BatchView.Of(batch);
+        foreach (var check in _checks)
+        {
+            check.Witnessed(replica, log, after, ballot, view);
+        }
+    }
+
     /// <inheritdoc cref="Check.Led"/>
     public void Led(ReplicaId replica, string log, Ballot ballot)
     {

@@ -9,6 +9,7 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 {
     private readonly Dictionary<(string Log, long Slot), Slot> _slots = [];
     private readonly FastBallots _fast = new();
+    private readonly Dictionary<(string Log, BatchView Batch), List<(long Epoch, Ballot Ballot, long After, int Member)>> _witnesses = [];
 
     public override string Name => "decided by a quorum";
 
@@ -30,9 +31,19 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
         }
     }
 
+    public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch)
+    {
+        var epoch = book.EpochOf(replica);
+        if (book.QuorumsOf(epoch, log).IndexOf(replica) is >= 0 and var member)
+        {
+            _witnesses.TryAdd((log, batch), []);
+            _witnesses[(log, batch)].Add((epoch, ballot, after, member));
+        }
+    }
+
     public override void Decided(ReplicaId replica, string log, long slot, BatchView batch)
     {
-        if (!_slots.TryGetValue((log, slot), out var votes) || !votes.IsChosen(batch, book, log))
+        if (!_slots.TryGetValue((log, slot), out var votes) || !(votes.IsChosen(batch, book, log) || IsChosenWithWitness(votes, log, slot, batch)))
         {
             var quorum = votes?.HasFastVotes == true ? "phase-2 quorum (in a fast ballot: fast quorum)" : "phase-2 quorum";
             Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but no {quorum} has voted for it in one ballot and epoch");
@@ -43,6 +54,11 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
             Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but a fast quorum has voted for {other}");
         }
     }
+
+    /// <summary>One witness may stand in for one vote.</summary>
+    private bool IsChosenWithWitness(Slot votes, string log, long slot, BatchView batch) =>
+        _witnesses.TryGetValue((log, batch), out var witnesses) && witnesses.Exists(witness => witness.After < slot
+            && book.QuorumsOf(witness.Epoch, log).IsPhase2Quorum(votes.For(witness.Epoch, witness.Ballot, batch).With(witness.Member)));
 
     private sealed class Slot
     {
@@ -79,6 +95,9 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 
             return null;
         }
+
+        public VoteSet For(long epoch, Ballot ballot, BatchView batch) =>
+            _ballots.Find(known => known.Ballot == ballot && known.Epoch == epoch && known.Batch == batch).Votes;
 
         public bool IsChosen(BatchView batch, EpochBook book, string log)
         {

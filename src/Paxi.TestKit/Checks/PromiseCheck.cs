@@ -27,6 +27,9 @@ public sealed class PromiseCheck : Check
         }
     }
 
+    public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) =>
+        Accepted(replica, log, after + 1, ballot, batch);
+
     public override void LostDisk(ReplicaId replica)
     {
         foreach (var known in _promised.Keys.Where(known => known.Replica == replica).ToArray())

@@ -67,6 +67,14 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
+    public void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, Batch batch)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Checks.Witnessed(replica, log, after, ballot, batch);
+        }
+    }
+
     public void Led(ReplicaId replica, string log, Ballot ballot)
     {
         if (!system.IsDead)

@@ -31,6 +31,9 @@ internal sealed class Narrator : Check
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) =>
         _lines.Add(() => $"{replica} votes in {ballot} for slot {Number(slot)}{In(log)}: {Show(batch)}");
 
+    public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) =>
+        _lines.Add(() => $"{replica} holds in {ballot} for a slot after {Number(after)}{In(log)}: {Show(batch)}");
+
     public override void Led(ReplicaId replica, string log, Ballot ballot) => Note($"{replica} leads in {ballot}{In(log)}");
 
     public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) =>
