@@ -35,6 +35,9 @@ public interface IProtocol
     /// <summary>True when every replica proposes what it is asked, false when the gateway passes blocks on to the one that leads.</summary>
     bool ProposesAnywhere { get; }
 
+    /// <summary>True when nothing is decided while nobody leads: a replica that knows no leader is neither ready nor well.</summary>
+    bool NeedsLeader => !ProposesAnywhere;
+
     /// <summary>True when a client stays with the replica that it asked although another one served it, false when it asks that one next.</summary>
     /// <param name="settings">The section <c>paxi</c>, with defaults.</param>
     bool KeepsClients(Config settings) => ProposesAnywhere;

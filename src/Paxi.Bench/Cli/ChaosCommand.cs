@@ -97,5 +97,5 @@ internal static class ChaosCommand
     private static string DefaultFor(LocalSpec spec) => string.Create(CultureInfo.InvariantCulture,
         $"{spec.Load.Seconds * KillAt:0.###}s kill {(HasLeader(spec) ? FaultTarget.Leader : FaultTarget.Owner)}; {spec.Load.Seconds * RestartAt:0.###}s restart");
 
-    private static bool HasLeader(LocalSpec spec) => !Protocols.ProtocolList.Find(spec.Algorithm).ProposesAnywhere;
+    private static bool HasLeader(LocalSpec spec) => Protocols.ProtocolList.Find(spec.Algorithm).NeedsLeader;
 }

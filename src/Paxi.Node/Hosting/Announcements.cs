@@ -37,7 +37,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         output.Highlight((seen.Leader, needsLeader) switch
         {
-            (_, false) when deployment.Protocol.ProposesAnywhere => $"ready after {time} s: every replica proposes",
+            (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
             (null, false) => $"ready after {time} s",
             ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Running} agree")}",
             _ => $"after {time} s no leader is agreed on{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",

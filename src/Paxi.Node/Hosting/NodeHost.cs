@@ -57,7 +57,7 @@ public static class NodeHost
         {
             await StartAsync(nodes, deployment.Settings, cancellation);
             // A replica without a vote hears no leader.
-            var needsLeader = first is null && !deployment.Protocol.ProposesAnywhere;
+            var needsLeader = first is null && deployment.Protocol.NeedsLeader;
             var seen = await WaitAsync(nodes, needsLeader, cancellation);
             announce.Ready(seen, needsLeader && !nodes.All(static node => node.HasNoVote), clock.Elapsed);
             announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);

@@ -192,7 +192,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var client = Client(system, transport, "client", [_self.Id, .. settings.Ids.Where(id => id != _self.Id)], own);
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
-            _self.Id, settings.Algorithm, _deployment.Protocol.ProposesAnywhere, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
+            _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
         _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync);
     }
 
