@@ -1,0 +1,46 @@
+
+namespace Paxi.Protocols.SDPaxos;
+
+/// <summary>What came before it can be used, by number; bounded in items and in bytes.</summary>
+internal class Backlog<T>
+    where T : class
+{
+    public const int MostItems = 4096;
+    public const long MostBytes = 16 << 20;
+
+    private readonly SortedList<long, (T Item, int Bytes)> _items = [];
+    private long _bytes;
+
+    public int Count => _items.Count;
+
+    /// <summary>The one of the lowest number; null when there is none.</summary>
+    public T? First => Count > 0 ? _items.GetValueAtIndex(0).Item : null;
+
+    public T? Find(long number) => _items.TryGetValue(number, out var found) ? found.Item : null;
+
+    /// <summary>In place of another of that number. Past the bounds the highest go: they are needed last.</summary>
+    public void Put(long number, T item, int bytes)
+    {
+        _bytes += bytes - (_items.TryGetValue(number, out var before) ? before.Bytes : 0);
+        _items[number] = (item, bytes);
+        while (Count > MostItems || _bytes > MostBytes)
+        {
+            RemoveAt(Count - 1);
+        }
+    }
+
+    /// <summary>Forgets everything up to and with that number.</summary>
+    public void DropTo(long number)
+    {
+        while (Count > 0 && _items.GetKeyAtIndex(0) <= number)
+        {
+            RemoveAt(0);
+        }
+    }
+
+    private void RemoveAt(int place)
+    {
+        _bytes -= _items.GetValueAtIndex(place).Bytes;
+        _items.RemoveAt(place);
+    }
+}

@@ -1,0 +1,196 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Detector;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
+
+namespace Paxi.Protocols.SDPaxos;
+
+/// <content>Which view this replica is in: promises, the leases that hold them up, and the sync of a change of members.</content>
+internal sealed partial class OrdererActor
+{
+    private Ballot _promised;
+
+    /// <summary>How often the promised view was entered.</summary>
+    private long _runs;
+    private Grant _grant = new(null, TimeSpan.MinValue);
+
+    /// <summary>The highest request that waits for the end of a lease.</summary>
+    private ViewRequest? _deferred;
+
+    private bool HandlePromise(object message)
+    {
+        switch (message)
+        {
+            case HeartbeatHeard heard:
+                OnHeartbeat(heard);
+                break;
+            case Persisted { Token: HeartbeatHeard heard }:
+                OnHeartbeat(heard);
+                break;
+            case Persisted { Token: View view }:
+                view.IsEntered = true;
+                Fill();
+                break;
+            case ViewRequest request:
+                OnViewRequest(request);
+                break;
+            case Persisted { Token: ViewRequest request }:
+                AnswerRequest(request);
+                break;
+            case LeaseEnded when _deferred is { } deferred:
+                _deferred = null;
+                OnViewRequest(deferred);
+                break;
+            case SyncQuery query when _view is { Barrier: > 0 } view:
+                // Votes do not bound what witnesses helped to decide; the barrier of a view of this epoch does.
+                _context.Links.Send(query.From, new SyncAnswer(_self, query.Round, Math.Max(view.Barrier, _log.Decided), _promised));
+                break;
+            case DurableQuery query when _log.Decided >= query.Slot:
+                Raise(query.Promised);
+                Persist([SDPaxosJournal.Promised(_promised, _runs)], new DurableTo(query.Slot));
+                break;
+            case Persisted { Token: DurableTo durable }:
+                _context.Role(SDPaxosProtocol.Log.Sync).Tell(durable);
+                break;
+            default:
+                return message is SyncQuery or DurableQuery or LeaseEnded;
+        }
+
+        return true;
+    }
+
+    /// <summary>Somebody speaks in a view, so its sequencer was elected. Null when this replica has no part in it.</summary>
+    private View? Join(ReplicaId from, Ballot ballot)
+    {
+        if (!Admits(from, ballot))
+        {
+            return null;
+        }
+
+        // An own view that it has left, or had before a restart, is over.
+        return _view?.Ballot == ballot ? _view : ballot.Owner == _self ? null : Enter(ballot);
+    }
+
+    private bool Admits(ReplicaId from, Ballot ballot)
+    {
+        if (_index < 0 || !IsMember(from) || !IsMember(ballot.Owner) || ballot.Counter is 0 or >= Ballot.LargestCounter)
+        {
+            _refused.Add();
+            return false;
+        }
+
+        if (ballot < _promised && from == ballot.Owner)
+        {
+            _context.Links.Send(from, new ViewReject(_self, _promised));
+        }
+
+        return ballot >= _promised;
+    }
+
+    private View Enter(Ballot ballot)
+    {
+        Raise(ballot);
+        var view = _view = new View(ballot, _context.Quorums, _index, _runs++);
+        Persist([SDPaxosJournal.Promised(ballot, _runs)], view);
+        if (_hasWitnesses && _witness.Place is { } place && place.View == ballot)
+        {
+            Resume(view, place);
+        }
+
+        return view;
+    }
+
+    /// <summary>In memory; the caller writes it.</summary>
+    private void Raise(Ballot ballot)
+    {
+        if (ballot <= _promised)
+        {
+            return;
+        }
+
+        (_promised, _runs) = (ballot, 0);
+        if (_office?.Ballot < ballot)
+        {
+            StepDown(lost: false);
+        }
+
+        LeaveView();
+        TellSequencer(Ballot.Zero);
+        Detector.Tell(GiveWay.Instance);
+    }
+
+    private void OnHeartbeat(HeartbeatHeard heard)
+    {
+        if (Join(heard.From, heard.Ballot) is not { } view)
+        {
+            return;
+        }
+
+        if (!view.IsEntered)
+        {
+            // Whoever starts with an empty journal takes it that it has granted nothing.
+            Persist([], heard);
+            return;
+        }
+
+        if (_options.HasLeases)
+        {
+            _grant = new Grant(heard.From, Now + _options.LeaseDuration);
+        }
+
+        Detector.Tell(new Acknowledge(heard.From, heard.Ballot, heard.Number));
+    }
+
+    private void OnViewRequest(ViewRequest request)
+    {
+        if (request.From != request.View.Owner || request.FirstSlot < 1)
+        {
+            _refused.Add();
+            return;
+        }
+
+        if (!Admits(request.From, request.View))
+        {
+            return;
+        }
+
+        var now = Now;
+        if (now < _grant.Until && request.From != _grant.To)
+        {
+            _deferred = _deferred?.View > request.View ? _deferred : request;
+            Timers.StartSingleTimer(LeaseEnded.Instance, LeaseEnded.Instance, _grant.Until - now);
+            return;
+        }
+
+        Raise(request.View);
+        Persist([SDPaxosJournal.Promised(_promised, _runs)], request);
+    }
+
+    private void AnswerRequest(ViewRequest request)
+    {
+        _context.Observer.Promised(_self, "", request.View);
+        if (!Admits(request.From, request.View))
+        {
+            return;
+        }
+
+        var entries = _log.Read(request.FirstSlot, long.MaxValue, LogKeeper.ChunkBytes);
+        var isLast = entries.Count == 0 || entries[^1].Slot >= _log.Last;
+        _context.Links.Send(request.From, new ViewVote(
+            _self, request.View, request.FirstSlot, isLast, _log.Truncated, _log.Decided, entries, isLast ? _witness.Testify() : null));
+        if (!isLast)
+        {
+            // The candidate needs another round trip.
+            Detector.Tell(GiveWay.Instance);
+        }
+    }
+
+    /// <summary>The last lease that was granted: until then nobody else is promised a view.</summary>
+    private sealed record Grant(ReplicaId? To, TimeSpan Until);
+
+    private sealed record LeaseEnded : INoSerializationVerificationNeeded
+    {
+        public static readonly LeaseEnded Instance = new();
+    }
+}

@@ -1,0 +1,247 @@
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Detector;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.Paxos;
+
+namespace Paxi.Protocols.SDPaxos;
+
+/// <summary>
+/// A replica of SDPaxos: owner of its clients' commands, voter, and at times the sequencer; a file each. They are one actor
+/// because all go by the same place in the ordering log, and a command then costs no turns between them.
+/// </summary>
+internal sealed partial class OrdererActor : UntypedActor, IWithTimers
+{
+    private static readonly Meter Meter = new("Paxi");
+
+    private static readonly Counter<long> Refused =
+        Meter.CreateCounter<long>("paxi.sdpaxos.refused", "{message}", "Messages of strangers, or that no correct peer sends");
+
+    private static readonly Counter<long> Elections =
+        Meter.CreateCounter<long>("paxi.sdpaxos.elections", "{election}", "Times that a replica asked for a view");
+
+    private static readonly Counter<long> Resent =
+        Meter.CreateCounter<long>("paxi.sdpaxos.resent", "{message}", "Commands and orders sent again");
+
+    private readonly ReplicaContext _context;
+    private readonly PaxosOptions _options;
+    private readonly ReplicaId _self;
+    private readonly int _index;
+    private readonly RoleCounter _refused;
+    private readonly RoleCounter _elections;
+    private readonly RoleCounter _resent;
+    private readonly ILoggingAdapter _logger = Context.GetLogger();
+    private LogKeeper _log = null!;
+
+    /// <summary>The promised view, once its sequencer is known to be elected; else null.</summary>
+    private View? _view;
+
+    public OrdererActor(ReplicaContext context, PaxosOptions options)
+    {
+        (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
+        (_refused, _elections, _resent) = (new(Refused, _self), new(Elections, _self), new(Resent, _self));
+        _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
+        _hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
+        _twoDecide = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private IActorRef Learner => field ??= _context.Role(SDPaxosProtocol.Log.Learner);
+
+    private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
+
+    private IActorRef Detector => _context.Role(KernelRoles.Detector);
+
+    public static Props Props(ReplicaContext context, PaxosOptions options) =>
+        Akka.Actor.Props.Create(() => new OrdererActor(context, options));
+
+    protected override void PreStart()
+    {
+        _log = LogKeeper.Open(_context, LogOptions.Create(_context.Settings, SDPaxosProtocol.Log));
+        _witness = new Witness(_context.Store);
+        (_promised, _runs) = SDPaxosJournal.ReadPromised(_context.Store);
+        if (!_promised.IsZero && _options.HasLeases)
+        {
+            // Grants are not written down: it may have given one just before it went down.
+            _grant = _context.KeptFromLastEpoch<Grant>(nameof(Grant)) ?? new Grant(null, Now + _options.LeaseDuration);
+        }
+    }
+
+    protected override void PostStop() => _context.KeepForNextEpoch(nameof(Grant), _grant);
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case IViewMessage said:
+                OnViewMessage(said);
+                break;
+            case Persisted { Token: Voted voted }:
+                OnVoted(voted);
+                break;
+            case Persisted { Token: Holding holding }:
+                OnHeld(holding);
+                break;
+            case Propose propose:
+                OnPropose(propose.Batch);
+                break;
+            case Flush:
+                _flushQueued = false;
+                Fill();
+                break;
+            case ReadRequests reads:
+                OnReads(reads);
+                break;
+            case Tick:
+                OnTick();
+                break;
+            case RolesStarted:
+                _log.Handle(message);
+                Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
+                Watch();
+                break;
+            case OwnerQuery:
+                Sender.Tell(new OwnerAnswer(KnownSequencer, _known));
+                break;
+            case StatusQuery:
+                Sender.Tell(Status());
+                break;
+            case CatchUp { FirstSlot: < 1 }:
+                _refused.Add();
+                break;
+            case var _ when HandlePromise(message) || HandleElection(message):
+                break;
+            case var _ when _log.Handle(message):
+                OnCaughtUp();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void OnViewMessage(IViewMessage message)
+    {
+        if (Join(message.From, message.View) is not { } view)
+        {
+            return;
+        }
+
+        var member = _context.Quorums.IndexOf(message.From);
+        switch (message)
+        {
+            case CAccept command when member != view.Sequencer:
+                OnCommand(view, member, command);
+                break;
+            case OAccept order when member == view.Sequencer && IsMember(order.Owner)
+                && (order.Turns.IsEmpty || order.Turns.Length == _context.Members.Length):
+                OnOrder(view, order);
+                break;
+            case OAck ack:
+                view.Count(member, ack.Slot);
+                break;
+            case CAck ack when member != view.Sequencer:
+                view.WitnessedIndex = Math.Max(view.WitnessedIndex, ack.Index);
+                view.Count(member, ack.Slot);
+                break;
+            case OCommit commit when member == view.Sequencer:
+                OnCommit(view, commit);
+                break;
+            case Missing missing when _office is Sequencing sequencing:
+                OnMissing(sequencing, missing);
+                break;
+            default:
+                _refused.Add();
+                break;
+        }
+
+        Decide(view);
+    }
+
+    private void OnTick()
+    {
+        switch (_office)
+        {
+            case Sequencing sequencing:
+                Detector.Tell(new Beat(sequencing.Ballot));
+                Announce(sequencing);
+                break;
+            case Campaigning campaigning when Now >= campaigning.Deadline:
+                StepDown(lost: true);
+                break;
+            case Campaigning campaigning:
+                AskVoters(campaigning, _options.RetransmitInterval + _roundTrip);
+                break;
+            default:
+                break;
+        }
+
+        if (_view is { } view)
+        {
+            // A learner passes over what it is handed while it installs a snapshot.
+            Learner.Tell(new CommitSeen(_log.Decided, view.Ballot.Owner));
+            SendAgain();
+        }
+    }
+
+    /// <summary>The log may have got slots that were decided without this replica.</summary>
+    private void OnCaughtUp()
+    {
+        if (_office is Campaigning campaigning && _log.Decided >= campaigning.Phase1.First)
+        {
+            campaigning.Phase1.MoveTo(_log.Decided);
+            campaigning.Deadline = Now + ElectionPatience;
+            AskVoters(campaigning, TimeSpan.Zero);
+        }
+        else if (_office is Sequencing sequencing && _log.Decided > sequencing.View.Ordered)
+        {
+            StepDown(lost: false);
+        }
+        else if (_view is { } view)
+        {
+            VoteOn(view);
+            Decide(view);
+        }
+    }
+
+    private void Persist(JournalWrite[] writes, object token) => _context.Journal.Tell(new Persist(writes, token), Self);
+
+    private bool IsMember(ReplicaId id) => _context.Quorums.IndexOf(id) >= 0;
+
+    private RoleStatus Status()
+    {
+        static string Show(long number) => number.ToString(CultureInfo.InvariantCulture);
+        return new RoleStatus(SDPaxosProtocol.Role,
+        [
+            new("state", _office switch { Sequencing => "sequencing", Campaigning => "view change", _ => "following" }),
+            new("view", _promised.ToString()),
+            new("ordered", Show(_view?.Ordered ?? 0)),
+            new("decided", Show(_log.Decided)),
+            new("truncated", Show(_log.Truncated)),
+            new("pipeline", Show(Open)),
+            new("waiting", Show(_waiting.Commands)),
+            new("proposed", Show(_proposed)),
+            new("by_witness", Show(_byWitness)),
+            new("held", Show(_witness.Held.Count())),
+            new("lease", _office is Sequencing sequencing && Now < sequencing.LeaseUntil ? "held" : "none"),
+            new("elections", _elections.ToString()),
+            new("resent", _resent.ToString()),
+            new("refused", _refused.ToString()),
+        ]);
+    }
+
+    private sealed record Tick : INoSerializationVerificationNeeded
+    {
+        public static readonly Tick Instance = new();
+    }
+}

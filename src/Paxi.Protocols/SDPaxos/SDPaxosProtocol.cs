@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Detector;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.Paxos;
+
+namespace Paxi.Protocols.SDPaxos;
+
+/// <summary>
+/// SDPaxos (Zhao et al., SoCC 2018): every replica replicates its own commands, and a sequencer orders them.
+/// <see cref="CAccept"/>'s file has the protocol.
+/// </summary>
+public sealed class SDPaxosProtocol : IProtocol
+{
+    /// <summary>The role that has the command logs and the ordering log.</summary>
+    internal const string Role = "orderer";
+
+    internal static readonly LogRoles Log = new(Keeper: Role);
+
+    public string Name => "sdpaxos";
+
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Any], Transactions: true);
+
+    public IReadOnlyList<RoleDefinition> Roles { get; } =
+    [
+        new(KernelRoles.Detector, static context => DetectorActor.Props(context, Detector(Options(context)))),
+        new(Role, static context => OrdererActor.Props(context, Options(context))),
+        Log.DefineLearner(),
+        Log.DefineSync(),
+    ];
+
+    public string ProposerRole => Role;
+
+    public bool ProposesAnywhere => true;
+
+    public bool NeedsLeader => true;
+
+    public string ReaderRole => Role;
+
+    public bool ChangesMembers => true;
+
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
+
+    public void RegisterMessages(WireRegistry registry) => SDPaxosWire.Register(registry);
+
+    public void Validate(ReplicaContext context)
+    {
+        _ = Options(context);
+        ProtocolCheck.RequireReadMode(this, context);
+    }
+
+    /// <summary>Batches, elections and leases are set as those of Multi-Paxos; a sequencer always stays.</summary>
+    private static PaxosOptions Options(ReplicaContext context) =>
+        PaxosOptions.Create(context.Settings) with { IsEphemeralLeader = false };
+
+    private static DetectorOptions Detector(PaxosOptions options) =>
+        PaxosProtocol.Detector(options) with { Listener = Role, Responder = Role, LeaseHolder = options.HasLeases ? Role : null };
+}
