@@ -5,6 +5,7 @@ using Paxi.Protocols.EPaxos;
 using Paxi.Protocols.HPaxos;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
+using Paxi.Protocols.SDPaxos;
 using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Protocols;
@@ -23,6 +24,7 @@ public static class ProtocolList
         new ChainProtocol(),
         new EPaxosProtocol(),
         new HPaxosProtocol(),
+        new SDPaxosProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>
