@@ -68,6 +68,21 @@ public sealed class AgreementCheckTests : CheckSpec
         Expect(suite, "decided by a quorum", "slot 1");
     }
 
+    [Theory]
+    [InlineData("nothing")]
+    [InlineData("ballot")]
+    [InlineData("batch")]
+    [InlineData("slot")]
+    [InlineData("replica")]
+    public void Decided_by_a_quorum_counts_a_witness_that_fits(string wrong)
+    {
+        var suite = Suite(new DecidedByQuorumCheck(new EpochBook(_quorums)));
+        suite.Accepted(A, "", 1, One, X);
+        suite.Witnessed(wrong == "replica" ? A : B, "", wrong == "slot" ? 1 : 0, wrong == "ballot" ? Two : One, wrong == "batch" ? Y : X);
+        suite.Decided(A, "", 1, X);
+        Assert.Equal(wrong == "nothing", suite.Violation is null);
+    }
+
     [Fact]
     public void One_value_per_ballot()
     {
