@@ -1,0 +1,102 @@
+using Paxi.Bench.Wan;
+using Paxi.Protocols;
+using static Paxi.Bench.Papers.PaperExperiments;
+
+namespace Paxi.Bench.Papers;
+
+/// <summary>
+/// SDPaxos with a replica in each of three or five regions, the sequencer in California. A write is answered with its
+/// result, after one round trip to the nearest majority that has the sequencer in it. Among five a write that closely
+/// follows another region's may have to wait for a third replica's vote.
+/// </summary>
+public static class SDPaxosLatencies
+{
+    private const string Source = "SDPaxos, SoCC 2018, round trips of table 1";
+    private const int Sequencer = 0;
+
+    private static readonly RegionMatrix s_five = new("sdpaxos", ["CA", "OR", "OH", "IRE", "SEL"], new double[,]
+    {
+        { 0, 20, 52, 139, 146 },
+        { 20, 0, 68, 125, 133 },
+        { 52, 68, 0, 84, 197 },
+        { 139, 125, 84, 0, 229 },
+        { 146, 133, 197, 229, 0 },
+    });
+
+    private static readonly RegionMatrix s_three = s_five.Take("CA", "OR", "OH");
+
+    /// <summary>In table 1 a detour costs next to nothing; here one round trip and one and a half are far apart.</summary>
+    private static readonly RegionMatrix s_even = new("even", ["A", "B", "C", "D", "E"], new double[,]
+    {
+        { 0, 100, 100, 100, 100 },
+        { 100, 0, 100, 100, 100 },
+        { 100, 100, 0, 100, 100 },
+        { 100, 100, 100, 0, 100 },
+        { 100, 100, 100, 100, 0 },
+    });
+
+    private static readonly PaperChart s_chart = new("Median latency of a write (ms) over the regions");
+
+    /// <summary>Writes alone: of clients that never rest, and one a second in each region; then the sequencer dies.</summary>
+    public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
+    {
+        var results = RunAll(
+            [Busy(scale, s_three), Calm(scale, s_five), Busy(scale, s_five), Calm(scale, s_even), Busy(scale, s_even), FailOver(scale)],
+            cancellation);
+        var failOver = results[5].Samples;
+        return new PaperFindings(
+        [
+            .. Rows(results[0], "3 replicas, busy", "one round trip", RoundTrip, PaperRelation.Equal),
+            .. Rows(results[1], "5 replicas, calm", "one round trip", RoundTrip, PaperRelation.Equal),
+            .. Rows(results[2], "5 replicas, busy", "by way of a third replica", Detour, PaperRelation.AtMost),
+            new("SDPaxos, SoCC 2018", "5 replicas 100 ms apart, calm: median, one round trip", "ms",
+                RoundTrip(s_even, 1) + Local, results[3].Samples.Percentile(50, 1), Tolerance),
+            new("ours: a result needs all slots before it", "5 replicas 100 ms apart, busy: median, one and a half round trips", "ms",
+                Detour(s_even, 1) + Local, results[4].Samples.Percentile(50, 1), Tolerance, PaperRelation.AtMost),
+            new("ours; SDPaxos, SoCC 2018, has 300 to 400 ms", "the sequencer dies: longest write in OR, two election timeouts and five round trips", "ms",
+                1000 + (5 * s_three[1, 2]), failOver.Percentile(100, 1), Tolerance, PaperRelation.AtMost),
+            new("SDPaxos, SoCC 2018", "the sequencer dies: operations lost or refused", "",
+                0, failOver.Count(WanOutcome.Failed) + failOver.Count(WanOutcome.Unknown), 0),
+        ]);
+    }
+
+    private static IEnumerable<PaperRow> Rows(
+        WanResult result, string series, string what, Func<RegionMatrix, int, double> expected, PaperRelation relation) =>
+        result.Settings.Matrix.Regions.Select((name, region) => new PaperRow(Source, $"{name}, {series}: median, {what}", "ms",
+            expected(result.Settings.Matrix, region) + Local, result.Samples.Percentile(50, region), Tolerance, relation)
+        {
+            Place = new PaperPlace(s_chart, series, region) { Name = name },
+        });
+
+    private static double RoundTrip(RegionMatrix matrix, int region) =>
+        Math.Max(matrix[region, Sequencer], matrix.Nearest(region)[(matrix.Regions.Count / 2) - 1]);
+
+    /// <summary>To the sequencer, on to the best third replica, and back.</summary>
+    private static double Detour(RegionMatrix matrix, int region) => Math.Max(RoundTrip(matrix, region),
+        Enumerable.Range(0, matrix.Regions.Count).Except([region, Sequencer])
+            .Min(third => (matrix[region, Sequencer] + matrix[Sequencer, third] + matrix[third, region]) / 2));
+
+    private static WanSettings Calm(PaperScale scale, RegionMatrix matrix) =>
+        Busy(scale, matrix) with { Rate = 1, WarmUp = TimeSpan.FromSeconds(5), Length = TimeSpan.FromSeconds(scale.Choose(20, 100)) };
+
+    /// <summary>With the product's own times.</summary>
+    private static WanSettings FailOver(PaperScale scale) => Busy(scale, s_three) with
+    {
+        Length = TimeSpan.FromSeconds(5),
+        Faults = [WanFault.Crash(TimeSpan.FromSeconds(1), null, "1.1")],
+        Configuration = "heartbeat-interval = 100ms\nelection-timeout = 500ms\nretransmit-interval = 250ms",
+    };
+
+    private static WanSettings Busy(PaperScale scale, RegionMatrix matrix) => new()
+    {
+        Protocol = ProtocolList.Find("sdpaxos"),
+        Matrix = matrix,
+        Nodes = 1,
+        LeaderRegion = Sequencer,
+        Clients = scale.Choose(2, 10),
+        Workload = WanWorkload.Same(matrix.Regions.Count, Keys(1000) with { W = 1 }),
+        WarmUp = TimeSpan.FromSeconds(1),
+        Length = TimeSpan.FromSeconds(scale.Choose(2, 10)),
+        Seed = scale.Seed,
+    };
+}
