@@ -13,6 +13,7 @@ public static class PaperSections
         new("epaxos", "EPaxos over five regions: the fast path, and the tail beside Multi-Paxos", EPaxosLatencies.Run),
         new("leaderless", "EPaxos beside WPaxos and HPaxos: conflict and locality", LeaderlessComparison.Run),
         new("hpaxos", "HPaxos, composite matrix, five regions of one replica", FastQuorums.Run),
+        new("sdpaxos", "SDPaxos with three and five regions, and its fail-over", SDPaxosLatencies.Run),
         new("locality", "Locality", Locality.Static),
         new("conflict", "Conflict, the hot key in Ohio", Conflicts.Run),
         new("shifting", "Shifting locality", Locality.Shifting),
