@@ -13,6 +13,9 @@ internal sealed class AnswerTime(long most)
     /// <summary>After this time an answer is late, in ticks; 0 while none has come.</summary>
     public long Late => Math.Min(_mean + (4 * _deviation), most);
 
+    /// <summary>As if no answer had come yet.</summary>
+    public void Forget() => (_mean, _deviation) = (0, 0);
+
     /// <summary>
     /// An answer came. Of several copies nobody knows which it belongs to (Karn and Partridge, 1987), so it counts from the first one: a time that is too long goes again with the next answers, but one that is too short
     /// would never be told from silence.

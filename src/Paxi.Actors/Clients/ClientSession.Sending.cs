@@ -97,6 +97,12 @@ internal sealed partial class ClientSession
         {
             if (command.Deadline <= now)
             {
+                if (command.Copies == 1 && _heardAt < now - (2 * Patience) && command.SentAt + _answers.Late >= command.Deadline)
+                {
+                    // While commands end before their answers are late, no other replica is ever asked.
+                    _answers.Forget();
+                }
+
                 GiveUp(command, "timed out");
             }
         });

@@ -31,7 +31,7 @@ internal static class EPaxosBugs
         {
             Protocol = new EPaxosProtocol(),
             Checks = [InstancesAgree],
-            Options = Runs.Busy,
+            Options = Runs.Busy with { Operations = 2_000, Clients = 32 },
             Plans = new PlanChange("a replica is cut off, and then the one that has nearly recovered its instances", CutOffInTurn),
             Plants = Sends(static message =>
                 message is Recovered answer && answer.From != answer.Ballot.Owner ? answer with { Voted = answer.Ballot } : message),
@@ -87,7 +87,7 @@ internal static class EPaxosBugs
         return Lossy.Change(plan)! with
         {
             Conditions = Conditions.Calm with { Delay = DelayDistribution.Uniform(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(20)) },
-            Events = [.. Enumerable.Range(1, 17).SelectMany(step => new[] { CutOff(step, 650 * step, 120), CutOff(step + 1, (650 * step) + 121, 330) })],
+            Events = [.. Enumerable.Range(1, 17).SelectMany(step => new[] { CutOff(step, 650 * step, 130), CutOff(step + 1, (650 * step) + 131, 330) })],
         };
     }
 

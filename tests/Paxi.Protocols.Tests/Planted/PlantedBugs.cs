@@ -6,7 +6,10 @@ namespace Paxi.Protocols.Tests.Planted;
 internal static class PlantedBugs
 {
     public static ImmutableArray<PlantedBug> All { get; } =
-        [.. AcceptorBugs.All, .. LeaderBugs.All, .. LearnerBugs.All, .. StateBugs.All, .. ReaderBugs.All, .. WPaxosBugs.All, .. EpochBugs.All, .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All];
+    [
+        .. AcceptorBugs.All, .. LeaderBugs.All, .. LearnerBugs.All, .. StateBugs.All, .. ReaderBugs.All, .. WPaxosBugs.All, .. EpochBugs.All,
+        .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
+    ];
 
     public static PlantedBug Find(string name) => All.Single(bug => bug.Name == name);
 }
