@@ -44,7 +44,7 @@ public static class LeaderlessComparison
             Clients = 20,
             Length = TimeSpan.FromSeconds(scale.Choose(3, 30)),
         };
-        return [Of(0), Of(1), Instead(Of(0), "epaxos"), Instead(Of(0), "hpaxos")];
+        return [Of(0), Of(1), Instead(Of(0), "epaxos"), Instead(Of(0), "hpaxos") with { LeaderRegion = s_matrix.IndexOf("V") }];
     }
 
     private static IEnumerable<PaperRow> ConflictRows(int percent, IReadOnlyList<WanResult> results)
@@ -55,7 +55,9 @@ public static class LeaderlessComparison
             yield return new($"{WPaxos}, fig. 9", $"{percent} % conflict: mean of {s_series[fz]}, against epaxos", "ms", Mean(epaxos), Mean(results[fz]), 0, PaperRelation.AtMost);
         }
 
-        yield return new("Fast Flexible Paxos, ICDCN 2021", $"{percent} % conflict: mean of hpaxos, against epaxos", "ms", Mean(epaxos), Mean(results[3]), 0, PaperRelation.AtLeast);
+        // Offers collide whatever their keys, so hpaxos loses where commands commute and wins where most do not.
+        yield return new("the matrix", $"{percent} % conflict: mean of hpaxos, against epaxos", "ms",
+            Mean(epaxos), Mean(results[3]), 0, percent < 50 ? PaperRelation.AtLeast : PaperRelation.AtMost);
         if (percent == 100)
         {
             var california = s_matrix.IndexOf("C");

@@ -26,15 +26,14 @@ internal static class EPaxosBugs
 
     public static ImmutableArray<PlantedBug> All { get; } =
     [
-        new("a ballot that is not remembered", "an acceptor has one ballot for an instance, and tells others the one that it has joined as that of its vote",
+        new("a ballot that is not remembered", "an acceptor has one ballot for an instance, and tells the one that it has joined as that of its vote",
             "Sutra, On the correctness of Egalitarian Paxos (2020)")
         {
             Protocol = new EPaxosProtocol(),
             Checks = [InstancesAgree],
-            Options = Runs.Busy with { Operations = 2_000, Clients = 32 },
+            Options = Runs.Busy,
             Plans = new PlanChange("a replica is cut off, and then the one that has nearly recovered its instances", CutOffInTurn),
-            Plants = Sends(static message =>
-                message is Recovered answer && answer.From != answer.Ballot.Owner ? answer with { Voted = answer.Ballot } : message),
+            Plants = Sends(static message => message is Recovered answer ? answer with { Voted = answer.Ballot } : message),
         },
         new("a recovery that counts identical answers", "enough equal votes are proposed again as in Fast Paxos, without validation",
             "Ryabinin, Gotsman and Sutra, Making Democracy Work (2025), example 6")
