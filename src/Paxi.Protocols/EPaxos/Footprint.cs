@@ -112,7 +112,17 @@ internal sealed class Footprint
         }
 
         /// <summary>Both ways: replicas would diverge over a state machine that answers by the order of its arguments.</summary>
-        private readonly bool Conflict(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other) =>
-            machine.Conflicts(one, other) || machine.Conflicts(other, one);
+        private readonly bool Conflict(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
+        {
+            try
+            {
+                return machine.Conflicts(one, other) || machine.Conflicts(other, one);
+            }
+            catch (InvalidCommandException)
+            {
+                // Execution refuses it, and tells its client why.
+                return true;
+            }
+        }
     }
 }
