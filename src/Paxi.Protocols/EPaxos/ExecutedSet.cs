@@ -17,7 +17,7 @@ internal sealed class ExecutedSet
     {
         var reader = new WireReader(bytes);
         var prefix = reader.ReadFrontier();
-        var executed = new ExecutedSet { Prefix = prefix, Count = prefix.ToRanges().Sum(static range => range.Last) };
+        var executed = new ExecutedSet { Prefix = prefix, Count = prefix.Count };
         while (!reader.End)
         {
             executed.Add(reader.ReadInstance());

@@ -34,7 +34,7 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         }
 
         Pending++;
-        _roots.Enqueue(node, node.Order);
+        _roots.Enqueue(node, node.Turn);
         Advance(owner);
         while (_roots.TryDequeue(out var root, out _))
         {
@@ -64,7 +64,7 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
 
         while (owner.Parked.TryPeek(out var parked, out var index) && index <= owner.Known)
         {
-            _roots.Enqueue(owner.Parked.Dequeue(), parked.Order);
+            _roots.Enqueue(owner.Parked.Dequeue(), parked.Turn);
         }
     }
 
@@ -188,6 +188,12 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         public Execute Commit { get; } = commit;
 
         public (long Clock, Instance Id) Order { get; } = (commit.Proposal?.Clock ?? 0, commit.Instance);
+
+        /// <summary>
+        /// Searches begin at what depends on least. A low clock may depend on a whole backlog, and a search from there
+        /// would compare all pairs in it.
+        /// </summary>
+        public (long Dependencies, Instance Id) Turn { get; } = (commit.Dependencies.Count, commit.Instance);
 
         /// <summary>Null until all its dependencies are committed.</summary>
         public List<Node>? Edges { get; set; }

@@ -19,6 +19,9 @@ internal sealed class Frontier : IFormattable
     /// <summary>The last instance of each owner that has any.</summary>
     public ReadOnlySpan<Instance> Lasts => _lasts;
 
+    /// <summary>How many instances it has.</summary>
+    public long Count => _lasts.Aggregate(0L, static (count, last) => count + last.Index);
+
     /// <summary>At most so many bytes on the wire.</summary>
     public int Size => 2 + (14 * _lasts.Length);
 

@@ -17,6 +17,23 @@ public sealed class ConflictQuestionTests
     public void A_command_that_cannot_be_read_conflicts_and_stops_nobody() =>
         Assert.True(Proposed(1, clock: 1, [1]).Conflicts(Proposed(2, clock: 1, [2, 2]), _machine));
 
+    [Fact]
+    public void An_old_proposal_behind_a_backlog_costs_no_comparison_of_all_pairs()
+    {
+        const int Length = 1000;
+        var (busy, late) = (new ReplicaId(1, 1), new ReplicaId(1, 2));
+        var graph = new ExecutionGraph(new ExecutedSet(), _machine, static _ => { });
+        graph.Add(new Execute(new(late, 1), Proposed(9, clock: 1, [0]), Frontier.Empty.With(new(busy, Length)), IsAsked: false));
+        for (var index = Length; index > 0; index--)
+        {
+            var proposal = Proposed((ulong)(1 + (index % 2)), clock: 1 + index, [(byte)(index % 2)]);
+            graph.Add(new Execute(new(busy, index), proposal, Frontier.Empty.With(new(busy, index - 1)), IsAsked: false));
+        }
+
+        Assert.Equal(0, graph.Pending);
+        Assert.InRange(_machine.Questions, 0, 4 * Length);
+    }
+
     private static Proposal Proposed(ulong session, long clock, byte[] command) =>
         new(BatchWriter.Block(session, 1, [(1, command)]), clock, Frontier.Empty, 0);
 
