@@ -104,10 +104,16 @@ internal sealed class Agreement
 
     public void OnReplay(Replay replay)
     {
-        Coordinator.On(replay);
+        Coordinator.OnExecuted(replay.Executed);
         var committed = Table.Columns.SelectMany(column => column.Between(replay.Executed[column.Owner], column.Top))
             .Where(static state => state.IsCommitted).OrderBy(static state => state.Value?.Clock).Select(ToExecute).ToList();
         Outbox.Then(() => committed.ForEach(_committer.Hand));
+    }
+
+    public void OnSnapshot(SnapshotStored snapshot)
+    {
+        Coordinator.OnExecuted(snapshot.Covered);
+        Checkpointer.On(snapshot);
     }
 
     public RoleStatus Status() => new(EPaxosProtocol.Instances,

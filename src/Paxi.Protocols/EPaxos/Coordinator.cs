@@ -115,7 +115,7 @@ internal sealed class Coordinator(
     public void On(Answered answered) => _asked.Remove(answered.Index);
 
     /// <summary>What came executed in a snapshot has no results here; its clients ask again.</summary>
-    public void On(Replay replay) => _asked.RemoveWhere(index => index <= replay.Executed[context.Self]);
+    public void OnExecuted(Frontier executed) => _asked.RemoveWhere(index => index <= executed[context.Self]);
 
     /// <summary>
     /// The proposal depends on all that is committed here. That costs nothing, and acceptors need compare it only

@@ -69,7 +69,7 @@ internal sealed class InstancesActor : UntypedActor, IWithTimers
             case Answered answered: _parts.Coordinator.On(answered); break;
             case Tick: _parts.OnTick(); break;
             case Replay replay: _parts.OnReplay(replay); break;
-            case SnapshotStored snapshot: _parts.Checkpointer.On(snapshot); break;
+            case SnapshotStored snapshot: _parts.OnSnapshot(snapshot); break;
             case RolesStarted: OnStarted(); break;
             case OwnerQuery: Sender.Tell(new OwnerAnswer(null, Ballot.Zero)); break;
             case StatusQuery: Sender.Tell(_parts.Status()); break;
