@@ -89,7 +89,7 @@ internal sealed class Agreement
 
         _peers.Update();
         Coordinator.OnTick();
-        _attempts.Repeat(Table);
+        _attempts.Repeat();
         Checkpointer.OnTick();
         if (_isMember)
         {

@@ -17,8 +17,8 @@ internal abstract class Attempt(InstanceState state, Ballot ballot, IWireMessage
     /// <summary>Who was sent the question.</summary>
     public VoteSet Asked { get; set; }
 
-    /// <summary>The instance is committed, or somebody else's business.</summary>
-    public bool IsOver => State.IsCommitted || State.Promised > Ballot;
+    /// <summary>The instance is committed, cut, or somebody else's business.</summary>
+    public bool IsOver => State.IsCommitted || State.IsCut || State.Promised > Ballot;
 }
 
 /// <summary>What this replica is asking, as a coordinator or a recoverer: at most one question for an instance.</summary>
@@ -61,11 +61,11 @@ internal sealed class Attempts(ReplicaContext context, EPaxosOptions options, Ou
     public bool IsOverdue(Attempt attempt) => clock.MonotonicClock - attempt.SentAt >= options.RetransmitInterval;
 
     /// <summary>Drops what is over, and asks the silent again.</summary>
-    public void Repeat(InstanceTable table)
+    public void Repeat()
     {
         foreach (var (instance, attempt) in _open.ToArray())
         {
-            if (attempt.IsOver || table.Find(instance) is null)
+            if (attempt.IsOver)
             {
                 End(instance);
             }

@@ -75,6 +75,7 @@ internal sealed class Column(ReplicaId owner)
         SkipTo(index);
         foreach (var state in Between(Cut, index))
         {
+            state.IsCut = true;
             _states.Remove(state.Id.Index);
         }
 

@@ -33,6 +33,9 @@ internal sealed class InstanceState(Instance id)
     /// <summary>The most that a <see cref="Waiting"/> has told; not durable.</summary>
     public int WaitsWithVotes { get; set; }
 
+    /// <summary>The table has forgotten it; it must not be saved again.</summary>
+    public bool IsCut { get; set; }
+
     public bool IsCommitted => Phase == Phase.Committed;
 
     /// <summary><c>cmd</c>: null for a no-op, and without a vote.</summary>

@@ -24,6 +24,18 @@ public sealed class OvertakenTests
     [Fact]
     public void Its_place_in_the_pipeline_is_free_again() => Assert.False(Overtaken().Parts.Coordinator.IsAsked(Own));
 
+    [Fact]
+    public void A_late_vote_leaves_nothing_in_the_journal_below_the_cut()
+    {
+        var replica = Overtaken();
+        var round = replica.Sent.OfType<Checkpoint>().First().Round;
+        Array.ForEach(Members, member => replica.Parts.Take(new Checkpointed(member, round, Covered, Covered)));
+        replica.Parts.Take(new PreAccepted(Members[1], Own, Frontier.Empty));
+        replica.Parts.Outbox.Flush();
+        Assert.True(replica.Parts.Table.Cut.Contains(Own));
+        Assert.Empty(EPaxosJournal.ReadStates(replica.Context.Store));
+    }
+
     private static Lone Overtaken()
     {
         var replica = new Lone();
