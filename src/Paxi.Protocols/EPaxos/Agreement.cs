@@ -137,7 +137,7 @@ internal sealed class Agreement
         }
     }
 
-    private Beat OwnBeat() => new(_context.Self, _peers.Heard, Table.Committed, Table.Seen);
+    private Beat OwnBeat() => new(_context.Self, _peers.Heard, Table.Committed, Table.Seen, Table.Cut);
 
     /// <summary>A replica without a vote is sent nothing unasked; it follows by the answers to its own beats.</summary>
     private void OnBeat(Beat beat)
@@ -147,6 +147,7 @@ internal sealed class Agreement
         {
             var before = _peers.Take(member, beat);
             _fetcher.On(beat, _isMember ? before : null);
+            Checkpointer.On(before ?? beat);
         }
         else if (_isMember)
         {

@@ -70,6 +70,25 @@ internal sealed class Checkpointer(
         }
     }
 
+    /// <summary>
+    /// While no majority answers, a peer's checkpoint serves: the floors cover its cut, and it has committed what its
+    /// majority had seen. Else a replica that gets commits and reaches few would keep them all.
+    /// </summary>
+    public void On(Beat beat)
+    {
+        if (_rounds.Count == 0 || !table.Committed.Covers(beat.Committed))
+        {
+            return;
+        }
+
+        var cut = table.Collect(column => Math.Max(column.Cut, Math.Min(_wanted[column.Owner], beat.Cut[column.Owner])));
+        if (cut.Covers(table.Gone) && !table.Cut.Covers(cut))
+        {
+            table.RaiseFloor(cut);
+            table.CutTo(cut);
+        }
+    }
+
     public void OnTick() => _rounds.AskAgain(clock.MonotonicClock, options.RetransmitInterval);
 
     /// <summary>After a commit.</summary>

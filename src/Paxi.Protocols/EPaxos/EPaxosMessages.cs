@@ -133,9 +133,10 @@ internal sealed record Checkpointed(ReplicaId From, long Round, Frontier Floor, 
 /// <param name="Hears">The members whose beats reach the sender.</param>
 /// <param name="Committed">It has these instances.</param>
 /// <param name="Seen">It knows that these exist.</param>
-internal sealed record Beat(ReplicaId From, VoteSet Hears, Frontier Committed, Frontier Seen) : IWireMessage
+/// <param name="Cut">It has forgotten these, after a checkpoint.</param>
+internal sealed record Beat(ReplicaId From, VoteSet Hears, Frontier Committed, Frontier Seen, Frontier Cut) : IWireMessage
 {
-    public int SizeHint => 16 + Committed.Size + Seen.Size;
+    public int SizeHint => 16 + Committed.Size + Seen.Size + Cut.Size;
 }
 
 /// <summary>Send me what is committed beyond this.</summary>

@@ -77,6 +77,7 @@ internal sealed class Schedule
                 break;
             case < 5:
                 node.Checkpoint();
+                Array.ForEach(stretch % 2 == 0 ? _nodes : [], node.CutAs);
                 break;
             default:
                 Array.ForEach([.. Proposed().Where(_ => _random.Next(2) == 0)], node.Recover);
@@ -183,6 +184,12 @@ internal sealed class Schedule
         public void Restart() => _parts = FromJournal();
 
         public void Checkpoint() => _parts.Checkpointer.On(new SnapshotStored(_graph.Executed.Prefix, _graph.Executed.Prefix));
+
+        public void CutAs(Node peer)
+        {
+            var table = peer._parts.Table;
+            _parts.Checkpointer.On(new Beat(peer._context.Self, VoteSet.Empty, table.Committed, table.Seen, table.Cut));
+        }
 
         public bool HasCommitted(Instance instance) => _parts.Table.Committed.Contains(instance) || _parts.Table.Find(instance) is { IsCommitted: true };
 
