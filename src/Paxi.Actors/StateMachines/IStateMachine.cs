@@ -26,6 +26,7 @@ public interface IStateMachine
     bool IsReadOnly(ReadOnlySpan<byte> command);
 
     /// <summary>True if the two commands do not commute: one writes what the other reads or writes.</summary>
+    /// <remarks>Must look at the commands alone: it may be called while another thread executes.</remarks>
     bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right);
 
     /// <summary>Writes the whole state; equal states write equal bytes.</summary>

@@ -9,6 +9,9 @@ namespace Paxi.Protocols.EPaxos;
 /// <summary>The parts of <see cref="InstancesActor"/> around their one table, and which of them takes which message.</summary>
 internal sealed class Agreement
 {
+    /// <summary>A replica that nobody hears cannot fetch what it misses, so all that it takes may stay unexecuted.</summary>
+    private const long MostBytesUnheard = 64 << 20;
+
     private readonly ReplicaContext _context;
     private readonly bool _isMember;
     private readonly Peers _peers;
@@ -18,6 +21,7 @@ internal sealed class Agreement
     private readonly RecoveryTimes _recoveries;
     private readonly Fetcher _fetcher;
     private long _ticks;
+    private long _bytesUnheard;
 
     /// <param name="self">The role's actor.</param>
     public Agreement(ReplicaContext context, EPaxosOptions options, ITimeProvider clock, IActorRef self)
@@ -50,8 +54,10 @@ internal sealed class Agreement
     /// <returns>False for a message that is none of the protocol's.</returns>
     public bool Take(IWireMessage message)
     {
+        _bytesUnheard = _peers.InTouch.Count > 1 || _context.Members.Length == 1 ? 0 : _bytesUnheard + message.SizeHint;
         switch (message)
         {
+            case PreAccept or Accept or Commit when _bytesUnheard > MostBytesUnheard: break;
             case PreAccept preAccept: _acceptor.On(preAccept); break;
             case PreAccepted preAccepted: Coordinator.On(preAccepted); break;
             case Accept accept: _acceptor.On(accept); break;

@@ -26,6 +26,22 @@ public sealed class EPaxosSwarmTests
     }
 
     [Fact]
+    public void A_replica_that_nobody_hears_stops_taking_instances()
+    {
+        using var cluster = new SimulatedCluster(new EPaxosProtocol());
+        cluster.Start();
+        cluster.Network.Link("1.3", "1.1").IsHeld = cluster.Network.Link("1.3", "1.2").IsHeld = true;
+        cluster.World.Advance(TimeSpan.FromSeconds(2));
+        var client = cluster.AddClient([cluster.Replicas[0]]);
+        for (var write = 0; write < 70; write++)
+        {
+            Assert.Equal(Outcome.Done, client.Execute(new Set($"k{write}", new byte[1 << 20])).Outcome);
+        }
+
+        Assert.InRange(cluster.Ledger.PositionsOf(cluster.Replicas[2]).Single().Value, 60, 65);
+    }
+
+    [Fact]
     public void The_journal_is_cut_while_a_replica_is_away_and_that_one_comes_back_by_a_snapshot()
     {
         using var cluster = new SimulatedCluster(new EPaxosProtocol(), new ClusterOptions { Settings = "snapshot { every-slots = 10, retain-slots = 0 }" });

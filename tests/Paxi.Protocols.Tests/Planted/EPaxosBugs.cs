@@ -32,6 +32,7 @@ internal static class EPaxosBugs
             Protocol = new EPaxosProtocol(),
             Checks = [InstancesAgree],
             Options = Runs.Busy,
+            FirstSeed = 6,
             Plans = new PlanChange("a replica is cut off, and then the one that has nearly recovered its instances", CutOffInTurn),
             Plants = Sends(static message => message is Recovered answer ? answer with { Voted = answer.Ballot } : message),
         },
