@@ -138,6 +138,11 @@ internal sealed partial class VoterActor
                 preparing.Votes.Add(promise);
                 preparing.GotOnAt = Now;
                 SendPrepare(phase1, member);
+                foreach (var waiting in phase1.Complete.Without(_index))
+                {
+                    _context.Links.Send(_context.Members[waiting], new Prepare(_self, phase1.Ballot, phase1.NextBeyond()));
+                }
+
                 break;
             case PromiseOutcome.Taken:
                 preparing.Votes.Add(promise);

@@ -37,6 +37,7 @@ internal sealed class Phase1
     private readonly long[] _next;
     private readonly TimeSpan[] _askedAt;
     private VoteSet _complete;
+    private long _beyond;
 
     /// <param name="first">The first slot that this replica does not know to be decided.</param>
     public Phase1(Ballot ballot, long first, QuorumSystem quorums)
@@ -63,6 +64,12 @@ internal sealed class Phase1
 
     /// <summary>Where the next question to this member begins.</summary>
     public long NextOf(int member) => _next[member];
+
+    /// <summary>
+    /// A slot above all reported votes, higher with each call. Asked from there on, a member that is
+    /// <see cref="Complete"/> has no vote to tell, but sees that the candidate gets on, and does not stand against it.
+    /// </summary>
+    public long NextBeyond() => _beyond = Math.Max(_beyond, Last + 1) + 1;
 
     /// <summary>When this member was asked last; zero before that.</summary>
     public TimeSpan AskedAt(int member) => _askedAt[member];

@@ -18,6 +18,9 @@ internal sealed partial class OrdererActor
     /// <summary>The highest request that waits for the end of a lease.</summary>
     private ViewRequest? _deferred;
 
+    /// <summary>The request that was answered last.</summary>
+    private ViewRequest? _answered;
+
     private bool HandlePromise(object message)
     {
         switch (message)
@@ -179,11 +182,13 @@ internal sealed partial class OrdererActor
         var isLast = entries.Count == 0 || entries[^1].Slot >= _log.Last;
         _context.Links.Send(request.From, new ViewVote(
             _self, request.View, request.FirstSlot, isLast, _log.Truncated, _log.Decided, entries, isLast ? _witness.Testify() : null));
-        if (!isLast)
+        if (request.View == _answered?.View && request.FirstSlot > _answered.FirstSlot)
         {
-            // The candidate needs another round trip.
+            // A candidate that gets on is given time again.
             Detector.Tell(GiveWay.Instance);
         }
+
+        _answered = request;
     }
 
     /// <summary>The last lease that was granted: until then nobody else is promised a view.</summary>

@@ -111,6 +111,11 @@ internal sealed partial class OrdererActor
             case PromiseOutcome.AskNext:
                 campaigning.Deadline = Now + ElectionPatience;
                 AskVoter(phase1, member);
+                foreach (var waiting in phase1.Complete.Without(_index))
+                {
+                    _context.Links.Send(_context.Members[waiting], new ViewRequest(_self, phase1.Ballot, phase1.NextBeyond()));
+                }
+
                 break;
             case PromiseOutcome.CatchUp:
                 Learner.Tell(new CommitSeen(vote.Decided, vote.From));
