@@ -110,6 +110,7 @@ internal sealed partial class VoterActor
         var entry = vote.Entry;
         var isReplaced = vote.Offered is not null && entry.Slot <= _log.Decided
             && _log.TryGet(entry.Slot, out var decided) && !decided.Batch.ContentEquals(entry.Batch);
+        _disk.Written();
         _log.Written(isReplaced ? entry with { Ballot = Ballot.Zero } : entry);
         Answer(entry, vote.Offered);
     }

@@ -28,6 +28,10 @@ internal sealed partial class VoterActor
             case HeartbeatHeard heard when IsSane(heard.From, heard.Ballot):
                 OnHeartbeat(heard);
                 break;
+            case Tick when _term is Leading && _disk.Hangs(_log, Classic):
+                _logger.Warning("the disk of {0} has written no vote for a while; it stops coordinating", _self);
+                StepDown(lost: false);
+                break;
             case Tick when _term is Leading leading:
                 OnTick(leading);
                 break;

@@ -32,6 +32,7 @@ internal sealed partial class VoterActor : UntypedActor, IWithTimers
     private readonly RoleCounter _collisions;
     private readonly RoleCounter _stalls;
     private readonly RoleCounter _refused;
+    private readonly DiskWatch _disk = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
 
     /// <summary>Where requests go that are not offered; null while nobody is known.</summary>

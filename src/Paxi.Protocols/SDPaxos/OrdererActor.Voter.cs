@@ -95,6 +95,7 @@ internal sealed partial class OrdererActor
         var order = voted.Order;
         if (voted.Batch is { } batch)
         {
+            _disk.Written();
             _log.Written(new LogEntry(order.Slot, order.View, batch));
             _context.Observer.Accepted(_self, "", order.Slot, order.View, batch);
         }

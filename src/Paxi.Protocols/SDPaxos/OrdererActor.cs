@@ -37,6 +37,7 @@ internal sealed partial class OrdererActor : UntypedActor, IWithTimers
     private readonly RoleCounter _refused;
     private readonly RoleCounter _elections;
     private readonly RoleCounter _resent;
+    private readonly DiskWatch _disk = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private LogKeeper _log = null!;
 
@@ -172,6 +173,10 @@ internal sealed partial class OrdererActor : UntypedActor, IWithTimers
     {
         switch (_office)
         {
+            case Sequencing when _disk.Hangs(_log, _options):
+                _logger.Warning("the disk of {0} has written no vote for a while; it stops sequencing", _self);
+                StepDown(lost: false);
+                break;
             case Sequencing sequencing:
                 Detector.Tell(new Beat(sequencing.Ballot));
                 Announce(sequencing);
