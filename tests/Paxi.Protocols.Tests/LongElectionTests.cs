@@ -11,6 +11,7 @@ namespace Paxi.Protocols.Tests;
 public sealed class LongElectionTests
 {
     [Theory]
+    [InlineData("paxos")]
     [InlineData("hpaxos")]
     [InlineData("sdpaxos")]
     public void A_near_voter_that_has_told_everything_waits_for_the_far_ones(string protocol)

@@ -177,6 +177,11 @@ internal sealed partial class LeaderActor
         {
             case PromiseOutcome.AskNext:
                 SendPrepare(phase1, member);
+                foreach (var waiting in phase1.Complete.Without(_index))
+                {
+                    _context.Links.Send(_context.Members[waiting], new Prepare(_self, phase1.Ballot, phase1.NextBeyond()));
+                }
+
                 GoOn();
                 break;
             case PromiseOutcome.CatchUp:
