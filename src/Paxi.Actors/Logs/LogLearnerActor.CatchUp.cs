@@ -81,7 +81,9 @@ public sealed partial class LogLearnerActor
             Ask();
         }
 
-        if (!_catchUp.IsActive && (learned.Count > 0 || entries.Entries.Count == 0))
+        // A catch-up may wait for slots that the own proposer has yet to decide, so its end is not waited for.
+        var hasNoMore = entries.Entries.Count == 0 && entries.Decided <= _executed;
+        if (hasNoMore || (!_catchUp.IsActive && (learned.Count > 0 || entries.Entries.Count == 0)))
         {
             // Also when nothing is missing here: an acceptor says so to a leader that proposes what it has cut off, and that leader does not know what its own learner knows when that was
             // learned from the watermark of the leader before.

@@ -66,6 +66,17 @@ public sealed class LearnerTests()
         Assert.Empty(Sent<CatchUp>());
     }
 
+    /// <summary>While the members change, the learner asks for slots that are only voted for; that leader must decide them.</summary>
+    [Fact]
+    public void The_leader_is_told_so_also_while_a_catch_up_goes_on()
+    {
+        Learn(1);
+        Learn(2);
+        Tell(new CommitSeen(9, Third));
+        Receive(new CatchUpEntries(Third, 2, 2, []));
+        Assert.Equal(2, Assert.Single(Told<LearnedTo>()).Slot);
+    }
+
     [Fact]
     public void It_asks_for_chunk_after_chunk()
     {
