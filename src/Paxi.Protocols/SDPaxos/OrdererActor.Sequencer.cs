@@ -5,7 +5,6 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.Chain;
 
 namespace Paxi.Protocols.SDPaxos;
 

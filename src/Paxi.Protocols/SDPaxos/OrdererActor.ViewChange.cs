@@ -6,7 +6,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
-using Paxi.Protocols.Chain;
 using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.SDPaxos;

@@ -1,9 +1,9 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.Chain;
+namespace Paxi.Protocols;
 
-/// <summary>For CRAQ: the objects that commands touch which are here and not known to be decided.</summary>
+/// <summary>For reads outside the log: the objects that commands touch which are here and not known to be decided.</summary>
 /// <param name="machine">Names the objects of a command; one that has none makes everything dirty for as long as anything is.</param>
 internal sealed class DirtyKeys(IStateMachine machine)
 {
