@@ -34,7 +34,7 @@ internal sealed class Agreement
         _attempts = new Attempts(context, options, Outbox, clock);
         _acceptor = new Acceptor(context, Table, Outbox, voters, clock);
         _committer = new Committer(context, Table, Outbox, _attempts, OnCommitted);
-        Coordinator = new Coordinator(context, options, Table, voters, _peers, _attempts, _acceptor, _committer, clock);
+        Coordinator = new Coordinator(context, options, Table, Outbox, voters, _peers, _attempts, _acceptor, _committer, clock);
         Recoverer = new Recoverer(context, Table, Outbox, voters, _attempts, _acceptor, _committer);
         _recoveries = new RecoveryTimes(context, options, Table, _peers, _attempts, Recoverer, clock);
         Checkpointer = new Checkpointer(context, options, Table, Outbox, clock, () => Begin(hasAskedMajority: true));

@@ -13,7 +13,7 @@ namespace Paxi.Protocols.EPaxos;
 /// What it had under way before a restart, or in the epoch before, it leaves to recovery.
 /// </summary>
 internal sealed class Coordinator(
-    ReplicaContext context, EPaxosOptions options, InstanceTable table, Voters voters, Peers peers,
+    ReplicaContext context, EPaxosOptions options, InstanceTable table, Outbox outbox, Voters voters, Peers peers,
     Attempts attempts, Acceptor acceptor, Committer committer, ITimeProvider clock)
 {
     private readonly WaitingBatches _waiting = new(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
@@ -135,8 +135,14 @@ internal sealed class Coordinator(
             First = _nearest?.For(state.Id),
         };
         attempts.Begin(attempt);
-        ChoosePath(attempt);
+        if (context.Members.Length == 1)
+        {
+            CommitAlone(attempt);
+        }
     }
+
+    /// <summary>A sole voter's vote counts like any other: when it is durable.</summary>
+    private void CommitAlone(PreAccepting attempt) => outbox.Then(() => ChoosePath(attempt));
 
     /// <summary>A majority is enough for the slow path; more are waited for only while all answers agree.</summary>
     private void ChoosePath(PreAccepting attempt)

@@ -26,6 +26,10 @@ public sealed class EPaxosSwarmTests
     }
 
     [Fact]
+    public void A_sole_voter_whose_disk_fails_commits_nothing_without_a_vote() => Assert.All(Enumerable.Range(1, 20), static seed => Assert.Null(
+        SimulationRun.Run(new EPaxosProtocol(), Planted.Runs.One with { Seed = (ulong)seed, Faults = FaultChoice.Parse("crash,diskfail") }).Violation));
+
+    [Fact]
     public void A_replica_that_nobody_hears_stops_taking_instances()
     {
         using var cluster = new SimulatedCluster(new EPaxosProtocol());
