@@ -69,11 +69,12 @@ internal static class StatusScreen
 
     private static void PrintEqual(CliContext context, ClusterStatus status)
     {
-        var table = new TextTable("id", "state", "holds", "cluster", "address");
+        var executes = status.Replicas.Any(static replica => replica is { Executed: not null, Held: null });
+        var table = new TextTable("id", "state", executes ? "executed" : "holds", "cluster", "address");
         foreach (var replica in status.Replicas)
         {
             var state = replica is { Status.State: "running", Role: { } role } ? new Cell(role, "yellow") : State(replica);
-            table.Add(replica.Id.ToString(), state, Number(replica.Held), Cluster(replica.Cluster), Address(replica));
+            table.Add(replica.Id.ToString(), state, Number(executes ? replica.Executed : replica.Held), Cluster(replica.Cluster), Address(replica));
         }
 
         table.Print(context);

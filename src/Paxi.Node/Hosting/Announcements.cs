@@ -27,7 +27,8 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     }
 
     /// <param name="needsLeader">False for a protocol whose replicas all propose, and for a node that is new to its deployment.</param>
-    public void Ready(Readiness seen, bool needsLeader, TimeSpan after)
+    /// <param name="hasVote">False for a node that still has to get one.</param>
+    public void Ready(Readiness seen, bool needsLeader, bool hasVote, TimeSpan after)
     {
         var time = Seconds(after);
         if (seen.Running < replicas.Count)
@@ -37,7 +38,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         output.Highlight((seen.Leader, needsLeader) switch
         {
-            (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
+            (_, false) when hasVote && !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
             (null, false) => $"ready after {time} s",
             ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Running} agree")}",
             _ => $"after {time} s no leader is agreed on{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",

@@ -59,7 +59,8 @@ public static class NodeHost
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
             var seen = await WaitAsync(nodes, needsLeader, cancellation);
-            announce.Ready(seen, needsLeader && !nodes.All(static node => node.HasNoVote), clock.Elapsed);
+            var hasVote = first is null && !nodes.All(static node => node.HasNoVote);
+            announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
             announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
             _ = Task.Run(HyperionSerializer.CompileAhead, CancellationToken.None);
             _ = StartupMemory.ReturnAsync(cancellation);
