@@ -24,7 +24,8 @@ internal static class ReadmeSamples
         await paxi.SetAsync("42", "hello");
         var swap = await paxi.CompareAndSetAsync("42", expected: "hello", "world");
         var value = await paxi.GetStringAsync("42");            // "world"; null when the key is absent
-        return swap.Swapped ? value : null;
+        var both = await paxi.TransactAsync([new Get("42"), new Delete("43")]);   // at one instant
+        return swap.Swapped && both.Count == 2 ? value : null;
     }
 
     public static async Task<Reply> AskAsync(PaxiClient paxi)
