@@ -6,6 +6,8 @@ using Paxi.Protocols.HPaxos;
 using Paxi.Protocols.Paxos;
 using Paxi.Protocols.PaxosGroups;
 using Paxi.Protocols.SDPaxos;
+using Paxi.Protocols.VPaxos;
+using Paxi.Protocols.WanKeeper;
 using Paxi.Protocols.WPaxos;
 
 namespace Paxi.Protocols;
@@ -25,6 +27,8 @@ public static class ProtocolList
         new EPaxosProtocol(),
         new HPaxosProtocol(),
         new SDPaxosProtocol(),
+        new VPaxosProtocol(),
+        new WanKeeperProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>

@@ -12,6 +12,12 @@ namespace Paxi.Actors.Commands;
 /// </summary>
 public class Batch(int count, ReadOnlyMemory<byte> payload)
 {
+    /// <summary>
+    /// The session of commands that a protocol puts into its log for itself; no client has it. None of them is a read.
+    /// Each begins with what transcripts show of it: a verb and an object as texts, and a number.
+    /// </summary>
+    public const ulong OwnSession = ulong.MaxValue;
+
     /// <summary>Fills a slot in which nothing is to be executed.</summary>
     public static readonly Batch NoOp = new(0, default);
 

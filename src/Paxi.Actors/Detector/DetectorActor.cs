@@ -101,7 +101,8 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
                 break;
             case Watch watch:
                 // The members stand one after another, so that normally one of them is alone with the first election.
-                Become(new Watching(), watch.IsNew ? (_options.Place ?? _index) * _options.HeartbeatInterval + Draw(_options.HeartbeatInterval / 2) : Timeout());
+                var turn = _options.Deference + (_options.Place ?? _index) * _options.HeartbeatInterval;
+                Become(new Watching(), watch.IsNew ? turn + Draw(_options.HeartbeatInterval / 2) : Timeout());
                 break;
             case Campaign:
                 Become(new Campaigning(), null);
@@ -188,7 +189,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
 
         var silence = _heard is { } heard ? Now - heard : TimeSpan.MaxValue;
-        if (silence < _options.ElectionTimeout)
+        if (silence < _options.ElectionTimeout + _options.Deference)
         {
             Timers.StartSingleTimer(Timer, WatchTimeout.Instance, Timeout() - silence);
             return;
@@ -350,7 +351,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
     private TimeSpan InIntervals(TimeSpan time) =>
         Math.Min(time.Ticks, _options.LongestRoundTrip.Ticks) / _options.HeartbeatInterval.Ticks * _options.HeartbeatInterval;
 
-    private TimeSpan Timeout() => _options.ElectionTimeout + Draw(_options.ElectionTimeout);
+    private TimeSpan Timeout() => _options.Deference + _options.ElectionTimeout + Draw(_options.ElectionTimeout);
 
     private TimeSpan Draw(TimeSpan below) => TimeSpan.FromTicks(_random.NextInt64(Math.Max(1, below.Ticks)));
 

@@ -18,6 +18,9 @@ public sealed record DetectorOptions
     /// <summary>At which place, from 0, this replica stands for the first election when all are new; null: in the order of the members' ids.</summary>
     public int? Place { get; init; }
 
+    /// <summary>For a replica that is to lead only if others do not: it waits so much longer before it stands.</summary>
+    public TimeSpan Deference { get; init; }
+
     /// <summary>A leader is suspected after a time drawn from this to twice this.</summary>
     public required TimeSpan ElectionTimeout { get; init; }
 

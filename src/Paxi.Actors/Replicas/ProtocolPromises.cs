@@ -12,6 +12,12 @@ public sealed record ProtocolPromises(bool Linearizable, IReadOnlyList<ReadMode>
     /// <summary>What the replicas agree on.</summary>
     public CommandOrder Order { get; init; } = CommandOrder.Slots;
 
+    /// <summary>
+    /// Whether objects go from one log to another, by <see cref="StateMachines.IObjectStateMachine.WriteObject"/>. Then
+    /// each object is judged by its own history, and no state machine as a whole.
+    /// </summary>
+    public bool MovesObjects { get; init; }
+
     /// <summary>Whether it has commands whose effect depends on what they find.</summary>
     public bool CompareAndSet { get; init; } = true;
 

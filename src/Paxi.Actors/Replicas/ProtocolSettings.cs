@@ -38,6 +38,13 @@ public sealed class ProtocolSettings
         return Written(paxi) is { } written ? written.WithFallback(_defaults) : _defaults;
     }
 
+    /// <summary>The section <c>paxi</c> with these defaults behind: for readers that name the whole path in an error.</summary>
+    public Config WithDefaults(Config paxi)
+    {
+        ArgumentNullException.ThrowIfNull(paxi);
+        return paxi.WithFallback(_defaults.Root.AtKey(Name).Root.AtKey("protocol"));
+    }
+
     /// <summary>The path of a key in the section <c>paxi</c>.</summary>
     public string PathOf(string key) => $"protocol.{Name}.{key}";
 

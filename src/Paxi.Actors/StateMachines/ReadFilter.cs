@@ -25,7 +25,7 @@ public sealed class ReadFilter(IStateMachine machine)
         {
             while (reader.NextCommand())
             {
-                if (!IsRead(reader.Body))
+                if (!IsRead(in reader))
                 {
                     return false;
                 }
@@ -52,7 +52,7 @@ public sealed class ReadFilter(IStateMachine machine)
         {
             while (reader.NextCommand())
             {
-                if (IsRead(reader.Body) == reads)
+                if (IsRead(in reader) == reads)
                 {
                     _kept.Add((reader.Sequence, reader.Body));
                 }
@@ -75,7 +75,7 @@ public sealed class ReadFilter(IStateMachine machine)
         {
             while (reader.NextCommand())
             {
-                writes += IsRead(reader.Body) ? 0 : 1;
+                writes += IsRead(in reader) ? 0 : 1;
             }
         }
 
@@ -83,5 +83,6 @@ public sealed class ReadFilter(IStateMachine machine)
     }
 
     /// <summary>An empty body opens a session, which is no read.</summary>
-    private bool IsRead(ReadOnlyMemory<byte> body) => !body.IsEmpty && machine.IsReadOnly(body.Span);
+    private bool IsRead(in BatchReader command) =>
+        !command.Body.IsEmpty && command.Session != Batch.OwnSession && machine.IsReadOnly(command.Body.Span);
 }

@@ -88,7 +88,7 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
     /// <summary>
     /// Answers a batch that was executed before, and leaves no trace: commands that wrote have the results that their sessions hold, and none where these are gone; others are answered from the present state.
     /// </summary>
-    public IReadOnlyList<ResultBlock> Recall(Batch batch)
+    public virtual IReadOnlyList<ResultBlock> Recall(Batch batch)
     {
         var results = new ResultBlocks(batch.Count);
         for (var reader = new BatchReader(batch); reader.NextBlock();)

@@ -26,6 +26,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     private readonly ImmutableArray<ReplicaId> _replicas;
     private readonly ReplicaId[] _guests;
     private readonly bool _isMember;
+    private readonly TimeSpan _deference;
     private readonly GroupLinks _links;
     private readonly ReplicaContext _roles;
     private readonly HeldRequests<(Batch Batch, ReadMode Mode)> _held;
@@ -33,17 +34,17 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
     private ReplicaId? _leader;
     private Ballot _ballot;
 
-    public GroupActor(ReplicaContext outer, PaxosOptions options, GroupMap map, int group)
+    public GroupActor(ReplicaContext outer, PaxosOptions options, GroupPlan plan)
     {
-        (_outer, _options, _number, _replicas) = (outer, options, (byte)group, map.ReplicasOf(group));
+        (_outer, _options, _number, _replicas, _deference) = (outer, options, plan.Number, plan.Replicas, plan.Deference);
         _isMember = _replicas.Contains(outer.Self);
         _held = new HeldRequests<(Batch, ReadMode)>(this, Context.System.Scheduler);
         _guests = [.. outer.Members.Where(member => !_replicas.Contains(member))];
         _links = new GroupLinks(_number, outer.Self, _replicas, outer.Links);
-        var log = GroupMap.LogOf(group);
+        var log = plan.Log;
         _roles = outer.WithOwnRoles() with
         {
-            Quorums = map.QuorumsOf(group),
+            Quorums = plan.Quorums,
             Links = _links,
             Store = new GroupStore(_number, outer.Store),
             Journal = Self,
@@ -57,8 +58,8 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
-    public static Props Props(ReplicaContext outer, PaxosOptions options, GroupMap map, int group) =>
-        Akka.Actor.Props.Create(() => new GroupActor(outer, options, map, group));
+    public static Props Props(ReplicaContext outer, PaxosOptions options, GroupPlan plan) =>
+        Akka.Actor.Props.Create(() => new GroupActor(outer, options, plan));
 
     /// <summary>A role that fails stops the replica's roles, as any does.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => GroupsActor.Escalates;
@@ -71,7 +72,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
 
         _roles.Add(KernelRoles.Gateway, Self);
-        var detector = PaxosProtocol.Detector(_options) with { Place = _replicas.IndexOf(_outer.Self) };
+        var detector = PaxosProtocol.Detector(_options) with { Place = _replicas.IndexOf(_outer.Self), Deference = _deference };
         Start(KernelRoles.Detector, DetectorActor.Props(_roles, detector));
         Start(PaxosRoles.Leader, LeaderActor.Props(_roles, _options));
         Start(PaxosRoles.Acceptor, AcceptorActor.Props(_roles, _options));

@@ -71,10 +71,10 @@ internal static class PaxosGroupsWire
     /// <summary>What may be wrapped, and the role of a group that takes it.</summary>
     public static WireRegistry Carried { get; } = MakeCarried();
 
-    public static void Register(WireRegistry registry)
+    public static void Register(WireRegistry registry, string role = PaxosGroupsRoles.Groups)
     {
-        registry.Register(FirstTag, PaxosGroupsRoles.Groups, WriteGrouped, ReadGrouped);
-        registry.Register(FirstTag + 1, PaxosGroupsRoles.Groups, WriteLed, ReadLed);
+        registry.Register(FirstTag, role, WriteGrouped, ReadGrouped);
+        registry.Register(FirstTag + 1, role, WriteLed, ReadLed);
     }
 
     private static WireRegistry MakeCarried()

@@ -52,8 +52,9 @@ internal sealed class GroupsActor : UntypedActor
         var options = _options.OfOne(_map.Count);
         for (var number = 0; number < _groups.Length; number++)
         {
-            _context.Observer.Placed(_context.Self, GroupMap.LogOf(number), _map.QuorumsOf(number));
-            var props = GroupActor.Props(_context, options, _map, number).WithDispatcher(Dispatchers.Roles);
+            var plan = new GroupPlan((byte)number, GroupMap.LogOf(number), _map.ReplicasOf(number), _map.QuorumsOf(number));
+            _context.Observer.Placed(_context.Self, plan.Log, plan.Quorums);
+            var props = GroupActor.Props(_context, options, plan).WithDispatcher(Dispatchers.Roles);
             _groups[number] = new Group(Context.ActorOf(props, number.ToString(CultureInfo.InvariantCulture)));
         }
     }

@@ -43,6 +43,9 @@ public sealed class ExecutionLedger
     /// <summary>Executes every command that took effect anywhere, once, in the order of the first executions.</summary>
     public IStateMachine Reference { get; }
 
+    /// <summary>Where objects go from log to log: it follows each of them. Null elsewhere.</summary>
+    internal ObjectHistoryCheck? Histories { get; init; }
+
     /// <summary>Whether the protocol reports what it executes.</summary>
     public bool IsFollowed => _positions.Count > 0;
 
@@ -123,6 +126,7 @@ public sealed class ExecutionLedger
         UInt128[] bodies = [.. effects.Where(effect => effect.IsNew).Select(effect => effect.Effect.Digest)];
         UInt128[] chained = [.. effects.Select(effect => effect.Effect.Digest)];
         execution.Advance(log, slot, chained);
+        Histories?.Follow(replica, log, slot, effects.Select(static effect => effect.Effect), isFirst: !_slots.ContainsKey((log, slot)));
         if (_slots.TryGetValue((log, slot), out var known))
         {
             return new SlotEffects(bodies, known.Bodies, IsFirst: false);
@@ -203,6 +207,12 @@ public sealed class ExecutionLedger
         execution.Pending.Clear();
         execution.Positions[log] = slot;
         UInt128? expected = _slots.TryGetValue((log, slot), out var known) ? known.Chain : null;
+        if (Histories is not null)
+        {
+            // Its snapshot has objects alone; whether they are right shows at their next write.
+            execution.Chains[log] = expected ?? UInt128.One;
+        }
+
         return new RestoredState(execution.Chains.GetValueOrDefault(log), expected, execution.Machine.IsFaithful);
     }
 
@@ -236,7 +246,12 @@ public sealed class ExecutionLedger
             execution.Pending.Clear();
         }
 
-        execution.Pending.Add(new PendingEffect(BatchView.DigestOf(body), body.ToArray(), execution.Machine.ObjectsOf(body)));
+        var effect = new PendingEffect(BatchView.DigestOf(body), body.ToArray(), execution.Machine.ObjectsOf(body));
+        execution.Pending.Add(effect);
+        if (Histories is not null)
+        {
+            effect.Found = ObjectHistoryCheck.Extend(execution, effect);
+        }
     }
 
     internal static UInt128 Chain(UInt128 chain, UInt128[] bodies)
@@ -325,6 +340,9 @@ internal sealed class PendingEffect(UInt128 digest, byte[] body, IReadOnlyList<s
 
     /// <summary>Those in whose logs it was not reported yet.</summary>
     public HashSet<string> Left { get; } = [.. objects];
+
+    /// <summary>Where objects move: for each of <see cref="Objects"/> a digest of the writes that it had before.</summary>
+    public UInt128[] Found { get; set; } = [];
 
     public bool IsReported { get; set; }
 }

@@ -121,7 +121,12 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         var again = new ArrayBufferWriter<byte>();
         Objects.WriteObject(key, again);
         IsFaithful = again.WrittenSpan.SequenceEqual(own.Span);
-        execution.Pending.Clear();
+        if (ledger.Histories is null)
+        {
+            // Objects that move come and go in the middle of a slot.
+            execution.Pending.Clear();
+        }
+
         execution.Chains[key.ToString()] = chain;
     }
 

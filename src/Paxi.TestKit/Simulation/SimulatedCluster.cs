@@ -56,7 +56,7 @@ public sealed class SimulatedCluster : IDisposable
         var versions = Settings.GetInt("store.max-versions");
         _stateMachine = _options.StateMachine ?? (() => new KeyValueStore(versions));
         _registry = WireRegistry.Of(protocol);
-        Ledger = new ExecutionLedger(_stateMachine);
+        Ledger = new ExecutionLedger(_stateMachine) { Histories = protocol.Promises.MovesObjects ? new ObjectHistoryCheck() : null };
         Ledger.TookEffectFirst += Model.Apply;
         Ledger.TookEffectFirst += body => Order.TakeEffect(body, World.NowTicks * TimeSpan.NanosecondsPerTick);
         Checks = new CheckSuite(MakeChecks(), () => World.Now);
@@ -289,7 +289,7 @@ public sealed class SimulatedCluster : IDisposable
             CheckConverged(null, broken);
         }
 
-        foreach (var log in Ledger.Parts)
+        foreach (var log in Ledger.Histories is null ? Ledger.Parts : [])
         {
             CheckConverged(log, broken);
         }
@@ -385,6 +385,7 @@ public sealed class SimulatedCluster : IDisposable
             checks = promises.Converges ? [.. checks, Convergence] : checks;
         }
 
+        checks = Ledger.Histories is { } histories ? [.. checks, histories] : checks;
         return _options.MoreChecks is { } more ? [.. checks, .. more()] : checks;
     }
 

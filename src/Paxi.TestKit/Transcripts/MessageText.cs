@@ -51,7 +51,8 @@ internal static class MessageText
         {
             while (reader.NextCommand())
             {
-                text.Append(text.Length > 0 ? ", " : "").Append(KeyValueText.Describe(reader.Body.Span));
+                text.Append(text.Length > 0 ? ", " : "")
+                    .Append(reader.Session == Batch.OwnSession ? DescribeOwn(reader.Body) : KeyValueText.Describe(reader.Body.Span));
             }
         }
 
@@ -108,4 +109,10 @@ internal static class MessageText
                 .Where(field => field.CanWrite && field.GetIndexParameters().Length == 0)
                 .Where(field => field.Name is not ("From" or "Session" or "Start" or "SizeHint"))
                 .OrderBy(field => field.MetadataToken)]);
+
+    private static string DescribeOwn(ReadOnlyMemory<byte> command)
+    {
+        var reader = new WireReader(command);
+        return FormattableString.Invariant($"{reader.Text()} {reader.Text()} {reader.VarInt()}");
+    }
 }

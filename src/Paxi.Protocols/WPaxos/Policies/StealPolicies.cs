@@ -1,5 +1,7 @@
 using System.Globalization;
+using Akka.Configuration;
 using Paxi.Actors;
+using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.WPaxos.Policies;
 
@@ -24,7 +26,13 @@ public static class StealPolicies
 
     /// <returns>Makes the policy of an object; null where it never moves.</returns>
     /// <exception cref="ArgumentException">There is no such policy, or the threshold is out of its range.</exception>
-    public static Func<IStealPolicy>? Find(string name, double threshold)
+    public static Func<IStealPolicy>? Find(string name, double threshold) => Find(name, threshold, "steal.");
+
+    /// <summary>The same, by the keys <c>policy</c> and <c>threshold</c> behind that prefix.</summary>
+    internal static Func<IStealPolicy>? Read(Config paxi, string prefix) => Find(
+        paxi.GetString($"{prefix}policy") is { Length: > 0 } name ? name : "null", Number(paxi, $"{prefix}threshold", 0, 1e6), prefix);
+
+    private static Func<IStealPolicy>? Find(string name, double threshold, string prefix)
     {
         foreach (var policy in All)
         {
@@ -33,14 +41,14 @@ public static class StealPolicies
                 if (!(threshold >= policy.Least && threshold <= policy.Most))
                 {
                     throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
-                        $"paxi.steal.threshold = {threshold}; with policy = {name} it may be from {policy.Least} to {policy.Most}"));
+                        $"paxi.{prefix}threshold = {threshold}; with policy = {name} it may be from {policy.Least} to {policy.Most}"));
                 }
 
                 return policy.Create is { } create ? () => create(threshold) : null;
             }
         }
 
-        throw new ArgumentException($"paxi.steal.policy = {name}; it may be {string.Join(", ", All.Select(policy => policy.Name))}");
+        throw new ArgumentException($"paxi.{prefix}policy = {name}; it may be {string.Join(", ", All.Select(policy => policy.Name))}");
     }
 }
 

@@ -1,4 +1,4 @@
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols;
 
 /// <summary>How many events the last minute saw, in buckets of a second. Its size does not depend on how many there were.</summary>
 internal sealed class MinuteWindow

@@ -1,0 +1,100 @@
+using Paxi.Protocols.Zones;
+
+namespace Paxi.Protocols.VPaxos;
+
+// Vertical Paxos II [1], for each object by itself: a master says which zone's group serves it in which ballot.
+//
+// At most one ballot is active. A new one takes its state from the active one, which has stopped by then, and serves
+// only when the master has made it active. Each word below is a command in that group's log; every replica has the
+// master's log, so that nobody needs to be told what it decides.
+//
+//   Zone 1 (ballot 4)         Master                       Zone 2
+//     | ---------------------> move: 5 is zone 2's           |
+//   release 4: frozen           |                            |
+//     | --------------------- the state, with sessions ---> adopt 5: frozen
+//     |                        complete 5 after 4 <--------- |
+//   forget 4                    |                           activate 5: serves
+//
+// Where zone 2 does not get that far, zone 1 asks for ballot 6 for itself, and adopts its own frozen state. The master
+// completes its highest ballot alone, so what zone 2 has adopted never serves.
+//
+// [1] Lamport, Malkhi, Zhou: Vertical Paxos and Primary-Backup Replication. PODC 2009.
+
+/// <summary>
+/// The rules. In a zone's row <see cref="Row.Ballot"/> is the ballot whose state it has, and
+/// <see cref="Row.NextBallot"/> the one that it has it for.
+/// </summary>
+/// <param name="moveTimeout">After it a zone takes back what it has released.</param>
+internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
+{
+    public const string Move = "move";
+    public const string Release = "release";
+    public const string Adopt = "adopt";
+    public const string Complete = "complete";
+    public const string Activate = "activate";
+    public const string Forget = "forget";
+
+    public override string WideName => "master";
+
+    public override Row Apply(Row row, Step step) => step.Verb switch
+    {
+        // The master. The first ballot has nothing to take over, and is active at once.
+        Move when step.Ballot == 1 && row.NextBallot == 0 => new Row { Ballot = 1, NextBallot = 1, Zone = step.Zone, NextZone = step.Zone },
+        Move when step.Ballot == row.NextBallot + 1 => row with { NextBallot = step.Ballot, NextZone = step.Zone },
+        Complete when step.Ballot == row.NextBallot && step.Before == row.Ballot => row with { Ballot = step.Ballot, Zone = row.NextZone },
+
+        // A zone.
+        Release when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Frozen },
+        Adopt when step.Ballot > row.NextBallot =>
+            new Row { Custody = Custody.Frozen, Ballot = step.Before, NextBallot = step.Ballot, State = step.State },
+        Activate when Awaits(row, step.Ballot) => row with { Custody = Custody.Serving, Ballot = step.Ballot, NextBallot = step.Ballot },
+        Forget when row.Custody == Custody.Frozen && step.Ballot == row.NextBallot => row with { Custody = Custody.None, State = [] },
+        _ => row,
+    };
+
+    public override Errand? Owed(View view)
+    {
+        var (key, here, master, own) = view;
+        if (master.Zone == here && Awaits(own, master.Ballot))
+        {
+            return new Errand(here, new Step(Activate, key, master.Ballot));
+        }
+
+        var isLeaving = master.Zone == here && master.IsMoving && own.Ballot == master.Ballot;
+        return own.Custody switch
+        {
+            Custody.Serving when isLeaving => new Errand(here, new Step(Release, key, own.Ballot)),
+            Custody.Frozen when master.Ballot > own.NextBallot => new Errand(here, new Step(Forget, key, own.NextBallot)),
+            Custody.Frozen when own.IsMoving && own.NextBallot >= master.NextBallot =>
+                new Errand(Wide, new Step(Complete, key, own.NextBallot) { Before = own.Ballot }),
+            Custody.Frozen when isLeaving =>
+                new Errand(master.NextZone, new Step(Adopt, key, master.NextBallot) { Before = own.Ballot, State = own.State })
+                {
+                    Instead = master.NextZone == here ? null : (moveTimeout, MoveTo(view, here)),
+                },
+            _ => null,
+        };
+    }
+
+    /// <summary>
+    /// The objects of a transaction go to the lowest zone that has one of them: transactions that compete all pull the
+    /// same way. A new object goes to the zone that was asked.
+    /// </summary>
+    public override int GroupFor(IReadOnlyList<View> views, int asked) => views.Min(ZoneOf) ?? views[0].Here;
+
+    public override Errand? Fetch(View view, int group) => view.Wide.IsMoving || ZoneOf(view) == group ? null : MoveTo(view, group);
+
+    public override bool HandsOver(int group) => true;
+
+    public override Errand? HandOver(View view, int zone) => view.Wide.NextBallot == view.Local.Ballot ? MoveTo(view, zone) : null;
+
+    /// <summary>Whether a zone has the state that this ballot begins with.</summary>
+    private static bool Awaits(Row own, long ballot) =>
+        ballot == 1 ? own.NextBallot == 0 : own is { Custody: Custody.Frozen, IsMoving: true } && own.NextBallot == ballot;
+
+    private static Errand MoveTo(View view, int zone) => new(Wide, new Step(Move, view.Object, view.Wide.NextBallot + 1) { Zone = zone });
+
+    private static int? ZoneOf(View view) =>
+        view.Local.Serves || (view.Local.Custody == Custody.Frozen && view.Local.NextBallot > view.Wide.NextBallot) ? view.Here
+        : view.Wide.NextBallot > 0 ? view.Wide.NextZone : null;
+}

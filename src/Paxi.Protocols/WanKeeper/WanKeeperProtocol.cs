@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.Zones;
+using static Paxi.Actors.Configuration.OptionReader;
+
+namespace Paxi.Protocols.WanKeeper;
+
+/// <summary>
+/// WanKeeper (Ailijiang et al., ICDCS 2017): a broker lends the zones a token for each object.
+/// <see cref="WanKeeperRules"/>' file has the protocol.
+/// </summary>
+public sealed class WanKeeperProtocol : IProtocol
+{
+    private static readonly ProtocolSettings Own = new("wankeeper", """
+        # The zone whose replicas stand first to lead the broker. 0: the first.
+        upper-zone = 0
+        # The broker survives the loss of so many zones, if that is fewer than half, and decides in one more than that.
+        fz = 1
+        # When a token goes down to a zone; as steal.policy and steal.threshold.
+        policy = consecutive
+        threshold = 2.0
+        # A zone gathers the writes to an object for this time before it ships it to the others.
+        ship-after = 100ms
+        """)
+    {
+        Durable = [ZoneOptions.Fz],
+        Drawn =
+        [
+            new(ZoneOptions.Fz, ["0", "1", "1"]),
+            new("policy", ["consecutive", "consecutive", "immediate"]),
+            new("ship-after", ["0ms", "100ms", "100ms"]),
+        ],
+    };
+
+    public string Name => Own.Name;
+
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true) { MovesObjects = true };
+
+    public ProtocolSettings Settings => Own;
+
+    public IReadOnlyList<RoleDefinition> Roles { get; } =
+        [new(ZoneOwnersActor.Role, static context => ZoneOwnersActor.Props(context, Options(context)))];
+
+    public string ProposerRole => ZoneOwnersActor.Role;
+
+    public bool ProposesAnywhere => true;
+
+    public string ReaderRole => ZoneOwnersActor.Role;
+
+    /// <summary>Of the broker; a zone decides by its majority.</summary>
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        ZoneOptions.WideQuorums(members, Own, settings);
+
+    public void RegisterMessages(WireRegistry registry) => ZoneWire.Register(registry);
+
+    public void Validate(ReplicaContext context)
+    {
+        ProtocolCheck.RequireObjects(this, context);
+        ProtocolCheck.RequireReadMode(this, context);
+        _ = Options(context);
+    }
+
+    internal static ZoneOptions Options(ReplicaContext context)
+    {
+        var paxi = Own.WithDefaults(context.Settings);
+        var rules = new WanKeeperRules(Span(paxi, Own.PathOf("ship-after"), 0, 600_000));
+        return ZoneOptions.Create(context, Own, "upper-zone", rules, StealPolicies.Read(paxi, Own.PathOf("")));
+    }
+}

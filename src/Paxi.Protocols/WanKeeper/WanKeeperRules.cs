@@ -1,0 +1,92 @@
+using Paxi.Protocols.Zones;
+
+namespace Paxi.Protocols.WanKeeper;
+
+// WanKeeper [1]: two levels. Each object has one token, and who holds it executes the object's commands.
+//
+// The broker above has all tokens at first, and gets every command whose zone lacks one. It grants a token to a zone
+// that asks several times in a row, and recalls it when anybody else asks: so contended objects stay above. Each word
+// below is a command in that group's log; every replica has the broker's log, and the upper zone is its leader's.
+//
+//   Zone 2                         Broker                        Zone 3
+//     | set k, set k ------------> executes both                   |
+//     |                            grant 1 to zone 2: frozen       |
+//   take 1: serves                  |                              |
+//     | the state, later --------> ship 1: a newer copy            | reads it, maybe stale
+//     |                            recall 1 <--------------------- | set k, waits
+//   give-up 1: frozen               |                              |
+//     | the state, with sessions > return 1: serves in 2           |
+//   forget 1                       executes ---------------------> |
+//
+// A zone answers before it ships, so a token is never taken from a zone that is silent.
+//
+// [1] Ailijiang, Charapko, Demirbas, Turkkan, Kosar: Efficient Distributed Coordination at WAN-Scale. ICDCS 2017.
+
+/// <summary>The rules. A token's ballot is odd in a zone and even above.</summary>
+/// <param name="shipAfter">How long a zone gathers the writes to an object before it ships it.</param>
+internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
+{
+    public const string Grant = "grant";
+    public const string Take = "take";
+    public const string Ship = "ship";
+    public const string Recall = "recall";
+    public const string GiveUp = "give-up";
+    public const string Return = "return";
+    public const string Forget = "forget";
+
+    public override string WideName => "broker";
+
+    public override bool HasCopies => true;
+
+    public override Row Apply(Row row, Step step)
+    {
+        var isFrozenInBallot = row.Custody == Custody.Frozen && step.Ballot == row.Ballot;
+        return step.Verb switch
+        {
+            // The broker.
+            Grant when row.Serves && step.Ballot == row.Ballot + 1 => new Row { Custody = Custody.Frozen, Ballot = step.Ballot, Zone = step.Zone },
+            Ship when isFrozenInBallot && step.Version > row.Version => row with { Version = step.Version, State = step.State },
+            Recall when isFrozenInBallot && !row.IsMoving => row with { NextBallot = row.Ballot + 1 },
+            Return when isFrozenInBallot => new Row { Custody = Custody.Serving, Ballot = row.Ballot + 1, State = step.State },
+
+            // A zone.
+            Take when step.Ballot > row.Ballot => new Row { Custody = Custody.Serving, Ballot = step.Ballot, State = step.State },
+            GiveUp when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Frozen },
+            Forget when isFrozenInBallot => new Row { Ballot = row.Ballot },
+            _ => row,
+        };
+    }
+
+    public override Errand? Owed(View view)
+    {
+        var (key, here, broker, own) = view;
+        if (broker.Zone == here && broker.Ballot > own.Ballot)
+        {
+            // A copy that was shipped since does no harm: then the zone has taken the token, and does not again.
+            return new Errand(here, new Step(Take, key, broker.Ballot) { State = broker.State });
+        }
+
+        return own.Custody switch
+        {
+            Custody.Serving when broker.Ballot == own.Ballot && broker.IsMoving => new Errand(here, new Step(GiveUp, key, own.Ballot)),
+            Custody.Serving when broker.Ballot == own.Ballot && broker.Version < own.Version =>
+                new Errand(Wide, new Step(Ship, key, own.Ballot) { Version = broker.Version }) { IsCopy = true, Delay = shipAfter },
+            Custody.Frozen when broker.Ballot > own.Ballot => new Errand(here, new Step(Forget, key, own.Ballot)),
+            Custody.Frozen => new Errand(Wide, new Step(Return, key, own.Ballot) { State = own.State }),
+            _ => null,
+        };
+    }
+
+    /// <summary>
+    /// A command that came up while its token went down follows the token, instead of recalling it.
+    /// </summary>
+    public override int GroupFor(IReadOnlyList<View> views, int asked) =>
+        views.All(view => (view.Here == asked && view.Local.Serves) || (view.Wide.Zone == asked && !view.Wide.IsMoving)) ? asked : Wide;
+
+    public override Errand? Fetch(View view, int group) =>
+        group != Wide || view.Wide.Serves || view.Wide.IsMoving ? null : new Errand(Wide, new Step(Recall, view.Object, view.Wide.Ballot));
+
+    public override bool HandsOver(int group) => group == Wide;
+
+    public override Errand? HandOver(View view, int zone) => new(Wide, new Step(Grant, view.Object, view.Wide.Ballot + 1) { Zone = zone });
+}

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>
+/// What a group's learner executes. This is the fence: a command counts only if the group serves all its objects at
+/// the command's place in the log, whatever the leader believed when it proposed it. Sessions are the objects' own, and
+/// travel with them.
+/// </summary>
+/// <param name="machine">Tells the objects of a command.</param>
+/// <param name="tell">Takes <see cref="NotServed"/> and <see cref="Copied"/>.</param>
+internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, SessionLimits limits, Action<object> tell)
+    : ReplicatedState(table, limits)
+{
+    private readonly List<ObjectKey> _keys = [];
+
+    public override IReadOnlyList<ResultBlock> Execute(Batch batch, bool wantsResults)
+    {
+        var results = wantsResults ? new ResultBlocks(batch.Count) : null;
+        List<Batch>? unserved = null;
+        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        {
+            while (reader.NextCommand())
+            {
+                if (reader.Session == Batch.OwnSession)
+                {
+                    table.Apply(reader.Body);
+                }
+                else if (Has(reader.Body.Span, takesFrozen: batch is StaleReads))
+                {
+                    table.Run(CollectionsMarshal.AsSpan(_keys), Alone(in reader), machine.IsReadOnly(reader.Body.Span), results);
+                }
+                else if (wantsResults)
+                {
+                    (unserved ??= []).Add(Alone(in reader));
+                }
+            }
+        }
+
+        // First, so that the commands are not proposed here again.
+        table.TellChanges();
+        if (unserved is not null)
+        {
+            tell(new NotServed(BatchWriter.Join(unserved)));
+        }
+
+        return results?.ToBlocks() ?? [];
+    }
+
+    /// <remarks>The owners let only reads come here.</remarks>
+    public override IReadOnlyList<ResultBlock> Read(Batch batch)
+    {
+        if (batch is CopyQuery query)
+        {
+            tell(Copy(query.Errands));
+        }
+
+        return Execute(batch, wantsResults: true);
+    }
+
+    /// <summary>The objects may have left since, with their sessions: the commands go their way once more.</summary>
+    public override IReadOnlyList<ResultBlock> Recall(Batch batch)
+    {
+        tell(new NotServed(batch));
+        return [];
+    }
+
+    private static Batch Alone(in BatchReader command) =>
+        BatchWriter.Block(command.Session, command.Lowest, [(command.Sequence, command.Body)]);
+
+    private bool Has(ReadOnlySpan<byte> command, bool takesFrozen)
+    {
+        _keys.Clear();
+        machine.ListObjects(command, _keys);
+        if (_keys.Count == 0)
+        {
+            _keys.Add(default);
+        }
+
+        foreach (var key in _keys)
+        {
+            if (takesFrozen ? table[key].Custody == Custody.None : !table[key].Serves)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private Copied Copy(IReadOnlyList<Errand> errands)
+    {
+        var (filled, left, bytes) = (new List<Errand>(), new List<ObjectKey>(), 0);
+        foreach (var errand in errands)
+        {
+            var key = errand.Step.Object;
+            if (bytes >= Errands.MaxBytes)
+            {
+                left.Add(key);
+            }
+            else if (table[key] is { Serves: true } row && row.Ballot == errand.Step.Ballot)
+            {
+                var step = errand.Step with { Version = row.Version, State = table.StateOf(key) };
+                filled.Add(new Errand(errand.Group, step));
+                bytes += step.SizeHint;
+            }
+        }
+
+        return new Copied(filled, left);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Zones;
+
+/// <content>Snapshots: <c>(length u32, key and row)*</c>, in the order in which the rows came to be.</content>
+internal sealed partial class GroupTable
+{
+    private Parts? _snapshot;
+
+    public ISnapshotParts BeginSnapshot() =>
+        _snapshot is null ? _snapshot = new Parts(this) : throw new InvalidOperationException("a snapshot is being written");
+
+    public ISnapshotTarget BeginRestore() => new Target(this);
+
+    public void WriteSnapshot(IBufferWriter<byte> snapshot)
+    {
+        foreach (var entry in _entries)
+        {
+            snapshot.Write(Encode(entry));
+        }
+    }
+
+    public void ReadSnapshot(ReadOnlyMemory<byte> snapshot)
+    {
+        using var target = BeginRestore();
+        target.Add(snapshot);
+        target.Complete();
+    }
+
+    private byte[] Encode(Entry entry)
+    {
+        var row = entry.Row.Serves ? entry.Row with { State = StateOf(entry.Key) } : entry.Row;
+        _writer.Clear();
+        _writer.UInt32(0);
+        ZoneWire.WriteRow(entry.Key, row, _writer);
+        var item = _writer.ToArray();
+        BinaryPrimitives.WriteInt32LittleEndian(item, item.Length - sizeof(int));
+        return item;
+    }
+
+    /// <summary>The table as it was at the beginning: an entry that changes before its turn is saved first.</summary>
+    private sealed class Parts(GroupTable table) : ISnapshotParts
+    {
+        private readonly int _count = table._entries.Count;
+        private readonly Dictionary<int, byte[]> _saved = [];
+        private int _next;
+
+        public void Save(Entry entry)
+        {
+            if (entry.Index >= _next && entry.Index < _count && !_saved.ContainsKey(entry.Index))
+            {
+                _saved.Add(entry.Index, table.Encode(entry));
+            }
+        }
+
+        public bool Write(IBufferWriter<byte> part, int bytes)
+        {
+            for (; bytes > 0 && _next < _count; _next++)
+            {
+                var item = _saved.Remove(_next, out var saved) ? saved : table.Encode(table._entries[_next]);
+                part.Write(item);
+                bytes -= item.Length;
+            }
+
+            return _next < _count;
+        }
+
+        public void Dispose()
+        {
+            if (table._snapshot == this)
+            {
+                table._snapshot = null;
+            }
+        }
+    }
+
+    private sealed class Target(GroupTable table) : ISnapshotTarget
+    {
+        private const int MaxItemBytes = 4 * ObjectStates.MaxObjectBytes;
+
+        private readonly Dictionary<ObjectKey, Entry> _byKey = [];
+        private readonly Dictionary<ObjectKey, Row> _rows = [];
+        private readonly List<Entry> _entries = [];
+        private readonly WireWriter _item = new();
+
+        /// <summary>Bytes that the item lacks, or its length while that is not there.</summary>
+        private int Missing => _item.Length < sizeof(int) ? sizeof(int) - _item.Length
+            : BinaryPrimitives.ReadInt32LittleEndian(_item.WrittenSpan) is >= 0 and <= MaxItemBytes and var length
+                ? sizeof(int) + length - _item.Length
+                : throw new WireFormatException("a row of a snapshot is longer than any object");
+
+        public void Add(ReadOnlyMemory<byte> part)
+        {
+            while (!part.IsEmpty)
+            {
+                var taken = Math.Min(Missing, part.Length);
+                _item.Raw(part.Span[..taken]);
+                part = part[taken..];
+                if (Missing == 0)
+                {
+                    AddItem();
+                }
+            }
+        }
+
+        public void Complete()
+        {
+            if (_item.Length > 0)
+            {
+                throw new WireFormatException("a snapshot ends in the middle of a row");
+            }
+
+            foreach (var entry in table._entries)
+            {
+                table._snapshot?.Save(entry);
+                table.Unload(entry);
+            }
+
+            (table._byKey, table._entries) = (_byKey, _entries);
+            table._tell(new RowsRestored(table._group, _rows));
+        }
+
+        public void Dispose() => _item.Clear();
+
+        private void AddItem()
+        {
+            var reader = new WireReader(_item.WrittenMemory[sizeof(int)..]);
+            var (key, row) = ZoneWire.ReadRow(ref reader);
+            var entry = new Entry(key, _entries.Count);
+            if (!reader.End || !_byKey.TryAdd(key, entry))
+            {
+                throw new WireFormatException("a row of a snapshot is too long, or there twice");
+            }
+
+            entry.Take(row);
+            _entries.Add(entry);
+            _rows.Add(key, entry.Row);
+            _item.Clear();
+        }
+    }
+}

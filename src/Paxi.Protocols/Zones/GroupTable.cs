@@ -1,0 +1,158 @@
+using System.Buffers;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>
+/// What a group replicates: its rows, and the objects that it serves. A state machine whose commands are steps. Rows
+/// stay for ever, since only their ballots tell a late step from a new one.
+/// </summary>
+internal sealed partial class GroupTable : IPartedStateMachine
+{
+    private readonly int _group;
+    private readonly ZoneRules _rules;
+    private readonly ObjectStates _objects;
+    private readonly Action<object> _tell;
+    private readonly WireWriter _writer = new();
+
+    /// <summary>The state of an object that was never written.</summary>
+    private readonly byte[] _absent;
+
+    private Dictionary<ObjectKey, Entry> _byKey = [];
+    private List<Entry> _entries = [];
+    private List<(ObjectKey, Row)> _changed = [];
+
+    /// <param name="objects">Empty.</param>
+    /// <param name="tell">Takes <see cref="RowsChanged"/> and <see cref="RowsRestored"/>.</param>
+    public GroupTable(int group, ZoneRules rules, ObjectStates objects, Action<object> tell)
+    {
+        (_group, _rules, _objects, _tell) = (group, rules, objects, tell);
+        objects.WriteObject(default, _writer);
+        _absent = _writer.ToArray();
+    }
+
+    public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
+
+    public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Apply(command.ToArray());
+
+    public bool IsReadOnly(ReadOnlySpan<byte> command) => false;
+
+    public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => true;
+
+    /// <summary>Executes a step.</summary>
+    public void Apply(ReadOnlyMemory<byte> command)
+    {
+        var reader = new WireReader(command);
+        var step = ZoneWire.ReadStep(ref reader);
+        var before = this[step.Object];
+        var row = _rules.Apply(before, step);
+        if (ReferenceEquals(row, before))
+        {
+            return;
+        }
+
+        var entry = Change(step.Object);
+        if (before.Serves && !row.Serves)
+        {
+            row = row with { State = StateOf(step.Object) };
+        }
+
+        Unload(entry);
+        entry.Take(row);
+        _changed.Add((entry.Key, entry.Row));
+    }
+
+    /// <summary>Executes a client's command. A read may be of frozen objects too.</summary>
+    public void Run(ReadOnlySpan<ObjectKey> keys, Batch command, bool isRead, ResultBlocks? results)
+    {
+        foreach (var key in keys)
+        {
+            var entry = isRead ? _byKey.GetValueOrDefault(key) : Write(key);
+            if (entry?.Stored is { } state)
+            {
+                _objects.ReadObject(key, state.Length == 0 ? _absent : state);
+                entry.Stored = null;
+            }
+        }
+
+        _objects.Execute(keys, command, results);
+    }
+
+    /// <summary>The present state of an object that has a row.</summary>
+    public byte[] StateOf(ObjectKey key)
+    {
+        if (_byKey[key].Stored is { } stored)
+        {
+            return stored;
+        }
+
+        _writer.Clear();
+        _objects.WriteObject(key, _writer);
+        return _writer.WrittenSpan.SequenceEqual(_absent) ? [] : _writer.ToArray();
+    }
+
+    /// <summary>At the end of a slot.</summary>
+    public void TellChanges()
+    {
+        if (_changed.Count > 0)
+        {
+            _tell(new RowsChanged(_group, _changed));
+            _changed = [];
+        }
+    }
+
+    private Entry Write(ObjectKey key)
+    {
+        var known = _entries.Count;
+        var entry = Change(key);
+        var isCopied = _rules.HasCopies && _group != ZoneRules.Wide;
+        if (isCopied)
+        {
+            entry.Row = entry.Row with { Version = entry.Row.Version + 1 };
+        }
+
+        if (isCopied || _entries.Count > known)
+        {
+            _changed.Add((entry.Key, entry.Row));
+        }
+
+        return entry;
+    }
+
+    /// <summary>The entry of an object that is about to change.</summary>
+    private Entry Change(ObjectKey key)
+    {
+        if (!_byKey.TryGetValue(key, out var entry))
+        {
+            _byKey.Add(key, entry = new Entry(key, _entries.Count) { Row = _rules.FirstRow(_group) });
+            _entries.Add(entry);
+        }
+
+        _snapshot?.Save(entry);
+        return entry;
+    }
+
+    private void Unload(Entry entry)
+    {
+        if (entry.Stored is null)
+        {
+            _objects.ReadObject(entry.Key, _absent);
+        }
+    }
+
+    private sealed class Entry(ObjectKey key, int index)
+    {
+        public ObjectKey Key => key;
+
+        public int Index => index;
+
+        public Row Row { get; set; } = Row.Unknown;
+
+        /// <summary>The state until its first use, when the state machine gets it: so a snapshot is installed at once.</summary>
+        public byte[]? Stored { get; set; } = [];
+
+        public void Take(Row row) => (Stored, Row) = (row.State, row.Serves ? row with { State = [] } : row);
+    }
+}

@@ -1,0 +1,199 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Policies;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>
+/// Brings each command to the group that is to serve it, and asks the policy about those that are served here. Its
+/// views may lag, which costs hops and never safety: see <see cref="GroupState"/>.
+/// </summary>
+/// <param name="groups">By zone.</param>
+/// <param name="review">Told of each object that a command begins or ceases to wait for.</param>
+internal sealed class Router(
+    ReplicaContext context, ZoneOptions options, Views views, SortedDictionary<int, ZoneGroup> groups, Action<ObjectKey> review)
+    : BatchSplitter(context, (IObjectStateMachine)context.OwnStateMachine)
+{
+    /// <summary>A command that has come this far is one that two replicas send to each other while one lags.</summary>
+    private const int HopsBeforePause = 2;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Then it is dropped: its client has asked again by that time, or has given up.</summary>
+    private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(2);
+
+    private static readonly ObjectKey[] Nameless = [default];
+    private static readonly byte[] NoRead = [.. "only a read can be answered outside the log"u8];
+
+    private readonly ReplicaContext _context = context;
+    private readonly ZoneRules _rules = options.Rules;
+    private readonly Recent<ulong, ReplicaId> _askedBySession = new();
+    private readonly Recent<ObjectKey, IStealPolicy> _policies = new();
+    private readonly List<View> _views = [];
+    private readonly List<(long Sequence, ReadOnlyMemory<byte> Body, ObjectKey[] Objects)> _block = [];
+    private readonly SortedList<(int Group, bool IsStale), List<(long, ReadOnlyMemory<byte>)>> _parts = [];
+    private (ReplicaId? Asked, byte Hops, TimeSpan Now) _arrival;
+
+    public WaitingCommands Waiting { get; } = new(options.Paxos.MaxWaiting);
+
+    /// <summary>What the policy has asked for; whoever sends them clears the list.</summary>
+    public List<Errand> HandOvers { get; } = [];
+
+    /// <param name="asked">The replica that the clients asked; null for commands that were here before.</param>
+    public void Route(Batch batch, ReadMode mode, ReplicaId? asked, byte hops, TimeSpan now)
+    {
+        _arrival = (asked, hops, now);
+        Split(batch, mode);
+    }
+
+    /// <summary>Something is new for those, or their time is over.</summary>
+    public void Resume(IReadOnlyList<Waiter> waiters, TimeSpan now)
+    {
+        foreach (var (command, objects, until, waitedIn) in waiters)
+        {
+            var (group, isOver) = (GroupFor(objects, command.Asked), until <= now);
+            if (group.IsLedHere && IsServedBy(group.Zone))
+            {
+                group.Serve(command);
+                Hit(group, command.Asked, now);
+            }
+            else if (!group.IsLedHere)
+            {
+                group.Serve(isOver ? command : new Request(command.Block, command.Asked, 0));
+            }
+            else if (waitedIn is null || !isOver)
+            {
+                Hold(new Waiter(command, objects, waitedIn is null ? now + LongestWait : until, group.Zone));
+            }
+        }
+
+        foreach (var key in waiters.SelectMany(static waiter => waiter.Objects))
+        {
+            review(key);
+        }
+    }
+
+    protected override (CommandStatus Status, byte[] Result)? Place(
+        long sequence, ReadOnlyMemory<byte> body, IReadOnlyList<ObjectKey> objects)
+    {
+        if (Mode != ReadMode.Log && (body.IsEmpty || !_context.OwnStateMachine.IsReadOnly(body.Span)))
+        {
+            return (CommandStatus.Invalid, NoRead);
+        }
+
+        _block.Add((sequence, body, objects.Count == 0 ? Nameless : [.. objects]));
+        return null;
+    }
+
+    protected override void GiveParts(ulong session, long lowest, Batch batch, bool isWhole)
+    {
+        // No client may write steps.
+        if (session != Batch.OwnSession && AskedBy(session) is { } asked)
+        {
+            RouteBlock(asked, commands => new Request(batch.Part(BatchWriter.Block(session, lowest, commands)), asked, _arrival.Hops));
+        }
+
+        _block.Clear();
+        _parts.Clear();
+    }
+
+    private ReplicaId? AskedBy(ulong session)
+    {
+        if (_arrival.Asked is { } asked)
+        {
+            _askedBySession.Put(session, asked);
+            return asked;
+        }
+
+        return _askedBySession.TryGet(session, out var before) ? before : null;
+    }
+
+    private void RouteBlock(ReplicaId asked, Func<List<(long, ReadOnlyMemory<byte>)>, Request> request)
+    {
+        var (_, hops, now) = _arrival;
+        foreach (var (sequence, body, objects) in _block)
+        {
+            var group = GroupFor(objects, asked);
+            if (Mode == ReadMode.Any && GroupWithCopies() is { } near)
+            {
+                Part(near, isStale: true).Add((sequence, body));
+            }
+            else if (group.IsLedHere ? IsServedBy(group.Zone) : hops < HopsBeforePause)
+            {
+                Part(group.Zone, isStale: false).Add((sequence, body));
+                Hit(group, asked, now);
+            }
+            else
+            {
+                var command = request([(sequence, body)]);
+                Hold(group.IsLedHere ? new Waiter(command, objects, now + LongestWait, group.Zone) : new Waiter(command, objects, now + Pause, null));
+                Array.ForEach(objects, review);
+            }
+        }
+
+        foreach (var ((zone, isStale), commands) in _parts)
+        {
+            if (isStale)
+            {
+                groups[zone].Read(new StaleReads(request(commands)));
+            }
+            else
+            {
+                groups[zone].Serve(request(commands));
+            }
+        }
+    }
+
+    private List<(long, ReadOnlyMemory<byte>)> Part(int group, bool isStale) =>
+        _parts.TryGetValue((group, isStale), out var part) ? part : _parts[(group, isStale)] = [];
+
+    /// <summary>Also makes these the objects that the methods below are about.</summary>
+    private ZoneGroup GroupFor(IReadOnlyList<ObjectKey> objects, ReplicaId asked)
+    {
+        _views.Clear();
+        for (var index = 0; index < objects.Count; index++)
+        {
+            _views.Add(views[objects[index]]);
+        }
+
+        return groups[_rules.GroupFor(_views, asked.Zone)];
+    }
+
+    private bool IsServedBy(int group) => _views.TrueForAll(view => view.In(group).Serves);
+
+    private int? GroupWithCopies() => _views.TrueForAll(static view => view.Local.Custody != Custody.None) ? _context.Self.Zone
+        : _rules.HasCopies ? ZoneRules.Wide : null;
+
+    private void Hold(Waiter waiter)
+    {
+        if (!Waiting.TryAdd(waiter))
+        {
+            _context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(waiter.Command.Block, RefusalReason.Overloaded, null));
+        }
+    }
+
+    /// <summary>An object stays while a transaction gathers others around it, and goes to no zone without a leader.</summary>
+    private void Hit(ZoneGroup group, ReplicaId asked, TimeSpan now)
+    {
+        if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone))
+        {
+            return;
+        }
+
+        foreach (var view in _views)
+        {
+            var policy = _policies.TryGet(view.Object, out var known) ? known : options.Policy();
+            _policies.Put(view.Object, policy);
+            if (policy.Hit(asked, now) && asked.Zone != view.Here && groups.GetValueOrDefault(asked.Zone)?.Leader is not null
+                && Waiting.NeededIn(view.Object) is null && _rules.HandOver(view, asked.Zone) is { } errand)
+            {
+                _policies.Remove(view.Object);
+                HandOvers.Add(errand);
+            }
+        }
+    }
+}

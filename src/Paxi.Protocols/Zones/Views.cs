@@ -1,0 +1,61 @@
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>The rows of the replica's two groups, as their learners have told them.</summary>
+/// <param name="here">The replica's zone.</param>
+internal sealed class Views(int here, ZoneRules rules)
+{
+    private Dictionary<ObjectKey, Row> _wide = [];
+    private Dictionary<ObjectKey, Row> _local = [];
+
+    /// <summary>How many objects each group serves, by the wide log.</summary>
+    public SortedDictionary<int, long> Counts { get; } = [];
+
+    /// <summary>Objects that came to the zone from another group.</summary>
+    public MinuteWindow Arrivals { get; } = new();
+
+    public View this[ObjectKey key] => new(
+        key, here, _wide.GetValueOrDefault(key) ?? rules.FirstRow(ZoneRules.Wide), _local.GetValueOrDefault(key) ?? Row.Unknown);
+
+    public void Take(RowsChanged changed, TimeSpan now)
+    {
+        foreach (var (key, row) in changed.Rows)
+        {
+            if (changed.Group != ZoneRules.Wide)
+            {
+                _local[key] = row;
+                continue;
+            }
+
+            if (_wide.TryGetValue(key, out var before))
+            {
+                Counts[before.Zone]--;
+                if (row.Zone == here && before.Zone != here)
+                {
+                    Arrivals.Add(now);
+                }
+            }
+
+            Count(_wide[key] = row);
+        }
+    }
+
+    public void Take(RowsRestored restored)
+    {
+        if (restored.Group != ZoneRules.Wide)
+        {
+            _local = restored.Rows;
+            return;
+        }
+
+        _wide = restored.Rows;
+        Counts.Clear();
+        foreach (var row in _wide.Values)
+        {
+            Count(row);
+        }
+    }
+
+    private void Count(Row row) => Counts[row.Zone] = Counts.GetValueOrDefault(row.Zone) + 1;
+}

@@ -1,0 +1,61 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.PaxosGroups;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>A group as the owners see it, be the replica of it or not: who leads, and the way there.</summary>
+/// <param name="actor">Holds what it gets while nobody leads, and gives it back when another replica does.</param>
+internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef actor)
+{
+    public int Zone => zone;
+
+    public IActorRef Actor => actor;
+
+    /// <summary>Null until the roles are there, and on a replica that is not of the group.</summary>
+    public GroupLinks? Links { get; set; }
+
+    public ReplicaId? Leader { get; set; }
+
+    public Ballot Ballot { get; set; }
+
+    public bool IsLedHere => Leader == context.Self;
+
+    public void Serve(Request request)
+    {
+        if (Leader is { } leader && !IsLedHere)
+        {
+            context.Role(KernelRoles.Gateway).Tell(new PassOn(leader, request.Asked, request.Hops, request));
+        }
+        else
+        {
+            actor.Tell(new GroupRequest(ReadMode.Log, request));
+        }
+    }
+
+    /// <summary>Asks the replica's own learner.</summary>
+    public void Read(Batch reads) => actor.Tell(new GroupRequest(ReadMode.Any, reads));
+
+    public void Propose(Steps steps) => actor.Tell(new GroupRequest(ReadMode.Log, new StepBatch(steps)));
+
+    /// <summary>In pieces that fit a message.</summary>
+    public void Propose(IEnumerable<Step> steps)
+    {
+        var (piece, bytes) = (new List<Step>(), 0);
+        foreach (var step in steps)
+        {
+            if (bytes > 0 && bytes + step.SizeHint > Errands.MaxBytes)
+            {
+                Propose(new Steps(zone, 0, piece));
+                (piece, bytes) = ([], 0);
+            }
+
+            piece.Add(step);
+            bytes += step.SizeHint;
+        }
+
+        Propose(new Steps(zone, 0, piece));
+    }
+}

@@ -1,0 +1,59 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Protocols.Paxos;
+using Paxi.Protocols.PaxosGroups;
+using Paxi.Protocols.WPaxos.Policies;
+using static Paxi.Actors.Configuration.OptionReader;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>What a protocol chooses.</summary>
+/// <param name="Policy">Makes the policy of an object; null where it asks for no move.</param>
+/// <param name="Paxos">Of each group.</param>
+/// <param name="LeadingZone">Its replicas stand first for the lead of the wide group.</param>
+internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, PaxosOptions Paxos, int LeadingZone)
+{
+    /// <summary>The key of the protocol's own that says how many lost zones the wide group survives.</summary>
+    public const string Fz = "fz";
+
+    private static readonly Config OfGroups = ConfigurationFactory.ParseString("lease.duration = 0ms, ephemeral-leader = off");
+
+    /// <param name="zoneKey">The key of <paramref name="own"/> that names the leading zone; 0 there is the first.</param>
+    /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
+    public static ZoneOptions Create(
+        ReplicaContext context, ProtocolSettings own, string zoneKey, ZoneRules rules, Func<IStealPolicy>? policy)
+    {
+        var zones = ZonesOf(context.Members);
+        var zone = Whole(own.WithDefaults(context.Settings), own.PathOf(zoneKey), 0, ushort.MaxValue);
+        return zone == 0 || zones.Contains(zone)
+            ? new ZoneOptions(rules, policy, PaxosOptions.Create(OfGroups.WithFallback(context.Settings)), zone == 0 ? zones[0] : zone)
+            : throw new ArgumentException(FormattableString.Invariant(
+                $"paxi.{own.PathOf(zoneKey)} = {zone}; it may be {string.Join(", ", zones)}, or 0 for the first"));
+    }
+
+    /// <summary>Of the wide group: WPaxos' grid. No quorums survive the loss of half of the zones.</summary>
+    public static QuorumSystem WideQuorums(ImmutableArray<ReplicaId> members, ProtocolSettings own, Config paxi)
+    {
+        var fz = Whole(own.WithDefaults(paxi), own.PathOf(Fz), 0, VoteSet.MaxMembers);
+        return QuorumSystem.FlexibleGrid(members, Math.Min(fz, (ZonesOf(members).Length - 1) / 2));
+    }
+
+    /// <summary>The wide group, then that of each zone.</summary>
+    public IEnumerable<(int Zone, GroupPlan Plan)> Groups(ReplicaContext context)
+    {
+        ImmutableArray<ReplicaId> all = [.. context.Members.OrderBy(member => member.Zone != LeadingZone)];
+        var deference = context.Self.Zone == LeadingZone ? TimeSpan.Zero : 1.5 * Paxos.ElectionTimeout;
+        yield return (ZoneRules.Wide, new GroupPlan(0, Rules.WideName, all, context.Quorums) { Deference = deference });
+        foreach (var (index, zone) in ZonesOf(context.Members).Index())
+        {
+            var replicas = context.Members.RemoveAll(member => member.Zone != zone);
+            var log = FormattableString.Invariant($"zone {zone}");
+            yield return (zone, new GroupPlan((byte)(index + 1), log, replicas, QuorumSystem.Majority(replicas)));
+        }
+    }
+
+    private static int[] ZonesOf(ImmutableArray<ReplicaId> members) => [.. members.Select(static member => (int)member.Zone).Distinct()];
+}

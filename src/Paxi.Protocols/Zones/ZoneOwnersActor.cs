@@ -1,0 +1,287 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Paxos;
+using Paxi.Protocols.PaxosGroups;
+
+namespace Paxi.Protocols.Zones;
+
+/// <summary>
+/// Starts the groups of a replica and stands for the gateway towards them; routes commands; sends the steps that the
+/// rules say are due. <see cref="Step"/>'s file has the picture.
+/// </summary>
+internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
+{
+    public const string Role = "owners";
+
+    /// <summary>A follower sends what its zone owes after so many election timeouts: its leader may not hear the wide group.</summary>
+    private const int TimeoutsUntilFollowersHelp = 4;
+
+    private readonly ReplicaContext _context;
+    private readonly ZoneOptions _options;
+    private readonly List<ZoneGroup> _byNumber = [];
+    private readonly SortedDictionary<int, ZoneGroup> _groups = [];
+    private readonly Views _views;
+    private readonly Router _router;
+    private readonly Errands _errands;
+    private readonly RoleCounter _refused;
+    private TimeSpan _wakesAt = TimeSpan.MaxValue;
+
+    public ZoneOwnersActor(ReplicaContext context, ZoneOptions options)
+    {
+        (_context, _options) = (context, options);
+        _views = new Views(context.Self.Zone, options.Rules);
+        _router = new Router(context, options, _views, _groups, Review);
+        _errands = new Errands(2 * options.Paxos.RetransmitInterval);
+        _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    private ZoneGroup Own => _groups[_context.Self.Zone];
+
+    private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
+
+    public static Props Props(ReplicaContext context, ZoneOptions options) =>
+        Akka.Actor.Props.Create(() => new ZoneOwnersActor(context, options));
+
+    protected override SupervisorStrategy SupervisorStrategy() => GroupsActor.Escalates;
+
+    protected override void PreStart()
+    {
+        var self = Self;
+        foreach (var (zone, plan) in _options.Groups(_context))
+        {
+            var context = _context.WithOwnRoles() with { ReplicatedState = (machine, limits) => StateOf(zone, machine, limits, self) };
+            context.Add(KernelRoles.Gateway, self);
+            _context.Observer.Placed(_context.Self, plan.Log, plan.Quorums);
+            var props = GroupActor.Props(context, _options.Paxos, plan).WithDispatcher(Dispatchers.Roles);
+            _byNumber.Add(_groups[zone] = new ZoneGroup(_context, zone, Context.ActorOf(props, plan.Log.Replace(' ', '-'))));
+        }
+    }
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Grouped grouped when grouped.Group < _byNumber.Count && _byNumber[grouped.Group].Links?.TryDeliver(grouped.Message) == true:
+                return;
+            case Executed:
+                Gateway.Tell(message, Self);
+                return;
+            case Propose propose:
+                _router.Route(propose.Batch, ReadMode.Log, propose.Asked, propose.Hops, Now);
+                break;
+            case ReadRequests reads:
+                _router.Route(reads.Batch, reads.Mode, _context.Self, 0, Now);
+                break;
+            case NotServed back:
+                _router.Route(back.Batch, ReadMode.Log, asked: null, 0, Now);
+                break;
+            case RowsChanged changed:
+                _views.Take(changed, Now);
+                OnRows(changed.Rows.Select(static row => row.Object));
+                break;
+            case RowsRestored restored:
+                _views.Take(restored);
+                OnRows(restored.Rows.Keys);
+                break;
+            case Steps steps when IsSane(steps):
+                _groups[steps.Group].Propose(steps);
+                break;
+            case Copied copied:
+                OnCopied(copied);
+                break;
+            case Wake:
+                _wakesAt = TimeSpan.MaxValue;
+                _router.Resume(_router.Waiting.TakeUntil(Now), Now);
+                break;
+            default:
+                OnGroups(message);
+                break;
+        }
+
+        SendWhatIsDue();
+    }
+
+    private void OnGroups(object message)
+    {
+        switch (message)
+        {
+            case ProposalRefused { Batch: Request request, Reason: RefusalReason.NoLeader, Leader: { } leader }:
+                Gateway.Tell(new PassOn(leader, request.Asked, request.Hops, request), Self);
+                break;
+            case ProposalRefused { Batch: Request request } refused:
+                Gateway.Tell(refused with { Batch = request.Block, Leader = null }, Self);
+                break;
+            case ProposalRefused { Batch: StepBatch { Steps: var steps }, Reason: RefusalReason.NoLeader, Leader: { } leader }
+                when steps.Hops < GatewayActor.MaxHops:
+                _context.Links.Send(leader, steps with { Hops = (byte)(steps.Hops + 1) });
+                break;
+            case ProposalRefused or ReadsRefused:
+                // Whoever sent them sends them again.
+                break;
+            case GroupLed led when led.Group < _byNumber.Count:
+                _byNumber[led.Group].Actor.Tell(led, Self);
+                break;
+            case GroupLeader news:
+                OnLeader(_byNumber[news.Group], news);
+                break;
+            case GroupStarted started:
+                _byNumber[started.Group].Links = started.Links;
+                break;
+            case RolesStarted:
+                _byNumber.ForEach(group => group.Actor.Tell(message, Self));
+                break;
+            case OwnerQuery query:
+                Sender.Tell(OwnerOf(_views[query.Object].Wide));
+                break;
+            case StatusQuery:
+                Sender.Tell(Status());
+                break;
+            case Grouped or GroupLed or Steps:
+                _refused.Add();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private GroupState StateOf(int zone, IStateMachine machine, SessionLimits limits, IActorRef owners)
+    {
+        var objects = (IObjectStateMachine)machine;
+        var table = new GroupTable(zone, _options.Rules, _context.ObjectStates(objects, limits), owners.Tell);
+        return new GroupState(table, objects, limits, owners.Tell);
+    }
+
+    private bool IsSane(Steps steps) =>
+        _groups.ContainsKey(steps.Group) && steps.Commands.Count > 0 && steps.Commands.All(step => _groups.ContainsKey(step.Zone));
+
+    /// <summary>The commands first: an object that is wanted elsewhere at once has served here all the same.</summary>
+    private void OnRows(IEnumerable<ObjectKey> objects)
+    {
+        if (_router.Waiting.Count > 0)
+        {
+            _router.Resume([.. objects.SelectMany(_router.Waiting.Take)], Now);
+        }
+
+        foreach (var key in objects)
+        {
+            Review(key);
+        }
+    }
+
+    private void OnLeader(ZoneGroup group, GroupLeader news)
+    {
+        var wasLedHere = group.IsLedHere;
+        (group.Leader, group.Ballot) = (news.Leader, news.Ballot);
+        if (wasLedHere)
+        {
+            _router.Resume(_router.Waiting.TakeUntil(TimeSpan.MaxValue), Now);
+        }
+
+        if (news.Leader is not null && Own.IsLedHere)
+        {
+            _errands.Hurry(group == Own ? null : group.Zone, Now);
+        }
+    }
+
+    private void OnCopied(Copied copied)
+    {
+        Send(copied.Filled);
+        foreach (var key in copied.Left)
+        {
+            _errands.PutBack(key, Now);
+        }
+    }
+
+    private void Review(ObjectKey key)
+    {
+        var view = _views[key];
+        if (_router.Waiting.NeededIn(key) is { } group && _options.Rules.Fetch(view, group) is { } fetch)
+        {
+            _errands.Set(key, fetch, Now);
+            return;
+        }
+
+        var wait = Own.IsLedHere ? TimeSpan.Zero : TimeoutsUntilFollowersHelp * _options.Paxos.ElectionTimeout;
+        _errands.Set(key, _options.Rules.Owed(view), Now + wait);
+    }
+
+    private void SendWhatIsDue()
+    {
+        var now = Now;
+        if (_errands.Next <= now || _router.HandOvers.Count > 0)
+        {
+            Send([.. _errands.TakeDue(now), .. _router.HandOvers]);
+            _router.HandOvers.Clear();
+        }
+
+        WakeAt(_errands.Next, now);
+        WakeAt(_router.Waiting.First?.Until, now);
+    }
+
+    private void Send(IReadOnlyList<Errand> errands)
+    {
+        foreach (var alike in errands.GroupBy(static errand => (errand.Group, errand.IsCopy)))
+        {
+            if (alike.Key.IsCopy)
+            {
+                Own.Read(new CopyQuery([.. alike]));
+            }
+            else
+            {
+                _groups[alike.Key.Group].Propose(alike.Select(static errand => errand.Step));
+            }
+        }
+    }
+
+    /// <summary>What becomes due within a millisecond goes together.</summary>
+    private void WakeAt(TimeSpan? time, TimeSpan now)
+    {
+        if (time < _wakesAt)
+        {
+            _wakesAt = time.Value;
+            Timers.StartSingleTimer(Wake.Instance, Wake.Instance, (time > now ? _wakesAt - now : TimeSpan.Zero) + TimeSpan.FromMilliseconds(1));
+        }
+    }
+
+    private OwnerAnswer OwnerOf(Row wide) => wide.Zone == ZoneRules.Wide && !wide.Serves
+        ? new OwnerAnswer(null, Ballot.Zero)
+        : new OwnerAnswer(_groups[wide.Zone].Leader, _groups[wide.Zone].Ballot);
+
+    /// <summary>A group's objects count as its leader's.</summary>
+    private RoleStatus Status()
+    {
+        var owners = _byNumber.Where(static group => group.Leader is not null)
+            .AggregateBy(static group => group.Leader!.Value, 0L, (sum, group) => sum + _views.Counts.GetValueOrDefault(group.Zone))
+            .OrderBy(static owner => owner.Key).ToArray();
+        return new RoleStatus(Role,
+        [
+            new("above", _options.Rules.WideName),
+            new("leaders", string.Join(' ', _byNumber.Select(static group => group.Leader?.ToString() ?? "none"))),
+            new("ballots", string.Join(' ', _byNumber.Select(static group => group.Ballot))),
+            new("owned", Show(owners.FirstOrDefault(owner => owner.Key == _context.Self).Value)),
+            new("owners", string.Join(' ', owners.Select(static owner => $"{owner.Key}={Show(owner.Value)}"))),
+            new("steals-per-minute", Show(Own.IsLedHere ? _views.Arrivals.Count(Now) : 0)),
+            new("objects", Show(_options.Rules.HasCopies ? _views.Counts.Values.Sum() : _views.Counts.GetValueOrDefault(Own.Zone))),
+            new("waiting", Show(_router.Waiting.Count)),
+            new("steps_due", Show(_errands.Count)),
+            new("refused", _refused.ToString()),
+        ]);
+
+        static string Show(long number) => number.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private sealed record Wake : INoSerializationVerificationNeeded
+    {
+        public static readonly Wake Instance = new();
+    }
+}

@@ -1,0 +1,55 @@
+using Paxi.Actors;
+
+namespace Paxi.TestKit.Checks;
+
+/// <summary>
+/// Where objects go from log to log: a write finds its object with all writes before it, in whichever log they were.
+/// So no two groups serve an object at a time, and no move or snapshot loses anything.
+/// </summary>
+internal sealed class ObjectHistoryCheck : Check
+{
+    private readonly Dictionary<string, (UInt128 History, string Log)> _newest = [];
+    private readonly HashSet<UInt128> _histories = [];
+
+    public override string Name => "one history per object";
+
+    public override string Source => "Lamport, Malkhi and Zhou, Vertical Paxos and Primary-Backup Replication (PODC 2009)";
+
+    /// <summary>Adds a write to the digests that travel with its objects.</summary>
+    /// <returns>The digests before.</returns>
+    public static UInt128[] Extend(ReplicaExecution execution, PendingEffect write)
+    {
+        var found = write.Objects.Select(key => execution.Chains.GetValueOrDefault(key)).ToArray();
+        foreach (var (key, history) in write.Objects.Zip(found))
+        {
+            execution.Chains[key] = ExecutionLedger.Chain(history, [write.Digest]);
+        }
+
+        return found;
+    }
+
+    /// <param name="isFirst">No replica has executed the slot before.</param>
+    public void Follow(ReplicaId replica, string log, long slot, IEnumerable<PendingEffect> writes, bool isFirst)
+    {
+        foreach (var write in writes)
+        {
+            foreach (var (key, found) in write.Objects.Zip(write.Found))
+            {
+                var history = ExecutionLedger.Chain(found, [write.Digest]);
+                if (isFirst && _newest.TryGetValue(key, out var newest) && newest.History != found)
+                {
+                    Violate($"{replica} writes {key} in slot {slot}{In(log)}, and lacks the write before it{In(newest.Log)}");
+                }
+                else if (isFirst)
+                {
+                    _newest[key] = (history, log);
+                    _histories.Add(history);
+                }
+                else if (!_histories.Contains(history))
+                {
+                    Violate($"in slot {slot}{In(log)} {replica} has another {key} than the replica that executed it first");
+                }
+            }
+        }
+    }
+}
