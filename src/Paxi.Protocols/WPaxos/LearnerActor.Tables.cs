@@ -11,14 +11,23 @@ internal sealed partial class LearnerActor
 
     private const int MaxEntryBytes = 1 << 20;
 
+    private const int BucketsUnderWay = 8;
+    private const int MaxDoublings = 3;
+
     private Comparison? _comparison;
+
+    /// <summary>Comparisons that were given up since one has ended.</summary>
+    private int _givenUp;
+
+    /// <summary>It grows, since on a long link no answer would ever be in time.</summary>
+    private TimeSpan TablePatience => _options.RetransmitInterval * (1 << _givenUp);
 
     /// <summary>One at a time; the peers ask again.</summary>
     private void OnCompare(ReplicaId peer)
     {
         if (_comparison is null && !_fetch.IsFull)
         {
-            _comparison = new Comparison(peer) { Until = Now + _options.RetransmitInterval };
+            _comparison = new Comparison(peer) { AskedAt = Now };
             _context.Links.Send(peer, new TableRequest(_self, -1, default));
             if (!Timers.IsTimerActive(Tick.Instance))
             {
@@ -29,8 +38,9 @@ internal sealed partial class LearnerActor
 
     private void TendComparison()
     {
-        if (_comparison is { } comparison && comparison.Until <= Now)
+        if (_comparison is { } comparison && comparison.AskedAt + TablePatience <= Now)
         {
+            _givenUp = Math.Min(_givenUp + 1, MaxDoublings);
             _comparison = null;
         }
     }
@@ -64,12 +74,12 @@ internal sealed partial class LearnerActor
             }
         }
 
-        AskBucket(comparison, default);
+        AskBuckets(comparison);
     }
 
     private void OnEntries(TableEntries entries)
     {
-        if (_comparison is not { } comparison || entries.From != comparison.Peer || !comparison.Buckets.TryPeek(out var bucket) || bucket != entries.Bucket)
+        if (_comparison is not { } comparison || entries.From != comparison.Peer || !comparison.Asked.Contains(entries.Bucket))
         {
             return;
         }
@@ -82,27 +92,34 @@ internal sealed partial class LearnerActor
             }
         }
 
-        var isMore = !entries.IsLast && entries.Places.Count > 0;
-        if (!isMore)
+        if (entries.IsLast || entries.Places.Count == 0)
         {
-            comparison.Buckets.Dequeue();
+            comparison.Asked.Remove(entries.Bucket);
+        }
+        else
+        {
+            _context.Links.Send(comparison.Peer, new TableRequest(_self, entries.Bucket, entries.Places[^1].Object));
         }
 
-        AskBucket(comparison, isMore ? entries.Places[^1].Object : default);
+        AskBuckets(comparison);
         AskNow();
     }
 
-    /// <summary>Goes on with the first bucket that is left; without one, or without room for more, that is the end.</summary>
-    private void AskBucket(Comparison comparison, ObjectKey after)
+    /// <summary>Goes on with the buckets that are left; without one, or without room for more, that is the end.</summary>
+    private void AskBuckets(Comparison comparison)
     {
-        if (_fetch.IsFull || !comparison.Buckets.TryPeek(out var bucket))
+        if (_fetch.IsFull || comparison.Buckets.Count + comparison.Asked.Count == 0)
         {
-            _comparison = null;
+            (_comparison, _givenUp) = (null, 0);
             return;
         }
 
-        comparison.Until = Now + _options.RetransmitInterval;
-        _context.Links.Send(comparison.Peer, new TableRequest(_self, bucket, after));
+        comparison.AskedAt = Now;
+        while (comparison.Asked.Count < BucketsUnderWay && comparison.Buckets.TryDequeue(out var bucket))
+        {
+            comparison.Asked.Add(bucket);
+            _context.Links.Send(comparison.Peer, new TableRequest(_self, bucket, default));
+        }
     }
 
     private sealed class Comparison(ReplicaId peer)
@@ -112,10 +129,12 @@ internal sealed partial class LearnerActor
         /// <summary>Whether the digests of the buckets have come.</summary>
         public bool IsListed { get; set; }
 
-        /// <summary>That differ; the first is asked for.</summary>
+        /// <summary>That differ, and were not asked for yet.</summary>
         public Queue<int> Buckets { get; } = new();
 
-        /// <summary>Given up when nothing comes until then.</summary>
-        public TimeSpan Until { get; set; }
+        public HashSet<int> Asked { get; } = [];
+
+        /// <summary>At the beginning, or with the last answer.</summary>
+        public TimeSpan AskedAt { get; set; }
     }
 }
