@@ -19,6 +19,11 @@ internal static class PaperCharts
         PaperRow[] rows = [.. findings.Rows.Where(static row => row.Place is not null && double.IsFinite(row.Measured))];
         PaperCurve[] curves = [.. findings.Curves.Where(static curve => curve.Points.Any(static point => double.IsFinite(point.Y)))];
         var number = 0;
+        if (findings.Table is { } table)
+        {
+            yield return table.Draw($"{section}-{++number}");
+        }
+
         foreach (var chart in rows.Select(static row => row.Place!.Chart).Concat(curves.Select(static curve => curve.Chart)).Distinct())
         {
             yield return Draw($"{section}-{++number}", chart, [.. rows.Where(row => row.Place!.Chart == chart)], [.. curves.Where(curve => curve.Chart == chart)]);

@@ -3,7 +3,11 @@ namespace Paxi.Bench.Papers;
 /// <summary>What a section measured.</summary>
 /// <param name="Rows">Figures, each beside what is expected.</param>
 /// <param name="Curves">What is drawn besides them.</param>
-public sealed record PaperFindings(IReadOnlyList<PaperRow> Rows, params IReadOnlyList<PaperCurve> Curves);
+public sealed record PaperFindings(IReadOnlyList<PaperRow> Rows, params IReadOnlyList<PaperCurve> Curves)
+{
+    /// <summary>Drawn before the other charts; null when there is none.</summary>
+    public PaperTable? Table { get; init; }
+}
 
 /// <summary>A chart of figures and curves.</summary>
 /// <param name="Title">What it shows, with the units: "A over B".</param>

@@ -18,5 +18,6 @@ public static class PaperSections
         new("conflict", "Conflict, the hot key in Ohio", Conflicts.Run),
         new("shifting", "Shifting locality", Locality.Shifting),
         new("faults", "Faults", FaultSteps.Run),
+        new("protocols", "All protocols over five regions, by locality", AllProtocols.Run),
     ];
 }

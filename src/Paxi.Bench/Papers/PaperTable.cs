@@ -1,0 +1,52 @@
+using System.Globalization;
+using Paxi.Bench.Reports.Charts;
+using ScottPlot;
+using Palette = Paxi.Bench.Reports.Charts.Palette;
+
+namespace Paxi.Bench.Papers;
+
+/// <summary>Latencies as a picture of a table: the longer, the darker.</summary>
+/// <param name="Blocks">Stand side by side, each with all <paramref name="Columns"/>.</param>
+/// <param name="Lines">Each with a value in ms for every column of every block.</param>
+public sealed record PaperTable(
+    string Title, IReadOnlyList<string> Blocks, IReadOnlyList<string> Columns, IReadOnlyList<(string Name, IReadOnlyList<double> Values)> Lines)
+{
+    private const double Gap = 0.4;
+    private const double DarkestMilliseconds = 600;
+
+    /// <summary>What else the reader needs to know.</summary>
+    public string Note { get; init; } = "";
+
+    internal Chart Draw(string name)
+    {
+        var width = Columns.Count + Gap;
+        var x = Scale.Columns("", [""]) with { From = -0.5, To = (Blocks.Count * width) - Gap - 0.5 };
+        var y = Scale.Names("", ["", "", .. Lines.Select(static line => line.Name)]);
+        var chart = new Chart(name, Title, x, y, 110 + (25 * Lines.Count)) { Note = Note };
+        chart.AddBox(x.From, x.To, y.From, y.To, Palette.Page, 1);
+        foreach (var (block, title) in Blocks.Index())
+        {
+            chart.AddLabel(title, (block * width) + ((Columns.Count - 1) / 2.0), 0, Palette.Text, Alignment.MiddleCenter);
+            foreach (var (column, heading) in Columns.Index())
+            {
+                chart.AddLabel(heading, (block * width) + column, 1, Palette.Soft, Alignment.MiddleCenter);
+                foreach (var (index, line) in Lines.Index())
+                {
+                    DrawCell(chart, (block * width) + column, 2 + index, line.Values[(block * Columns.Count) + column]);
+                }
+            }
+        }
+
+        return chart;
+    }
+
+    private static void DrawCell(Chart chart, double x, double y, double milliseconds)
+    {
+        if (double.IsFinite(milliseconds))
+        {
+            var shade = 0.65 * Math.Pow(Math.Min(1, milliseconds / DarkestMilliseconds), 0.6);
+            chart.AddBox(x - 0.48, x + 0.48, y - 0.46, y + 0.46, Palette.Of(1), shade);
+            chart.AddLabel(milliseconds.ToString("0", CultureInfo.InvariantCulture), x, y, Palette.Text, Alignment.MiddleCenter);
+        }
+    }
+}
