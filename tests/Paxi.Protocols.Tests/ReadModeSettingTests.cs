@@ -12,6 +12,8 @@ public sealed class ReadModeSettingTests
     [Theory]
     [InlineData("abd", "leader")]
     [InlineData("chain", "quorum")]
+    [InlineData("vpaxos", "leader")]
+    [InlineData("wankeeper", "quorum")]
     public void A_mode_that_the_protocol_lacks_is_refused_at_the_start(string algorithm, string mode)
     {
         var (protocol, self, settings) = (ProtocolList.Find(algorithm), new ReplicaId(1, 1), Reference.Section(ConfigurationFactory.ParseString($"read = {mode}")));

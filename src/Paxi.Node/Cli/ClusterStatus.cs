@@ -39,7 +39,8 @@ internal sealed record ReplicaLine(ReplicaAddress Replica, NodeStatus? Status, s
     public OwnershipStatus? Ownership => Status?.Ownership;
 
     /// <summary>Of how many objects it holds a state, if it says so.</summary>
-    public long? Held => long.TryParse((Status?.Roles.GetValueOrDefault("learner") ?? Status?.Roles.GetValueOrDefault("registers"))?.GetValueOrDefault("objects"), NumberStyles.None, CultureInfo.InvariantCulture, out var held) ? held : null;
+    public long? Held => long.TryParse((Status?.Roles.GetValueOrDefault("learner") ?? Status?.Roles.GetValueOrDefault("registers")
+        ?? Status?.Roles.GetValueOrDefault("owners"))?.GetValueOrDefault("objects"), NumberStyles.None, CultureInfo.InvariantCulture, out var held) ? held : null;
 
     /// <summary>The id of its deployment; null when it does not say, or knows none.</summary>
     public string? Deployment => Of("deployment") is { } id and not "none" ? id : null;

@@ -45,12 +45,12 @@ internal static class GroupsScreen
     }
 
     /// <summary>The leader of each group: of the highest ballot that any replica tells of; null where none does.</summary>
-    private static IReadOnlyList<string?> Leaders(ClusterStatus status)
+    public static IReadOnlyList<string?> Leaders(ClusterStatus status, string role = Role)
     {
         var best = new SortedDictionary<int, (string? Leader, Ballot Ballot)>();
         foreach (var replica in status.Replicas)
         {
-            var values = replica.Status?.Roles.GetValueOrDefault(Role);
+            var values = replica.Status?.Roles.GetValueOrDefault(role);
             var (leaders, ballots) = (values?.GetValueOrDefault("leaders")?.Split(' ') ?? [], values?.GetValueOrDefault("ballots")?.Split(' ') ?? []);
             for (var group = 0; group < Math.Min(leaders.Length, ballots.Length); group++)
             {

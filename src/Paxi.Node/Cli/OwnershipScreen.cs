@@ -9,7 +9,7 @@ internal static class OwnershipScreen
     private const string None = "-";
 
     public static string Headline(ClusterStatus status) => string.Create(CultureInfo.InvariantCulture,
-        $"{Plural(Sum(status.Replicas), "object")} owned, {Plural(Steals(status.Replicas), "steal")} in the last minute");
+        $"{Plural(Sum(status.Replicas), "object")} owned, {Plural(Steals(status.Replicas), "steal")} in the last minute{Above(status)}");
 
     public static void Print(CliContext context, ClusterStatus status)
     {
@@ -57,6 +57,14 @@ internal static class OwnershipScreen
         }
 
         json.WriteEndArray();
+    }
+
+    /// <summary>Where a group stands above those of the zones: who leads it.</summary>
+    private static string Above(ClusterStatus status)
+    {
+        const string Role = "owners";
+        var name = status.Replicas.Select(static replica => replica.Status?.Roles.GetValueOrDefault(Role)?.GetValueOrDefault("above")).Max();
+        return name is null ? "" : ValueText.Escape(GroupsScreen.Leaders(status, Role) is [{ } leader, ..] ? $", {name} {leader}" : $", no {name}");
     }
 
     private static IEnumerable<IGrouping<ushort, ReplicaLine>> Zones(ClusterStatus status) =>

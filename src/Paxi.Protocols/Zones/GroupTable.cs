@@ -54,7 +54,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         }
 
         var entry = Change(step.Object);
-        if (before.Serves && !row.Serves)
+        if (before.Serves)
         {
             row = row with { State = StateOf(step.Object) };
         }

@@ -25,7 +25,7 @@ namespace Paxi.Protocols.Zones;
 /// <summary>A command that changes an object's row in a group.</summary>
 /// <param name="Verb">One of the protocol's.</param>
 /// <param name="Ballot">The object's ballot that it is about.</param>
-internal sealed record Step(string Verb, ObjectKey Object, long Ballot)
+internal sealed record Step(string Verb, ObjectKey Object, long Ballot) : IFormattable
 {
     /// <summary>Where the object is to go.</summary>
     public int Zone { get; init; }
@@ -41,7 +41,9 @@ internal sealed record Step(string Verb, ObjectKey Object, long Ballot)
 
     public int SizeHint => 48 + Object.Length + State.Length;
 
-    public override string ToString() => FormattableString.Invariant($"{Verb} {Object} {Ballot}");
+    /// <summary>As transcripts show it.</summary>
+    public string ToString(string? format, IFormatProvider? formatProvider) => string.Create(formatProvider,
+        $"{Verb} {Object} {Ballot}{(Zone > 0 ? $" to zone {Zone}" : "")}{(State.Length > 0 ? " with its state" : "")}");
 }
 
 /// <summary>To the leader of a group: put these into your log. Not answered; the wide log shows what came of it.</summary>

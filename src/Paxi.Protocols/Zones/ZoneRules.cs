@@ -35,7 +35,7 @@ internal sealed record Row
     /// <summary>Rises with the writes of a ballot, where <see cref="ZoneRules.HasCopies"/>.</summary>
     public long Version { get; init; }
 
-    /// <summary>Filled when a row that served becomes frozen; becomes the object when the row begins to serve.</summary>
+    /// <summary>Filled from the object when a row that served changes; becomes the object when the row begins to serve.</summary>
     public byte[] State { get; init; } = [];
 
     public bool IsMoving => NextBallot > Ballot;

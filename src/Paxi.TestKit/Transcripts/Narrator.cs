@@ -18,6 +18,9 @@ internal sealed class Narrator : Check
 
     public override string Source => "the transcript";
 
+    /// <summary>A slot is told once, when it is first executed, and not how it came to be decided.</summary>
+    public bool IsBrief { get; set; }
+
     public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
         if (epoch.Number > 1)
@@ -26,10 +29,10 @@ internal sealed class Narrator : Check
         }
     }
 
-    public override void Promised(ReplicaId replica, string log, Ballot ballot) => Note($"{replica} promises {ballot}{In(log)}");
+    public override void Promised(ReplicaId replica, string log, Ballot ballot) => Detail(() => $"{replica} promises {ballot}{In(log)}");
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) =>
-        _lines.Add(() => $"{replica} votes in {ballot} for slot {Number(slot)}{In(log)}: {Show(batch)}");
+        Detail(() => $"{replica} votes in {ballot} for slot {Number(slot)}{In(log)}: {Show(batch)}");
 
     public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) =>
         _lines.Add(() => $"{replica} holds in {ballot} for a slot after {Number(after)}{In(log)}: {Show(batch)}");
@@ -40,13 +43,20 @@ internal sealed class Narrator : Check
         Note($"{replica} opens {ballot} to all from slot {Number(firstSlot)}{In(log)}");
 
     public override void Decided(ReplicaId replica, string log, long slot, BatchView batch) =>
-        _lines.Add(() => $"{replica} knows slot {Number(slot)}{In(log)} to be decided: {Show(batch)}");
+        Detail(() => $"{replica} knows slot {Number(slot)}{In(log)} to be decided: {Show(batch)}");
 
     public override void Executed(ReplicaId replica, string log, long slot, BatchView batch) =>
-        _lines.Add(() => $"{replica} executes slot {Number(slot)}{In(log)}: {Show(batch)}");
+        Detail(() => $"{replica} executes slot {Number(slot)}{In(log)}: {Show(batch)}");
 
     /// <summary>What is decided without a message is known by its content from here on.</summary>
-    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects) => Learn(batch);
+    public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
+    {
+        Learn(batch);
+        if (IsBrief && effects.IsFirst)
+        {
+            Note($"slot {Number(slot)}{In(log)}: {MessageText.Describe(batch)}");
+        }
+    }
 
     public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) =>
         Note($"{replica} restores a snapshot of everything up to slot {Number(slot)}{In(log)}");
@@ -87,6 +97,14 @@ internal sealed class Narrator : Check
         var taken = _lines.ConvertAll(line => line());
         _lines.Clear();
         return taken;
+    }
+
+    private void Detail(Func<string> line)
+    {
+        if (!IsBrief)
+        {
+            _lines.Add(line);
+        }
     }
 
     private string Show(BatchView batch) => _batches.GetValueOrDefault(batch.Digest) ?? batch.ToString();

@@ -44,6 +44,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         else if (words[0] == "hide")
         {
             _hidden.UnionWith(words.Skip(1));
+            _narrator.IsBrief = _hidden.Contains("votes");
         }
         else if (_cluster is null)
         {

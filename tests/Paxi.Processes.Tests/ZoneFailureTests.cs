@@ -1,0 +1,35 @@
+using Xunit;
+
+namespace Paxi.Processes.Tests;
+
+/// <summary>
+/// <c>vpaxos</c> and <c>wankeeper</c> in nine processes. Key 0 goes to and fro between zones 2 and 3 while leaders and
+/// the zone above them are killed; what the clients saw must be linearizable.
+/// </summary>
+public sealed class ZoneFailureTests
+{
+    [Theory]
+    [InlineData("vpaxos")]
+    [InlineData("wankeeper")]
+    public async Task A_leader_is_killed_and_then_the_zone_that_leads_all(string algorithm)
+    {
+        // A replica that lacks the processor for a moment is not to lose the lead.
+        const string Settings = "steal.policy = consecutive, election-timeout = 2s, client.retry-interval = 1s";
+        await using var cluster = new ProcessCluster(9, Settings, algorithm: algorithm, nodes: 3);
+        await cluster.StartAllAsync();
+        await using var clients = RecordedClients.StartInZones(cluster);
+        clients.AddZone(cluster.Zone(2), 0, 1);
+        clients.AddZone(cluster.Zone(3), 0, 2);
+        await clients.UntilAcknowledgedAsync(10, 0, 1, 2);
+
+        await cluster.KillAsync(await cluster.OwnerAsync(cluster.Zone(3)[0], "2") is var owner && owner >= 3 ? owner : cluster.Zone(3)[0]);
+        await clients.UntilAcknowledgedAsync(10, 0, 1, 2);
+
+        await Task.WhenAll(cluster.Zone(1).Select(cluster.KillAsync));
+        await clients.UntilAcknowledgedAsync(10, 0, 1, 2);
+        var living = cluster.Zone(2).First(index => index != owner);
+        clients.AddZone([living], 3, 4);
+        await clients.UntilAcknowledgedAsync(10, 0, 1, 2, 3, 4);
+        await clients.FinishAsync(living);
+    }
+}

@@ -1,0 +1,79 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.WanKeeper;
+using Paxi.Protocols.Zones;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.Zones;
+
+public sealed class GroupTableTests
+{
+    private static readonly string[] Verbs = [WanKeeperRules.Take, WanKeeperRules.GiveUp, WanKeeperRules.Forget];
+
+    private readonly Random _random = new(1);
+
+    [Fact]
+    public void A_snapshot_is_the_table_of_its_beginning_however_it_is_cut()
+    {
+        var table = NewTable();
+        for (var round = 0; round < 200; round++)
+        {
+            var (expected, written, copy) = (Bytes(table), new WireWriter(), NewTable());
+            using var parts = table.BeginSnapshot();
+            do
+            {
+                Change(table);
+            }
+            while (parts.Write(written, 1 + _random.Next(80)));
+
+            using var target = copy.BeginRestore();
+            foreach (var part in written.ToArray().Chunk(1 + _random.Next(50)))
+            {
+                target.Add(part);
+            }
+
+            target.Complete();
+            Assert.Equal(expected, Bytes(copy));
+        }
+    }
+
+    [Fact]
+    public void Damage_is_refused_by_name_and_leaves_the_table_as_it_was()
+    {
+        var (table, refused) = (NewTable(), 0);
+        for (var round = 0; round < 500; round++)
+        {
+            Change(table);
+            var (before, damaged) = (Bytes(table), (byte[])[.. Bytes(table), 0]);
+            damaged[_random.Next(damaged.Length)] = (byte)_random.Next(256);
+            if (Record.Exception(() => table.ReadSnapshot(damaged)) is { } fault)
+            {
+                Assert.IsType<WireFormatException>(fault);
+                Assert.Equal(before, Bytes(table));
+                refused++;
+            }
+        }
+
+        Assert.InRange(refused, 450, 500);
+    }
+
+    private static GroupTable NewTable() =>
+        new(1, new WanKeeperRules(TimeSpan.Zero), new ReplicatedObjects(new KeyValueStore(), new SessionLimits(8, 8)), static _ => { });
+
+    private static byte[] Bytes(GroupTable table)
+    {
+        var writer = new WireWriter();
+        table.WriteSnapshot(writer);
+        return writer.ToArray();
+    }
+
+    private void Change(GroupTable table)
+    {
+        var key = new ObjectKey($"k{_random.Next(30)}");
+        var step = new Step(Verbs[_random.Next(3)], key, table[key].Ballot + _random.Next(2)) { State = new byte[_random.Next(40)] };
+        var reader = new BatchReader(ZoneWire.Block([step]));
+        Assert.True(reader.NextBlock() && reader.NextCommand());
+        table.Apply(reader.Body);
+    }
+}

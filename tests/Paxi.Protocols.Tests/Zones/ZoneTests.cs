@@ -1,0 +1,148 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.Zones;
+
+/// <summary><c>vpaxos</c> and <c>wankeeper</c> as whole clusters, with every check attached.</summary>
+public sealed class ZoneTests
+{
+    private const string AtOnce = "steal.adaptive = off\nprotocol.wankeeper.policy = immediate\n";
+
+    public static TheoryData<string> Both => ["vpaxos", "wankeeper"];
+
+    [Theory]
+    [MemberData(nameof(Both))]
+    public void Survives_the_swarm(string algorithm)
+    {
+        foreach (var (zones, nodes) in new[] { (1, 1), (1, 3), (2, 2), (3, 3), (5, 1) })
+        {
+            var options = new RunOptions { Seed = (ulong)(zones + nodes), Zones = zones, Nodes = nodes, Operations = 200, Clients = 8 };
+            var report = SimulationRun.Run(ProtocolList.Find(algorithm), options);
+            Assert.True(report.Passed, $"{zones} x {nodes}: {report.Violation} {report.Undecided}");
+        }
+    }
+
+    [Theory]
+    [InlineData("vpaxos", "master")]
+    [InlineData("wankeeper", "broker")]
+    public void The_lead_stays_in_its_zone_until_that_is_lost(string algorithm, string log)
+    {
+        using var cluster = Start(algorithm, AtOnce + "protocol.vpaxos.master-zone = 2\nprotocol.wankeeper.upper-zone = 2");
+        Assert.Equal("2.1", $"{cluster.LeaderOf(log)}");
+        Put(cluster, "1.2", "k", "a");
+        cluster.Node("2.1").Crash();
+        Assert.Equal("a", Put(cluster, "3.2", "k", "b"));
+        Pass(cluster, 3);
+        Assert.Equal(2, cluster.LeaderOf(log)!.Value.Zone);
+        cluster.Node("2.2").Crash();
+        cluster.Node("2.3").Crash();
+        Pass(cluster, 3);
+        Assert.Equal("b", Put(cluster, "1.2", "k", "c"));
+        Pass(cluster, 1);
+        Assert.Equal("c", Put(cluster, "3.2", "k", "d"));
+        Assert.Null(Put(cluster, "3.2", "new", "a"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Both))]
+    public void A_zone_that_is_cut_off_serves_its_objects_and_nobody_else_does(string algorithm)
+    {
+        using var cluster = Start(algorithm, AtOnce + "client.timeout = 4s");
+        Put(cluster, "3.2", "k", "a");
+        Pass(cluster, 1);
+        string[] zone = ["3.1", "3.2", "3.3"];
+        string[] others = [.. cluster.Replicas.Select(static id => $"{id}").Except(zone)];
+        cluster.Network.CutOneWay(zone, others);
+        cluster.Network.CutOneWay(others, zone);
+        Assert.NotEqual(Outcome.Done, Ask(cluster, "2.2", new Get("k")).Outcome);
+        Assert.Equal("a", Put(cluster, "3.2", "k", "b"));
+        cluster.Network.Heal();
+        Assert.Equal("b", Put(cluster, "2.2", "k", "c"));
+    }
+
+    [Theory]
+    [MemberData(nameof(Both))]
+    public void The_largest_values_move_and_outlast_a_power_cut(string algorithm)
+    {
+        using var cluster = Start(algorithm, AtOnce + "snapshot.every-slots = 5", nodes: 1);
+        string[] keys = ["a", "b", "c"];
+        var value = new string('x', 1_000_000);
+        Array.ForEach([.. keys, .. keys], key => Put(cluster, "3.1", key, value + key));
+        var client = cluster.AddClient([new ReplicaId(2, 1)]);
+        Array.ForEach(keys, key => client.Send(new Get(key), static _ => { }));
+        Pass(cluster, 1);
+        Assert.All(keys, key => Assert.Equal("2.1", $"{cluster.OwnerOf(new ReplicaId(1, 1), new ObjectKey(key))!.Owner}"));
+        cluster.Nodes.ToList().ForEach(static node => node.Crash());
+        cluster.Start();
+        Assert.All(keys, key => Assert.Equal(value + key, Put(cluster, "3.1", key, "")));
+    }
+
+    [Theory]
+    [MemberData(nameof(Both))]
+    public void Transactions_that_compete_all_end_and_leave_nothing_due(string algorithm)
+    {
+        using var cluster = Start(algorithm, AtOnce, nodes: 1);
+        var (random, outcomes) = (new Random(1), new List<Outcome>());
+        var clients = cluster.Replicas.Select(id => cluster.AddClient([id])).ToArray();
+        for (var number = 0; number < 200; number++)
+        {
+            var value = Encoding.UTF8.GetBytes($"{number}");
+            var sets = random.GetItems(["a", "b", "c", "d", "e"], 1 + random.Next(4)).Distinct().Select(key => new Set(key, value));
+            clients[random.Next(3)].Send(new Transact([.. sets]), reply => outcomes.Add(reply.Outcome));
+            Pass(cluster, 0.01);
+        }
+
+        Pass(cluster, 5);
+        Assert.Equal(Enumerable.Repeat(Outcome.Done, 200), outcomes);
+        Assert.All(cluster.Replicas, id => Assert.Equal("0", cluster.StatusOf(id)!.Find("owners", "steps_due")));
+    }
+
+    [Fact]
+    public void A_new_leader_ships_what_the_old_one_has_not()
+    {
+        using var cluster = Start("wankeeper", AtOnce);
+        Put(cluster, "3.1", "k", "old");
+        Pass(cluster, 1);
+        Put(cluster, "3.1", "k", "new");
+        cluster.Node("3.1").Crash();
+        Assert.Equal("old", Text(Ask(cluster, "2.3", new Get("k") { Mode = ReadMode.Any })));
+        Pass(cluster, 3);
+        Assert.Equal("new", Text(Ask(cluster, "2.3", new Get("k") { Mode = ReadMode.Any })));
+    }
+
+    private static SimulatedCluster Start(string algorithm, string settings, int nodes = 3)
+    {
+        var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions { Zones = 3, Nodes = nodes, Settings = settings });
+        cluster.Start();
+        Pass(cluster, 1);
+        return cluster;
+    }
+
+    private static void Pass(SimulatedCluster cluster, double seconds)
+    {
+        cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+        cluster.ThrowIfFailed();
+    }
+
+    private static Reply Ask(SimulatedCluster cluster, string replica, Command command)
+    {
+        var reply = cluster.AddClient([ReplicaId.Parse(replica)]).Execute(command);
+        cluster.ThrowIfFailed();
+        return reply;
+    }
+
+    /// <returns>The value before.</returns>
+    private static string? Put(SimulatedCluster cluster, string replica, string key, string value) =>
+        Text(Ask(cluster, replica, new Set(key, Encoding.UTF8.GetBytes(value))));
+
+    private static string? Text(Reply reply)
+    {
+        Assert.Equal(Outcome.Done, reply.Outcome);
+        return reply.Value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
+    }
+}
