@@ -28,6 +28,7 @@ internal static class SimulateVerb
         var operations = Inputs.Number("--ops", "N", "operations of a run (default: 1000)", 1, MaxOperations);
         var clients = Inputs.Number("--clients", "N", "clients (default: 16)", 1, MaxClients);
         var faults = Inputs.Word("--faults", "F", $"none, swarm, or families of faults with commas between: {string.Join(", ", FaultPlan.Families)} (default: swarm)");
+        var steps = Inputs.Word("--steps", "DIR", "write the promises, votes and decisions of each seed to a file there");
         var json = Inputs.Json();
         var verb = new Verb("simulate", VerbGroup.Prove, "Run worlds of faults and check everything", "paxi simulate --algorithm paxos --seeds 1..100")
         {
@@ -38,7 +39,7 @@ internal static class SimulateVerb
                 "Exit status: 0 all passed, 1 a property was broken, 2 wrong usage, 3 undecided.",
             ],
         };
-        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, json])
+        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, steps, json])
         {
             verb.Add(option);
         }
@@ -59,6 +60,7 @@ internal static class SimulateVerb
                 Operations = parsed.GetValue(operations) ?? defaults.Operations,
                 Clients = parsed.GetValue(clients) ?? defaults.Clients,
                 Faults = parsed.GetValue(faults) ?? defaults.Faults,
+                StepsDirectory = parsed.GetValue(steps),
                 Json = parsed.GetValue(json),
             };
             return Task.Run(() => Run(context, options, cancellation), CancellationToken.None);

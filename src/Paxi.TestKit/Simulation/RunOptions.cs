@@ -76,6 +76,9 @@ public sealed record RunOptions
     /// <summary>Receives a line for each record of the trace; null writes none.</summary>
     public TextWriter? Trace { get; init; }
 
+    /// <summary>Receives each promise, vote and decision as a line of JSON (<c>spec/README.md</c>); null writes none.</summary>
+    public TextWriter? Steps { get; init; }
+
     /// <summary>A plan instead of the one that the seed gives: to repeat a run with fewer faults.</summary>
     public FaultPlan? Plan { get; init; }
 

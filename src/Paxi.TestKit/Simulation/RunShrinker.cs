@@ -35,7 +35,7 @@ public static class RunShrinker
 
         public Attempts(IProtocol protocol, RunReport failed, TimeSpan limit)
         {
-            (_protocol, _options, _limit, Best) = (protocol, failed.Options with { Trace = null }, limit, failed);
+            (_protocol, _options, _limit, Best) = (protocol, failed.Options with { Trace = null, Steps = null }, limit, failed);
             _check = failed.Violation?.Check ?? throw new ArgumentException("the run broke no property", nameof(failed));
         }
 

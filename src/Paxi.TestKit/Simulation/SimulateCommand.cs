@@ -53,7 +53,17 @@ public static class SimulateCommand
         }
 
         var started = Stopwatch.GetTimestamp();
-        var tally = RunAll(options, protocol, progress, cancellation);
+        SimulateTally tally;
+        try
+        {
+            tally = RunAll(options, protocol, progress, cancellation);
+        }
+        catch (InvalidOperationException fault) when (fault.InnerException is StepFileException problem)
+        {
+            error.WriteLine(problem.Message);
+            return BadUsage;
+        }
+
         var report = new SimulateReport(options, tally, Stopwatch.GetElapsedTime(started));
         report.Write(output, failed => RunShrinker.Shrink(protocol, failed, options.ShrinkTime));
         if (options.Json)
@@ -81,7 +91,7 @@ public static class SimulateCommand
             {
                 while (!cancellation.IsCancellationRequested && Interlocked.Increment(ref next) is var index && index < count)
                 {
-                    var done = tally.Add(SimulationRun.Run(protocol, options.Run(options.Seeds.First + (ulong)index)));
+                    var done = tally.Add(StepFiles.Run(protocol, options.Run(options.Seeds.First + (ulong)index), options.StepsDirectory));
                     progress?.Report(done);
                 }
             }

@@ -24,6 +24,9 @@ public sealed record SimulateOptions
     /// <summary>Prints one JSON object as the last line.</summary>
     public bool Json { get; init; }
 
+    /// <summary>Gets a file with the <see cref="RunOptions.Steps"/> of each seed; null writes none.</summary>
+    public string? StepsDirectory { get; init; }
+
     /// <summary>Messages go through the real serializers.</summary>
     public bool Serializes { get; init; } = true;
 

@@ -58,6 +58,7 @@ public sealed partial class SimulationRun : IDisposable
         _plan = options.Plan ?? DrawPlan(protocol, options);
         var workload = Workload.Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, options.Zones);
         _workload = _plan.Conditions.IsFar ? workload.OverLongLinks() : workload;
+        var steps = options.Steps is { } output ? new StepWriter(output) : null;
         _cluster = new SimulatedCluster(protocol, new ClusterOptions
         {
             IsNew = random.Fork("past").Next(FoundingShare) == 0,
@@ -70,7 +71,9 @@ public sealed partial class SimulationRun : IDisposable
             Disk = new DiskOptions { WriteDelay = _plan.Conditions.DiskDelay },
             ShufflesReadyWork = _plan.Conditions.ShufflesReadyWork,
             Trace = options.Trace,
+            MoreChecks = steps is null ? null : () => [steps],
         });
+        steps?.Describe(_cluster, options, _workload);
         _injector = new FaultInjector(_cluster, _plan.Conditions);
     }
 

@@ -1,0 +1,48 @@
+using System.Globalization;
+using System.Text;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>What <c>--steps DIR</c> does: a file <c>ALGORITHM-SEED.jsonl</c> for each run.</summary>
+internal static class StepFiles
+{
+    /// <summary>Runs a seed; without a directory nothing is written.</summary>
+    /// <exception cref="StepFileException">The protocol has no slots, or the file cannot be written.</exception>
+    public static RunReport Run(IProtocol protocol, RunOptions options, string? directory)
+    {
+        if (directory is null)
+        {
+            return SimulationRun.Run(protocol, options);
+        }
+
+        if (protocol.Promises.Order != CommandOrder.Slots)
+        {
+            throw new StepFileException($"--steps needs a protocol that decides slots, as paxos does; {protocol.Name} has none");
+        }
+
+        // Kept until the run is over, as its history is: inside it, a full disk would count as the failure of a role.
+        using var steps = new StringWriter(CultureInfo.InvariantCulture) { NewLine = "\n" };
+        var report = SimulationRun.Run(protocol, options with { Steps = steps });
+        Save(directory, FormattableString.Invariant($"{protocol.Name}-{options.Seed}.jsonl"), steps.GetStringBuilder());
+        return report with { Options = options };
+    }
+
+    private static void Save(string directory, string name, StringBuilder steps)
+    {
+        try
+        {
+            Directory.CreateDirectory(directory);
+            using var file = File.CreateText(Path.Combine(directory, name));
+            file.Write(steps);
+        }
+        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new StepFileException(
+                $"--steps must be a directory that can be written; {problem.Message.ReplaceLineEndings(" ")}");
+        }
+    }
+}
+
+/// <summary>The steps cannot be written; the message is one line.</summary>
+internal sealed class StepFileException(string message) : Exception(message);

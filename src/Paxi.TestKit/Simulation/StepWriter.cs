@@ -1,0 +1,56 @@
+using System.Globalization;
+using System.Text.Json;
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
+using Paxi.TestKit.Checks;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>
+/// Writes what the roles report of their logs as JSON Lines, for a judge outside; <c>spec/README.md</c> has the form.
+/// It sits among the checks to see what they see, and judges nothing.
+/// </summary>
+internal sealed class StepWriter(TextWriter output) : Check
+{
+    public override string Name => "steps";
+
+    public override string Source => "spec/README.md";
+
+    /// <summary>The first line. It has the settings and not the quorums, so that a judge works those out itself.</summary>
+    public void Describe(SimulatedCluster cluster, RunOptions options, Workload workload) => Write(new
+    {
+        algorithm = cluster.Protocol.Name,
+        seed = options.Seed,
+        zones = options.Zones,
+        nodes = options.Nodes,
+        q1 = cluster.Settings.GetInt("quorum.q1"),
+        q2 = cluster.Settings.GetInt("quorum.q2"),
+        fz = cluster.Settings.GetInt("grid.fz"),
+        fn = cluster.Settings.GetInt("grid.fn"),
+        rows = cluster.Settings.GetBoolean("grid.rows"),
+        transactions = workload.Transactions > 0,
+    });
+
+    public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums) =>
+        Write(new { step = "start", replica = $"{replica}", epoch = epoch.Number });
+
+    public override void LostDisk(ReplicaId replica) => Write(new { step = "lose disk", replica = $"{replica}" });
+
+    public override void Promised(ReplicaId replica, string log, Ballot ballot) =>
+        Write(new { step = "promise", replica = $"{replica}", log, ballot = $"{ballot}" });
+
+    public override void Led(ReplicaId replica, string log, Ballot ballot) =>
+        Write(new { step = "lead", replica = $"{replica}", log, ballot = $"{ballot}" });
+
+    public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) =>
+        Write(new { step = "vote", replica = $"{replica}", log, ballot = $"{ballot}", slot, batch = Show(batch) });
+
+    public override void Decided(ReplicaId replica, string log, long slot, BatchView batch) =>
+        Write(new { step = "decide", replica = $"{replica}", log, slot, batch = Show(batch) });
+
+    private static string Show(BatchView batch) =>
+        batch.Count == 0 ? "no-op" : batch.Digest.ToString("x32", CultureInfo.InvariantCulture);
+
+    private void Write<T>(T line) => output.WriteLine(JsonSerializer.Serialize(line));
+}
