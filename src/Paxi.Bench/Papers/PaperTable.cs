@@ -20,7 +20,7 @@ public sealed record PaperTable(
     internal Chart Draw(string name)
     {
         var width = Columns.Count + Gap;
-        var x = Scale.Columns("", [""]) with { From = -0.5, To = (Blocks.Count * width) - Gap - 0.5 };
+        var x = new Scale("", -0.5, (Blocks.Count * width) - Gap - 0.5, [], static value => value);
         var y = Scale.Names("", ["", "", .. Lines.Select(static line => line.Name)]);
         var chart = new Chart(name, Title, x, y, 110 + (25 * Lines.Count)) { Note = Note };
         chart.AddBox(x.From, x.To, y.From, y.To, Palette.Page, 1);
