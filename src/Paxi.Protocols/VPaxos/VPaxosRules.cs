@@ -34,6 +34,11 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     public const string Activate = "activate";
     public const string Forget = "forget";
 
+    private const int MostFailedMoves = 5;
+
+    /// <summary>A move gets so much more time for each that failed before it: the way may be longer than the timeout.</summary>
+    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
+
     public override string WideName => "master";
 
     public override Row Apply(Row row, Step step) => step.Verb switch
@@ -41,7 +46,12 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
         // The master. The first ballot has nothing to take over, and is active at once.
         Move when step.Ballot == 1 && row.NextBallot == 0 => new Row { Ballot = 1, NextBallot = 1, Zone = step.Zone, NextZone = step.Zone },
         Move when step.Ballot == row.NextBallot + 1 => row with { NextBallot = step.Ballot, NextZone = step.Zone },
-        Complete when step.Ballot == row.NextBallot && step.Before == row.Ballot => row with { Ballot = step.Ballot, Zone = row.NextZone },
+        Complete when step.Ballot == row.NextBallot && step.Before == row.Ballot => row with
+        {
+            Ballot = step.Ballot,
+            Zone = row.NextZone,
+            FailedMoves = (byte)(row.NextZone == row.Zone ? Math.Min(row.FailedMoves + 1, MostFailedMoves) : 0),
+        },
 
         // A zone.
         Release when row.Serves && step.Ballot == row.Ballot => row with { Custody = Custody.Frozen },
@@ -70,7 +80,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
             Custody.Frozen when isLeaving =>
                 new Errand(master.NextZone, new Step(Adopt, key, master.NextBallot) { Before = own.Ballot, State = own.State })
                 {
-                    Instead = master.NextZone == here ? null : (moveTimeout, MoveTo(view, here)),
+                    Instead = master.NextZone == here ? null : (moveTimeout + (master.FailedMoves * Grace), MoveTo(view, here)),
                 },
             _ => null,
         };

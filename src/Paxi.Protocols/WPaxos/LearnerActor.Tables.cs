@@ -12,15 +12,16 @@ internal sealed partial class LearnerActor
     private const int MaxEntryBytes = 1 << 20;
 
     private const int BucketsUnderWay = 8;
-    private const int MaxDoublings = 3;
+
+    private static readonly TimeSpan LongestTableWait = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// How much longer than usual a peer's answer may take. It grows with each comparison that is given up, since on a
+    /// long link no answer would ever be in time.
+    /// </summary>
+    private readonly Dictionary<ReplicaId, TimeSpan> _tableWaits = [];
 
     private Comparison? _comparison;
-
-    /// <summary>Comparisons that were given up since one has ended.</summary>
-    private int _givenUp;
-
-    /// <summary>It grows, since on a long link no answer would ever be in time.</summary>
-    private TimeSpan TablePatience => _options.RetransmitInterval * (1 << _givenUp);
 
     /// <summary>One at a time; the peers ask again.</summary>
     private void OnCompare(ReplicaId peer)
@@ -38,9 +39,10 @@ internal sealed partial class LearnerActor
 
     private void TendComparison()
     {
-        if (_comparison is { } comparison && comparison.AskedAt + TablePatience <= Now)
+        if (_comparison is { } comparison && _options.RetransmitInterval + _tableWaits.GetValueOrDefault(comparison.Peer) is var waited
+            && comparison.AskedAt + waited <= Now)
         {
-            _givenUp = Math.Min(_givenUp + 1, MaxDoublings);
+            _tableWaits[comparison.Peer] = waited < LongestTableWait ? waited : LongestTableWait;
             _comparison = null;
         }
     }
@@ -110,7 +112,8 @@ internal sealed partial class LearnerActor
     {
         if (_fetch.IsFull || comparison.Buckets.Count + comparison.Asked.Count == 0)
         {
-            (_comparison, _givenUp) = (null, 0);
+            _tableWaits.Remove(comparison.Peer);
+            _comparison = null;
             return;
         }
 

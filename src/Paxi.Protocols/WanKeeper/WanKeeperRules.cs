@@ -70,7 +70,11 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
         {
             Custody.Serving when broker.Ballot == own.Ballot && broker.IsMoving => new Errand(here, new Step(GiveUp, key, own.Ballot)),
             Custody.Serving when broker.Ballot == own.Ballot && broker.Version < own.Version =>
-                new Errand(Wide, new Step(Ship, key, own.Ballot) { Version = broker.Version }) { IsCopy = true, Delay = shipAfter },
+                new Errand(Wide, new Step(Ship, key, own.Ballot) { Version = broker.Version, State = broker.State })
+                {
+                    IsCopy = true,
+                    Delay = shipAfter,
+                },
             Custody.Frozen when broker.Ballot > own.Ballot => new Errand(here, new Step(Forget, key, own.Ballot)),
             Custody.Frozen => new Errand(Wide, new Step(Return, key, own.Ballot) { State = own.State }),
             _ => null,

@@ -2,30 +2,34 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>The steps that are due, at most one for each object, and when each goes again.</summary>
+/// <summary>
+/// The steps that are due, at most one for each object, and when each goes again. They share the logs with clients, so
+/// only a window of them is under way. Each verb has its own towards each group: a dead zone holds up no other, and
+/// copies hold up nothing that a client waits for.
+/// </summary>
 /// <param name="retry">The pause after the first try; it doubles up to eight times as much.</param>
 internal sealed class Errands(TimeSpan retry)
 {
-    /// <summary>About so many bytes of steps go in one <see cref="Pace"/>, and in one message.</summary>
+    /// <summary>A window; about so many bytes go in one message too.</summary>
     public const int MaxBytes = 512 << 10;
-
-    public static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(10);
 
     private const int MaxDoublings = 3;
 
-    private readonly Dictionary<ObjectKey, Open> _open = [];
+    private static readonly Comparer<Open> ByTime = Comparer<Open>.Create(
+        static (left, right) => (left.Due, left.Number).CompareTo((right.Due, right.Number)));
 
-    private readonly SortedSet<Open> _byTime = new(Comparer<Open>.Create(
-        static (left, right) => (left.Due, left.Number).CompareTo((right.Due, right.Number))));
+    private readonly Dictionary<ObjectKey, Open> _open = [];
+    private readonly Dictionary<(int Group, string Verb), Window> _windows = [];
+
+    /// <summary>All but those that wait for room.</summary>
+    private readonly SortedSet<Open> _byTime = new(ByTime);
 
     private long _numbers;
-    private TimeSpan _paceEnds = TimeSpan.MinValue;
-    private int _bytes;
 
     public int Count => _open.Count;
 
-    /// <summary>When <see cref="TakeDue"/> has something; null while nothing is open.</summary>
-    public TimeSpan? Next => _byTime.Min?.Due is var due && _bytes >= MaxBytes && due < _paceEnds ? _paceEnds : due;
+    /// <summary>When <see cref="TakeDue"/> may have something; null while nothing is open.</summary>
+    public TimeSpan? Next => _byTime.Min?.Due;
 
     /// <summary>What is due for an object now. One that was due before keeps its times.</summary>
     /// <param name="from">Not before this time.</param>
@@ -40,22 +44,38 @@ internal sealed class Errands(TimeSpan retry)
 
             _open.Remove(key);
             _byTime.Remove(open);
+            open.Window.Waiting.Remove(open);
+            Weigh(open, 0);
         }
 
         if (errand is not null)
         {
-            _open.Add(key, open = new Open(errand, ++_numbers, from) { Due = from + errand.Delay });
+            var way = (errand.Group, errand.Step.Verb);
+            var window = _windows.GetValueOrDefault(way) ?? (_windows[way] = new Window());
+            _open.Add(key, open = new Open(errand, window, ++_numbers, from) { Due = from + errand.Delay });
             _byTime.Add(open);
         }
     }
 
-    /// <summary>It has not gone after all, and goes with the next pace.</summary>
-    public void PutBack(ObjectKey key, TimeSpan now)
+    /// <summary>Copies show their true size only when they are made; those that were left out go when there is room.</summary>
+    public void Take(Copied copied, TimeSpan now)
     {
-        if (_open.TryGetValue(key, out var open))
+        foreach (var errand in copied.Filled)
         {
-            open.Tries = Math.Max(0, open.Tries - 1);
-            Move(open, now + Pace);
+            if (_open.GetValueOrDefault(errand.Step.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
+            {
+                Weigh(open, errand.Step.SizeHint);
+            }
+        }
+
+        foreach (var key in copied.Left)
+        {
+            if (_open.GetValueOrDefault(key) is { Errand.IsCopy: true, Bytes: > 0 } open)
+            {
+                open.Tries = 0;
+                Move(open, now);
+                Weigh(open, 0);
+            }
         }
     }
 
@@ -65,30 +85,48 @@ internal sealed class Errands(TimeSpan retry)
     {
         foreach (var open in _byTime.Where(open => group is null || open.Errand.Group == group).ToArray())
         {
+            open.Tries = 0;
             Move(open, now);
         }
     }
 
     public List<Errand> TakeDue(TimeSpan now)
     {
-        if (now >= _paceEnds)
-        {
-            (_paceEnds, _bytes) = (now + Pace, 0);
-        }
-
         var due = new List<Errand>();
-        while (_bytes < MaxBytes && _byTime.Min is { } open && open.Due <= now)
+        while (_byTime.Min is { } open && open.Due <= now)
         {
-            var errand = open.Errand.Instead is var (after, other) && now - open.Since > after ? other : open.Errand;
-            Move(open, now + (retry * (1 << open.Tries)));
-            open.Tries = Math.Min(open.Tries + 1, MaxDoublings);
-            due.Add(errand);
+            if (open.Bytes == 0)
+            {
+                _byTime.Remove(open);
+                open.Window.Waiting.Add(open);
+                Admit(open.Window);
+                continue;
+            }
 
-            // How long a copy is shows later; a guess bounds their number.
-            _bytes += errand.IsCopy ? 1024 : errand.Step.SizeHint;
+            var errand = open.Errand.Instead is var (after, other) && now - open.Since > after ? other : open.Errand;
+            due.Add(open.Tries % 2 == 0 ? errand : errand with { IsDetour = true });
+            Move(open, now + (retry * (1 << (int)Math.Min(open.Tries++, MaxDoublings))));
         }
 
         return due;
+    }
+
+    private void Weigh(Open open, int bytes)
+    {
+        open.Window.Bytes += bytes - open.Bytes;
+        open.Bytes = bytes;
+        Admit(open.Window);
+    }
+
+    private void Admit(Window window)
+    {
+        while (window.Bytes < MaxBytes && window.Waiting.Min is { } next)
+        {
+            window.Waiting.Remove(next);
+            next.Bytes = next.Errand.Step.SizeHint;
+            window.Bytes += next.Bytes;
+            _byTime.Add(next);
+        }
     }
 
     private void Move(Open open, TimeSpan due)
@@ -98,10 +136,20 @@ internal sealed class Errands(TimeSpan retry)
         _byTime.Add(open);
     }
 
-    private sealed record Open(Errand Errand, long Number, TimeSpan Since)
+    private sealed class Window
+    {
+        public SortedSet<Open> Waiting { get; } = new(ByTime);
+
+        public long Bytes { get; set; }
+    }
+
+    private sealed record Open(Errand Errand, Window Window, long Number, TimeSpan Since)
     {
         public TimeSpan Due { get; set; }
 
-        public int Tries { get; set; }
+        public long Tries { get; set; }
+
+        /// <summary>What it takes of its window; 0 while it has no place there.</summary>
+        public int Bytes { get; set; }
     }
 }

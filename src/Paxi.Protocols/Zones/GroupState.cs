@@ -104,8 +104,11 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
             else if (table[key] is { Serves: true } row && row.Ballot == errand.Step.Ballot)
             {
                 var step = errand.Step with { Version = row.Version, State = table.StateOf(key) };
-                filled.Add(new Errand(errand.Group, step));
-                bytes += step.SizeHint;
+                if (table.MayTravel(key, step.State))
+                {
+                    filled.Add(errand with { Step = step, IsCopy = false });
+                    bytes += step.SizeHint;
+                }
             }
         }
 

@@ -8,10 +8,15 @@ namespace Paxi.Protocols.Zones;
 /// <content>Snapshots: <c>(length u32, key and row)*</c>, in the order in which the rows came to be.</content>
 internal sealed partial class GroupTable
 {
-    private Parts? _snapshot;
+    /// <summary>While a snapshot is being written: told of each entry before it changes.</summary>
+    private Action<Entry>? _save;
 
-    public ISnapshotParts BeginSnapshot() =>
-        _snapshot is null ? _snapshot = new Parts(this) : throw new InvalidOperationException("a snapshot is being written");
+    public ISnapshotParts BeginSnapshot()
+    {
+        var parts = _save is null ? new Parts(this) : throw new InvalidOperationException("a snapshot is being written");
+        _save = parts.Save;
+        return parts;
+    }
 
     public ISnapshotTarget BeginRestore() => new Target(this);
 
@@ -68,18 +73,12 @@ internal sealed partial class GroupTable
             return _next < _count;
         }
 
-        public void Dispose()
-        {
-            if (table._snapshot == this)
-            {
-                table._snapshot = null;
-            }
-        }
+        public void Dispose() => table._save -= Save;
     }
 
     private sealed class Target(GroupTable table) : ISnapshotTarget
     {
-        private const int MaxItemBytes = 4 * ObjectStates.MaxObjectBytes;
+        private const int MaxItemBytes = ReplicatedState.MaxWholeSnapshotBytes;
 
         private readonly Dictionary<ObjectKey, Entry> _byKey = [];
         private readonly Dictionary<ObjectKey, Row> _rows = [];
@@ -115,7 +114,7 @@ internal sealed partial class GroupTable
 
             foreach (var entry in table._entries)
             {
-                table._snapshot?.Save(entry);
+                table._save?.Invoke(entry);
                 table.Unload(entry);
             }
 

@@ -25,7 +25,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private List<(ObjectKey, Row)> _changed = [];
 
     /// <param name="objects">Empty.</param>
-    /// <param name="tell">Takes <see cref="RowsChanged"/> and <see cref="RowsRestored"/>.</param>
+    /// <param name="tell">Takes <see cref="RowsChanged"/>, <see cref="RowsRestored"/> and <see cref="TooLarge"/>.</param>
     public GroupTable(int group, ZoneRules rules, ObjectStates objects, Action<object> tell)
     {
         (_group, _rules, _objects, _tell) = (group, rules, objects, tell);
@@ -54,9 +54,10 @@ internal sealed partial class GroupTable : IPartedStateMachine
         }
 
         var entry = Change(step.Object);
-        if (before.Serves)
+        row = before.Serves ? row with { State = StateOf(step.Object) } : row;
+        if (!MayTravel(step.Object, row.State))
         {
-            row = row with { State = StateOf(step.Object) };
+            return;
         }
 
         Unload(entry);
@@ -91,6 +92,17 @@ internal sealed partial class GroupTable : IPartedStateMachine
         _writer.Clear();
         _objects.WriteObject(key, _writer);
         return _writer.WrittenSpan.SequenceEqual(_absent) ? [] : _writer.ToArray();
+    }
+
+    /// <summary>A state machine may break its bound. In a log such a state would fit no frame, and stop the group.</summary>
+    public bool MayTravel(ObjectKey key, byte[] state)
+    {
+        if (state.Length > ObjectStates.MaxObjectBytes)
+        {
+            _tell(new TooLarge(key, state.Length));
+        }
+
+        return state.Length <= ObjectStates.MaxObjectBytes;
     }
 
     /// <summary>At the end of a slot.</summary>
@@ -130,7 +142,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
             _entries.Add(entry);
         }
 
-        _snapshot?.Save(entry);
+        _save?.Invoke(entry);
         return entry;
     }
 

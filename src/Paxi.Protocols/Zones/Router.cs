@@ -33,6 +33,7 @@ internal sealed class Router(
     private readonly ZoneRules _rules = options.Rules;
     private readonly Recent<ulong, ReplicaId> _askedBySession = new();
     private readonly Recent<ObjectKey, IStealPolicy> _policies = new();
+    private readonly Recent<ObjectKey, (long Ballot, TimeSpan Until)> _handedOver = new();
     private readonly List<View> _views = [];
     private readonly List<(long Sequence, ReadOnlyMemory<byte> Body, ObjectKey[] Objects)> _block = [];
     private readonly SortedList<(int Group, bool IsStale), List<(long, ReadOnlyMemory<byte>)>> _parts = [];
@@ -189,8 +190,10 @@ internal sealed class Router(
             var policy = _policies.TryGet(view.Object, out var known) ? known : options.Policy();
             _policies.Put(view.Object, policy);
             if (policy.Hit(asked, now) && asked.Zone != view.Here && groups.GetValueOrDefault(asked.Zone)?.Leader is not null
-                && Waiting.NeededIn(view.Object) is null && _rules.HandOver(view, asked.Zone) is { } errand)
+                && Waiting.NeededIn(view.Object) is null && _rules.HandOver(view, asked.Zone) is { } errand
+                && !(_handedOver.TryGet(view.Object, out var last) && last.Ballot == errand.Step.Ballot && now < last.Until))
             {
+                _handedOver.Put(view.Object, (errand.Step.Ballot, now + options.Paxos.RetransmitInterval));
                 _policies.Remove(view.Object);
                 HandOvers.Add(errand);
             }

@@ -10,6 +10,9 @@ namespace Paxi.Protocols.Zones;
 /// <param name="actor">Holds what it gets while nobody leads, and gives it back when another replica does.</param>
 internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef actor)
 {
+    private readonly ReplicaId[] _neighbours = [.. context.Members.Where(member => member.Zone == context.Self.Zone && member != context.Self)];
+    private int _nextNeighbour;
+
     public int Zone => zone;
 
     public IActorRef Actor => actor;
@@ -41,14 +44,14 @@ internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef acto
     public void Propose(Steps steps) => actor.Tell(new GroupRequest(ReadMode.Log, new StepBatch(steps)));
 
     /// <summary>In pieces that fit a message.</summary>
-    public void Propose(IEnumerable<Step> steps)
+    public void Propose(IEnumerable<Step> steps, bool isDetour)
     {
         var (piece, bytes) = (new List<Step>(), 0);
         foreach (var step in steps)
         {
             if (bytes > 0 && bytes + step.SizeHint > Errands.MaxBytes)
             {
-                Propose(new Steps(zone, 0, piece));
+                Send(piece, isDetour);
                 (piece, bytes) = ([], 0);
             }
 
@@ -56,6 +59,19 @@ internal sealed class ZoneGroup(ReplicaContext context, int zone, IActorRef acto
             bytes += step.SizeHint;
         }
 
-        Propose(new Steps(zone, 0, piece));
+        Send(piece, isDetour);
+    }
+
+    private void Send(List<Step> steps, bool isDetour)
+    {
+        if (isDetour && !IsLedHere && _neighbours.Length > 0)
+        {
+            _nextNeighbour = (_nextNeighbour + 1) % _neighbours.Length;
+            context.Links.Send(_neighbours[_nextNeighbour], new Steps(zone, 1, steps));
+        }
+        else
+        {
+            Propose(new Steps(zone, 0, steps));
+        }
     }
 }

@@ -66,6 +66,9 @@ internal sealed record RowsRestored(int Group, Dictionary<ObjectKey, Row> Rows) 
 /// <summary>Learner → owners: the group has not answered these commands.</summary>
 internal sealed record NotServed(Batch Batch) : INoSerializationVerificationNeeded;
 
+/// <summary>Learner → owners: the object stays where it is.</summary>
+internal sealed record TooLarge(ObjectKey Object, int Bytes) : INoSerializationVerificationNeeded;
+
 /// <summary>Learner → owners: the answer to <see cref="CopyQuery"/>.</summary>
 /// <param name="Filled">With the present states of their objects.</param>
 /// <param name="Left">Objects that did not fit.</param>

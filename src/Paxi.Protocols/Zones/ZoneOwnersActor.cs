@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
+using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -29,6 +30,7 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
     private readonly Router _router;
     private readonly Errands _errands;
     private readonly RoleCounter _refused;
+    private readonly Recent<ObjectKey, bool> _toldTooLarge = new();
     private TimeSpan _wakesAt = TimeSpan.MaxValue;
 
     public ZoneOwnersActor(ReplicaContext context, ZoneOptions options)
@@ -96,7 +98,8 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
                 _groups[steps.Group].Propose(steps);
                 break;
             case Copied copied:
-                OnCopied(copied);
+                _errands.Take(copied, Now);
+                Send(copied.Filled);
                 break;
             case Wake:
                 _wakesAt = TimeSpan.MaxValue;
@@ -132,6 +135,9 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
                 break;
             case GroupLeader news:
                 OnLeader(_byNumber[news.Group], news);
+                break;
+            case TooLarge large:
+                OnTooLarge(large);
                 break;
             case GroupStarted started:
                 _byNumber[started.Group].Links = started.Links;
@@ -193,12 +199,13 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
         }
     }
 
-    private void OnCopied(Copied copied)
+    private void OnTooLarge(TooLarge large)
     {
-        Send(copied.Filled);
-        foreach (var key in copied.Left)
+        if (!_toldTooLarge.TryGet(large.Object, out _))
         {
-            _errands.PutBack(key, Now);
+            _toldTooLarge.Put(large.Object, true);
+            Context.GetLogger().Error("object {0} has {1} bytes and cannot leave its group; it may have {2}",
+                large.Object.ToString().ReplaceLineEndings(" "), large.Bytes, ObjectStates.MaxObjectBytes);
         }
     }
 
@@ -230,7 +237,7 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
 
     private void Send(IReadOnlyList<Errand> errands)
     {
-        foreach (var alike in errands.GroupBy(static errand => (errand.Group, errand.IsCopy)))
+        foreach (var alike in errands.GroupBy(static errand => (errand.Group, errand.IsCopy, errand.IsDetour)))
         {
             if (alike.Key.IsCopy)
             {
@@ -238,7 +245,7 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
             }
             else
             {
-                _groups[alike.Key.Group].Propose(alike.Select(static errand => errand.Step));
+                _groups[alike.Key.Group].Propose(alike.Select(static errand => errand.Step), alike.Key.IsDetour);
             }
         }
     }

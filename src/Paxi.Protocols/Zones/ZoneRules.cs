@@ -35,6 +35,9 @@ internal sealed record Row
     /// <summary>Rises with the writes of a ballot, where <see cref="ZoneRules.HasCopies"/>.</summary>
     public long Version { get; init; }
 
+    /// <summary>In the wide group: how many moves in a row have ended where they began.</summary>
+    public byte FailedMoves { get; init; }
+
     /// <summary>Filled from the object when a row that served changes; becomes the object when the row begins to serve.</summary>
     public byte[] State { get; init; } = [];
 
@@ -58,8 +61,11 @@ internal sealed record Errand(int Group, Step Step)
     /// <summary>It goes this long after it has become due.</summary>
     public TimeSpan Delay { get; init; }
 
-    /// <summary>It gets the state and version that the zone has when it goes.</summary>
+    /// <summary>It gets the state and version that the zone has when it goes; until then an older state tells its size.</summary>
     public bool IsCopy { get; init; }
+
+    /// <summary>It goes by way of another replica, as every second try does: the one link may be what is broken.</summary>
+    public bool IsDetour { get; init; }
 
     /// <summary>What goes in its place when it has been due for that long.</summary>
     public (TimeSpan After, Errand Errand)? Instead { get; init; }

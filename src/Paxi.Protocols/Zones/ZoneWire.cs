@@ -43,6 +43,7 @@ internal static class ZoneWire
         writer.VarInt(row.NextBallot);
         writer.VarInt(row.NextZone);
         writer.VarInt(row.Version);
+        writer.Byte(row.FailedMoves);
         writer.Bytes(row.State);
     }
 
@@ -54,6 +55,7 @@ internal static class ZoneWire
         NextBallot = reader.VarInt(),
         NextZone = ReadZone(ref reader),
         Version = reader.VarInt(),
+        FailedMoves = reader.Byte(),
         State = reader.Bytes().ToArray(),
     });
 

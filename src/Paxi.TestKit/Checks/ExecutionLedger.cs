@@ -122,10 +122,12 @@ public sealed class ExecutionLedger
     internal SlotEffects Executed(ReplicaId replica, string log, long slot)
     {
         var execution = Of(replica, log);
-        var effects = execution.Take(log);
+
+        // Where objects move a log is no object's, also if one has its name.
+        var effects = execution.Take(Histories is null ? log : "");
         UInt128[] bodies = [.. effects.Where(effect => effect.IsNew).Select(effect => effect.Effect.Digest)];
         UInt128[] chained = [.. effects.Select(effect => effect.Effect.Digest)];
-        execution.Advance(log, slot, chained);
+        execution.Advance(log, slot, Histories is null ? chained : []);
         Histories?.Follow(replica, log, slot, effects.Select(static effect => effect.Effect), isFirst: !_slots.ContainsKey((log, slot)));
         if (_slots.TryGetValue((log, slot), out var known))
         {
@@ -210,7 +212,7 @@ public sealed class ExecutionLedger
         if (Histories is not null)
         {
             // Its snapshot has objects alone; whether they are right shows at their next write.
-            execution.Chains[log] = expected ?? UInt128.One;
+            return new RestoredState(expected ?? UInt128.One, expected, IsFaithful: true);
         }
 
         return new RestoredState(execution.Chains.GetValueOrDefault(log), expected, execution.Machine.IsFaithful);

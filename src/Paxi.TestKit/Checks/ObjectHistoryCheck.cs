@@ -28,6 +28,8 @@ internal sealed class ObjectHistoryCheck : Check
         return found;
     }
 
+    public void Misread(string key) => Violate($"a state machine does not write the state of {key} that it has read");
+
     /// <param name="isFirst">No replica has executed the slot before.</param>
     public void Follow(ReplicaId replica, string log, long slot, IEnumerable<PendingEffect> writes, bool isFirst)
     {

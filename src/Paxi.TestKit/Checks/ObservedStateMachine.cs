@@ -126,6 +126,10 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
             // Objects that move come and go in the middle of a slot.
             execution.Pending.Clear();
         }
+        else if (!IsFaithful)
+        {
+            ledger.Histories.Misread(key.ToString());
+        }
 
         execution.Chains[key.ToString()] = chain;
     }

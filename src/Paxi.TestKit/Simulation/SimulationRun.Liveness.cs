@@ -37,6 +37,7 @@ public sealed partial class SimulationRun
             || !RemoveSomebody()
             || !WriteEverywhere()
             || !HoldAlike()
+            || !CopiesAgree()
             || !ReadEverything()
             || !ReadEverywhere()
             || !Reach(() => !_cluster.Epochs.Newest.IsJoint, _options.LivenessBound, () => $"the members are still being changed: {_cluster.Epochs.Newest}")

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Zones;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -113,6 +114,33 @@ public sealed class ZoneTests
         Assert.Equal("old", Text(Ask(cluster, "2.3", new Get("k") { Mode = ReadMode.Any })));
         Pass(cluster, 3);
         Assert.Equal("new", Text(Ask(cluster, "2.3", new Get("k") { Mode = ReadMode.Any })));
+    }
+
+    [Fact]
+    public void A_zone_gets_new_objects_while_its_leader_has_no_link_to_the_masters()
+    {
+        using var cluster = Start("vpaxos", "");
+        cluster.Network.CutOneWay(["1.1"], ["2.1"]);
+        cluster.Network.CutOneWay(["2.1"], ["1.1"]);
+        Pass(cluster, 2);
+        Assert.Null(Put(cluster, "2.2", "zone 2", "a"));
+        Assert.Equal("a", Put(cluster, "2.3", "zone 2", "b"));
+    }
+
+    [Fact]
+    public void Only_a_window_of_states_is_under_way_to_a_group()
+    {
+        var (errands, state) = (new Errands(TimeSpan.FromSeconds(1)), new byte[Errands.MaxBytes / 2]);
+        foreach (var (name, group) in new[] { ("a", 1), ("b", 1), ("c", 1), ("d", 2) })
+        {
+            errands.Set(new ObjectKey(name), new Errand(group, new Step("adopt", new ObjectKey(name), 2) { State = state }), TimeSpan.Zero);
+        }
+
+        string DueAt(int second) => string.Concat(errands.TakeDue(TimeSpan.FromSeconds(second)).Select(static errand => errand.Step.Object));
+        Assert.Equal("abd", DueAt(0));
+        Assert.Equal("abd", DueAt(1));
+        errands.Set(new ObjectKey("a"), null, TimeSpan.Zero);
+        Assert.Equal("c", DueAt(2));
     }
 
     private static SimulatedCluster Start(string algorithm, string settings, int nodes = 3)

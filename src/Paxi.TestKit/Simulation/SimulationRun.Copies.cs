@@ -1,0 +1,56 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>Where objects move, state machines cannot be compared at the end; what they answer can.</summary>
+public sealed partial class SimulationRun
+{
+    /// <summary>For each key all replicas come to give the same answer to a read of their own copy.</summary>
+    private bool CopiesAgree()
+    {
+        if (!_cluster.Protocol.Promises.MovesObjects || !_cluster.Protocol.Promises.ReadModes.Contains(ReadMode.Any))
+        {
+            return true;
+        }
+
+        var clients = Whole.Select(replica => (replica, LateClient([replica]))).ToArray();
+        var open = new SortedDictionary<int, string>();
+        for (var key = 0; key < _workload.Keys; key++)
+        {
+            open[key] = "not all answer";
+            Compare(key);
+        }
+
+        return Reach(() => open.Count == 0, _options.LivenessBound, () => $"the copies of k{open.First().Key} differ: {open.First().Value}");
+
+        void Compare(int key)
+        {
+            var answers = new List<(ReplicaId Replica, string? Value)>();
+            foreach (var (replica, client) in clients)
+            {
+                client.Send(new Get($"k{key}") { Mode = ReadMode.Any }, reply =>
+                {
+                    answers.Add((replica, reply.Outcome == Outcome.Done ? Convert.ToHexString((reply.Value ?? default).Span) : null));
+                    if (answers.Count == clients.Length)
+                    {
+                        Conclude(key, answers);
+                    }
+                });
+            }
+        }
+
+        void Conclude(int key, List<(ReplicaId Replica, string? Value)> answers)
+        {
+            if (answers.TrueForAll(answer => answer.Value is not null && answer.Value == answers[0].Value))
+            {
+                open.Remove(key);
+                return;
+            }
+
+            open[key] = string.Join(" against ", answers.GroupBy(answer => answer.Value, answer => answer.Replica).Select(side => string.Join(' ', side)));
+            World.ScheduleOnce(s_pause, () => Compare(key));
+        }
+    }
+}
