@@ -25,6 +25,15 @@ internal static class SettingsLoader
             return CreateFromFile("no configuration file", replicas, Config.Empty, Config.Empty, overrides);
         }
 
+        var file = Read(path);
+        var listed = local ?? ReplicaAddresses.Read(file);
+        var (section, akka) = Sections(file);
+        return CreateFromFile(path, listed, section, akka, overrides);
+    }
+
+    /// <summary>The file, checked but for its replicas.</summary>
+    public static HoconFile Read(string path)
+    {
         if (path.Length == 0)
         {
             throw new ConfigurationException("--config needs the name of a file");
@@ -37,11 +46,12 @@ internal static class SettingsLoader
             DropNulls(file.Content.GetValue(open).GetObject());
         }
 
-        var listed = local ?? ReplicaAddresses.Read(file);
-        var section = file.Content.HasPath("paxi") ? file.Content.GetConfig("paxi") : Config.Empty;
-        var akka = file.Content.HasPath("akka") ? Reference.Under("akka", file.Content.GetConfig("akka")) : Config.Empty;
-        return CreateFromFile(path, listed, section, akka, overrides);
+        return file;
     }
+
+    public static (Config Section, Config Akka) Sections(HoconFile file) => (
+        file.Content.HasPath("paxi") ? file.Content.GetConfig("paxi") : Config.Empty,
+        file.Content.HasPath("akka") ? Reference.Under("akka", file.Content.GetConfig("akka")) : Config.Empty);
 
     /// <inheritdoc cref="PaxiSettings.Of"/>
     public static PaxiSettings Of(ActorSystem system)
@@ -80,7 +90,7 @@ internal static class SettingsLoader
         _ => throw new ConfigurationException("--zones and --nodes go together: so many zones, of so many replicas each"),
     };
 
-    private static void CheckOptions(SettingsOverrides overrides)
+    public static void CheckOptions(SettingsOverrides overrides)
     {
         if (overrides.Journal is { } journal)
         {
@@ -93,7 +103,7 @@ internal static class SettingsLoader
         }
     }
 
-    private static PaxiSettings CreateFromFile(
+    public static PaxiSettings CreateFromFile(
         string source, ImmutableArray<ReplicaAddress> replicas, Config written, Config akka, SettingsOverrides overrides)
     {
         if (!written.IsEmpty)

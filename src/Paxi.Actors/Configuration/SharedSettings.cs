@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+
+namespace Paxi.Actors.Configuration;
+
+/// <summary>
+/// The settings that belong to a deployment and not to one of its machines, as pairs of a key behind <c>paxi.</c> and a
+/// text. They never pass a parser of HOCON, so they can include no file and read no variable.
+/// </summary>
+public static class SharedSettings
+{
+    private const string Protocols = "protocol.";
+
+    /// <summary>Keys and sections. One that is added to the reference stays on its machine until it is here.</summary>
+    private static readonly string[] Shared =
+    [
+        "algorithm", "admin", "read", "protocol", "quorum", "grid", "steal", "partition", "groups", "group-size",
+        "owners", "epochs", "thrifty", "ephemeral-leader", "batch", "heartbeat-interval", "election-timeout",
+        "retransmit-interval", "lease", "snapshot", "sessions", "store", "client",
+    ];
+
+    private static readonly Dictionary<string, string> Defaults = Leaves("", Reference.Section().Root).ToDictionary();
+
+    /// <summary>Whether a key behind <c>paxi.</c> is handed out and taken.</summary>
+    public static bool IsShared(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var segments = key.Split('.');
+        // A dispatcher names types to load.
+        return Shared.Contains(segments[0]) && segments is not ["client", "dispatcher", ..];
+    }
+
+    /// <summary>Whether this version has that key; those of a protocol are checked when it is to run.</summary>
+    public static bool IsKnown(string key) =>
+        Defaults.ContainsKey(key) || key.StartsWith(Protocols, StringComparison.Ordinal);
+
+    /// <summary>Those that differ from their defaults, so that a version with fewer keys can take them.</summary>
+    /// <param name="protocol">The section below <c>paxi.protocol</c> that is in use; nobody checked the others.</param>
+    public static ImmutableSortedDictionary<string, string> Of(PaxiSettings settings, string protocol)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        var (section, own) = (settings.Section, Protocols + protocol);
+        return Defaults.Keys.Where(IsShared)
+            .Select(key => KeyValuePair.Create(key, section.GetValue(key).GetString() ?? SettingKind.Null))
+            .Where(static pair => pair.Value != Defaults[pair.Key])
+            .Concat(section.HasPath(own) && section.GetValue(own).IsObject() ? Leaves(own, section.GetValue(own)) : [])
+            .ToImmutableSortedDictionary(StringComparer.Ordinal);
+    }
+
+    /// <summary>Settings from what a deployment has handed out; keys that belong to a machine are passed over.</summary>
+    /// <param name="source">Who handed them out, for messages.</param>
+    /// <param name="replicas">At least one.</param>
+    /// <param name="shared">As from <see cref="Of"/>.</param>
+    /// <param name="own">This machine's settings, which go in front; null for none.</param>
+    /// <exception cref="ConfigurationException">A key is unknown or a value wrong: the one line to print.</exception>
+    public static PaxiSettings Create(
+        string source, ImmutableArray<ReplicaAddress> replicas, IEnumerable<KeyValuePair<string, string>> shared,
+        MachineSettings? own = null)
+    {
+        var known = Reference.Section().Root.GetObject().Items;
+        var taken = shared.Where(pair => IsShared(pair.Key) || !known.ContainsKey(pair.Key.Split('.')[0]));
+        var root = Tree([.. taken.Select(static pair => (pair.Key.Split('.'), pair.Value))], 0, source);
+        var section = root.GetObject().Items.Count == 0 ? Config.Empty : new Config(new HoconRoot(root));
+        SettingsCheck.CheckSection(HoconFile.Of(source, Reference.Under("paxi", section)));
+        own ??= MachineSettings.Load(null, SettingsOverrides.None);
+        var written = own.Section.IsEmpty ? section : section.IsEmpty ? own.Section : own.Section.WithFallback(section);
+        return SettingsLoader.CreateFromFile(source, replicas, written, own.Akka, own.Overrides);
+    }
+
+    private static HoconValue Tree((string[] Path, string Text)[] pairs, int depth, string source)
+    {
+        var value = new HoconValue();
+        if (pairs.FirstOrDefault(pair => pair.Path.Length == depth) is ({ } path, var text))
+        {
+            value.AppendValue(pairs.Length == 1 ? new HoconLiteral { Value = text }
+                : throw new ConfigurationException($"paxi.{string.Join('.', path)} is a value and a section ({source})"));
+            return value;
+        }
+
+        var section = new HoconObject();
+        foreach (var group in pairs.GroupBy(pair => pair.Path[depth]))
+        {
+            section.Items.Add(group.Key, Tree([.. group], depth + 1, source));
+        }
+
+        value.AppendValue(section);
+        return value;
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> Leaves(string path, HoconValue value) => value.IsObject()
+        ? value.GetObject().Items.SelectMany(item => Leaves(path.Length == 0 ? item.Key : $"{path}.{item.Key}", item.Value))
+        : value.IsString() ? [new(path, value.GetString() ?? SettingKind.Null)] : [];
+}
