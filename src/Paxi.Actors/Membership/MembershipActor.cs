@@ -13,9 +13,18 @@ public static class NodeRoles
     public const string Replica = "replica";
     private const string ZonePrefix = "zone-";
     private const string IdPrefix = "id-";
+    private const string RestPrefix = "rest-";
 
     /// <summary>The roles of a replica: <c>replica</c>, <c>zone-1</c>, <c>id-1.1</c>.</summary>
     public static IReadOnlyList<string> Of(ReplicaId id) => [Replica, $"{ZonePrefix}{id.Zone}", $"{IdPrefix}{id}"];
+
+    /// <summary>The role by which a node tells where it serves REST; null for nowhere. Escaped: Akka.Hosting writes roles without quotes.</summary>
+    public static string OfRest(Uri? rest) => RestPrefix + Uri.EscapeDataString(rest?.GetLeftPart(UriPartial.Authority) ?? "");
+
+    internal static string? FindRest(Member member) =>
+        member.Roles.FirstOrDefault(static role => role.StartsWith(RestPrefix, StringComparison.Ordinal)) is { } found
+            ? Uri.UnescapeDataString(found[RestPrefix.Length..])
+            : null;
 
     /// <summary>Which replica a member is, by its roles; null for a member that is none, or says so wrongly.</summary>
     public static ReplicaId? Find(Member member)
@@ -35,13 +44,15 @@ public static class NodeRoles
 /// <summary>
 /// Keeps a replica's address book in step with the cluster, at <c>/user/membership</c>. It moves addresses only: who votes is decided by the voters
 /// (<see cref="EpochsActor"/>) and never changes by what the cluster sees, or a partition would shrink the quorums.
+/// After each change it publishes a <see cref="MembershipView"/> on the event stream.
 /// </summary>
 public sealed class MembershipActor : ReceiveActor
 {
     /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "membership";
 
-    private readonly SortedDictionary<ReplicaId, MemberView> _members = [];
+    /// <summary>All members of the cluster, the one that was heard of last at the end. Several may have one id.</summary>
+    private readonly List<MemberView> _members = [];
     private readonly AkkaTransport _transport;
     private readonly IActorRef _links;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -57,7 +68,7 @@ public sealed class MembershipActor : ReceiveActor
         Receive<ClusterEvent.UnreachableMember>(unreachable => Set(unreachable.Member, false));
         Receive<ClusterEvent.MemberRemoved>(removed => Remove(removed.Member));
         Receive<ClusterEvent.IMemberEvent>(other => Up(other.Member));
-        Receive<MembershipQuery>(_ => Sender.Tell(new MembershipView([.. _members.Values])));
+        Receive<MembershipQuery>(_ => Sender.Tell(View()));
     }
 
     public static Props Props(AkkaTransport transport, IActorRef? links = null) =>
@@ -76,40 +87,60 @@ public sealed class MembershipActor : ReceiveActor
             return;
         }
 
-        // A restarted node joins under the same address before its old incarnation is removed: the newer one counts.
-        _members[id] = new MemberView(id, member.UniqueAddress, member.Status.ToString(), true);
-        if (!member.Address.Equals(_transport.Find(id)))
-        {
-            _log.Info("replica {0} is at {1}", id, member.Address);
-        }
+        var isReachable = _members.Find(known => known.Address.Equals(member.UniqueAddress))?.Reachable ?? true;
 
-        _transport.Move(id, member.Address);
+        // A restarted node joins under the same address before its old incarnation is removed: the newer one counts.
+        _members.RemoveAll(known => known.Id == id && known.Address.Address.Equals(member.Address));
+        _members.Add(new MemberView(id, member.UniqueAddress, member.Status.ToString(), isReachable) { Rest = NodeRoles.FindRest(member) });
+        Changed(id);
         _links.Tell(new PeerSeen(id));
     }
 
     private void Set(Member member, bool reachable)
     {
-        if (Known(member) is { } view)
+        if (IndexOf(member) is >= 0 and var index)
         {
-            _members[view.Id] = view with { Reachable = reachable };
+            var view = _members[index] = _members[index] with { Reachable = reachable };
             _log.Info("replica {0} is {1}", view.Id, reachable ? "reachable again" : "unreachable; it stays a voter");
+            Changed(view.Id);
         }
     }
 
     private void Remove(Member member)
     {
-        if (Known(member) is { } view)
+        if (IndexOf(member) is >= 0 and var index)
         {
-            _members.Remove(view.Id);
+            var id = _members[index].Id;
+            _members.RemoveAt(index);
+            Changed(id);
         }
     }
 
-    /// <summary>The view of exactly this incarnation.</summary>
-    private MemberView? Known(Member member) =>
-        NodeRoles.Find(member) is { } id && _members.TryGetValue(id, out var view)
-        && view.Address.Equals(member.UniqueAddress)
-            ? view
-            : null;
+    private void Changed(ReplicaId id)
+    {
+        if (Current(id)?.Address.Address is { } address && !address.Equals(_transport.Find(id)))
+        {
+            _log.Info("replica {0} is at {1}", id, address);
+            _transport.Move(id, address);
+        }
+
+        Context.System.EventStream.Publish(View());
+    }
+
+    /// <summary>
+    /// A node that was replaced at another address stays in the cluster, unreachable, beside its successor. One that is reachable keeps its id against a second.
+    /// </summary>
+    private MemberView? Current(ReplicaId id)
+    {
+        var present = _members.Find(member => member.Id == id && member.Address.Address.Equals(_transport.Find(id)));
+        return present is { Reachable: true } ? present : _members.FindLast(member => member.Id == id && member.Reachable) ?? present;
+    }
+
+    private MembershipView View() =>
+        new([.. _members.Select(static member => member.Id).Distinct().Order().Select(Current).OfType<MemberView>()]);
+
+    /// <summary>Of exactly this incarnation; -1 when it is not known.</summary>
+    private int IndexOf(Member member) => _members.FindIndex(known => known.Address.Equals(member.UniqueAddress));
 }
 
 /// <summary>Asks for who is in the cluster; answered with <see cref="MembershipView"/>.</summary>
@@ -125,4 +156,8 @@ public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSeri
 /// <summary>One incarnation of a replica's process.</summary>
 /// <param name="Address">Of its actor system, with the number of the incarnation.</param>
 /// <param name="Status">The cluster's word for it: Joining, Up, Leaving, ...</param>
-public sealed record MemberView(ReplicaId Id, UniqueAddress Address, string Status, bool Reachable);
+public sealed record MemberView(ReplicaId Id, UniqueAddress Address, string Status, bool Reachable)
+{
+    /// <summary>Where it says that it serves REST, unchecked: empty for nowhere, null when it does not say.</summary>
+    public string? Rest { get; init; }
+}
