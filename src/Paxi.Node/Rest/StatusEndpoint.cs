@@ -69,7 +69,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
             access.Self.ToString(), access.Algorithm, replica.State.ToString().ToLowerInvariant(), replica.Reason,
             leader is null or "none" ? null : leader,
             replica.Find(KernelRoles.Gateway, "ballot"),
-            [.. access.Members.Select(id =>
+            [.. access.Members.Union(members.Members.Select(static member => member.Id)).Select(id =>
             {
                 var seen = members.Members.FirstOrDefault(member => member.Id == id);
                 return new MemberStatus(id.ToString(), seen?.Status.ToLowerInvariant() ?? "absent", seen?.Reachable ?? false);
