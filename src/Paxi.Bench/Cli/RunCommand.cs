@@ -1,7 +1,9 @@
 using System.CommandLine;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Drivers;
+using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
+using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Cli;
@@ -13,14 +15,15 @@ internal static class RunCommand
     {
         var (load, access, output) = (new LoadOptions(), new AccessOptions(), new OutputOptions());
         var config = BenchOptions.Text("--config", "F", "the cluster's configuration (default: cluster.hocon)");
-        var command = new Command("run", "A load on a running cluster") { config };
+        var at = AtOption.Create();
+        var command = new Command("run", "A load on a running cluster") { config, at };
         access.AddTo(command, hasSettings: false);
         load.AddTo(command, canCheck: true);
         output.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
             var (reach, spec) = (access.Read(parsed, new AccessSpec()), load.Read(parsed));
-            var settings = PaxiSettings.Load(parsed.GetValue(config), SettingsOverrides.None);
+            var settings = await SettingsAsync(parsed.GetValue(at), parsed.GetValue(config), cancellation);
             Deployment.Of(settings);
             if (reach.IsHttp)
             {
@@ -48,6 +51,25 @@ internal static class RunCommand
             return Reporting.Finish(result.Report, title, output.IsJson(parsed), folder);
         });
         return command;
+    }
+
+    private static async Task<PaxiSettings> SettingsAsync(string? at, string? config, CancellationToken cancellation)
+    {
+        if (AtOption.Choose(at, config, Environment.GetEnvironmentVariable(AtOption.Variable)) is not { } inquiry)
+        {
+            return AtOption.LoadFile(config);
+        }
+
+        try
+        {
+            var (told, source) = await inquiry.AskAsync(cancellation);
+            var voters = told.Replicas.RemoveAll(replica => !told.HasVote(replica.Id));
+            return (voters.IsEmpty ? told : told with { Replicas = voters }).ForClient(source);
+        }
+        catch (NoAnswerException silence)
+        {
+            throw new BenchException(silence.Message);
+        }
     }
 
     private static string ConfigurationText(PaxiSettings settings) =>

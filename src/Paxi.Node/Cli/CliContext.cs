@@ -1,6 +1,5 @@
 using System.Text;
 using Paxi.Actors;
-using Paxi.Actors.Configuration;
 using Spectre.Console;
 
 namespace Paxi.Node.Cli;
@@ -66,7 +65,10 @@ internal sealed class CliContext
     /// <summary>Where the verbs find the cluster. The shell replaces it by one that keeps its connections.</summary>
     public required Func<string?, IClusterAccess> OpenCluster { get; init; }
 
-    /// <summary>The same, for the verbs that run inside the shell.</summary>
+    /// <summary>The value of <see cref="AtOption.Variable"/>; null in the shell, which has its cluster.</summary>
+    public string? At { get; init; }
+
+    /// <summary>This context, for the verbs that run inside the shell.</summary>
     public CliContext ForShell(Func<string?, IClusterAccess> openCluster) => new(this) { OpenCluster = openCluster };
 
     /// <summary>Why standard output has not taken all that was printed since this was last asked; null when it has.</summary>
@@ -81,7 +83,8 @@ internal sealed class CliContext
             StandardStreams.Output(), StandardStreams.Writer(StandardStreams.Error()), StandardStreams.Input(),
             !System.Console.IsOutputRedirected && Environment.GetEnvironmentVariable("TERM") != "dumb", ConsoleWidth)
         {
-            OpenCluster = static config => new ClusterAccess(PaxiSettings.Load(config, SettingsOverrides.None)),
+            OpenCluster = static config => new ClusterAccess(AtOption.LoadFile(config)),
+            At = Environment.GetEnvironmentVariable(AtOption.Variable),
         };
         // Libraries print too: Akka while a system starts and ends.
         System.Console.SetOut(context.Out);

@@ -19,7 +19,8 @@ internal interface IClusterAccess : IAsyncDisposable
 }
 
 /// <summary>Opens what is asked for, when it is asked for, and keeps it until the end: a <c>status</c> starts no actor system.</summary>
-internal sealed class ClusterAccess(PaxiSettings settings) : IClusterAccess
+/// <param name="nearest">Whom to ask first when a command does not say; null for the first replica listed.</param>
+internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = null) : IClusterAccess
 {
     /// <summary>By the replica that is asked first; at most one for each replica of the configuration.</summary>
     private readonly Dictionary<ReplicaId, PaxiClient> _clients = [];
@@ -32,7 +33,7 @@ internal sealed class ClusterAccess(PaxiSettings settings) : IClusterAccess
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {
-        var id = first ?? Settings.Ids[0];
+        var id = first ?? nearest ?? Settings.Ids[0];
         if (await Listeners.FindNobodyAsync(Settings, id, cancellation) is { } nobody)
         {
             return new Reply { Outcome = Outcome.Failed, Error = nobody };

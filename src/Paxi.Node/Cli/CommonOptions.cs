@@ -13,7 +13,7 @@ internal sealed class CommonOptions
 
     public Option<string?> Config { get; } = Inputs.Config();
 
-    private Option<ReplicaId?> Id { get; } = Inputs.Id("the replica to ask first (default: the first listed)");
+    private Option<ReplicaId?> Id { get; } = Inputs.Id("the replica to ask first (default: that of --at, or the first listed)");
 
     private Option<TimeSpan?> Timeout { get; } = Inputs.Timeout();
 

@@ -44,7 +44,7 @@ internal static class HelpScreen
             return;
         }
 
-        PrintWrapped(context, "", 0, "Every verb has --help; those that answer have --json, which makes the last line one JSON object.", 0);
+        PrintWrapped(context, "", 0, "Every verb has --help; those that answer have --json, which makes the last line one JSON object. --at ADDRESS of a replica does for a file.", 0);
         PrintWrapped(context, "", 0, "Exit status: 0 good, 1 a violation or a failed operation, 2 wrong usage or configuration, 3 undecided, 4 done but not printed, 130 interrupted.", 0);
     }
 
@@ -55,7 +55,7 @@ internal static class HelpScreen
         context.Out.WriteLine($"  {Usage(context, verb)}");
         context.Out.WriteLine();
         var entries = verb.Arguments.Select(argument => (Label: argument.Name, Help: argument.Description))
-            .Concat(verb.Options.Where(option => !(context.InShell && option.Name == "--config")).Select(option => (Label: Label(option), Help: option.Description)))
+            .Concat(verb.Options.Where(option => !(context.InShell && option.Name is "--config" or AtOption.Name)).Select(option => (Label: Label(option), Help: option.Description)))
             .ToArray();
         var width = entries.Select(entry => entry.Label.Length).DefaultIfEmpty().Max();
         foreach (var (label, help) in entries)

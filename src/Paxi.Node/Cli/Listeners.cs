@@ -41,7 +41,11 @@ internal static class Listeners
         return $"nobody listens at {Place(nearest)}{rest}; is the cluster started, with paxi up or paxi server?";
     }
 
-    private static async Task<bool> MayListenAsync(ReplicaAddress replica, CancellationToken cancellation)
+    private static async Task<bool> MayListenAsync(ReplicaAddress replica, CancellationToken cancellation) =>
+        await ListensAsync(replica, cancellation) ?? true;
+
+    /// <summary>Whether a connection is taken there; null when that is not known in time, or it was cancelled.</summary>
+    public static async Task<bool?> ListensAsync(ReplicaAddress replica, CancellationToken cancellation)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         patience.CancelAfter(Patience);
@@ -53,7 +57,7 @@ internal static class Listeners
         }
         catch (OperationCanceledException)
         {
-            return true;
+            return null;
         }
         catch (SocketException)
         {

@@ -71,7 +71,8 @@ internal sealed class ReplicaApi(HttpMessageHandler handler) : IDisposable
         return line.Length > 0 ? ValueText.Show(Encoding.UTF8.GetBytes(line), 200) : string.Create(CultureInfo.InvariantCulture, $"HTTP status {(int)status}");
     }
 
-    private static string Reason(Exception problem) => (problem as SocketException ?? problem.InnerException as SocketException) is { } socket
+    /// <summary>Why there was no connection, in a few words.</summary>
+    public static string Reason(Exception problem) => (problem as SocketException ?? problem.InnerException as SocketException) is { } socket
         ? socket.SocketErrorCode switch
         {
             SocketError.ConnectionRefused => "connection refused",

@@ -48,15 +48,12 @@ internal static class RunVerbs
     {
         var shared = new SharedOptions();
         var id = Inputs.RequiredId("the replica to run, zone.node as in 1.1");
-        var join = Inputs.Word("--join", "ADDRESS", "a running node to join through, akka.tcp://paxi@HOST:PORT (default: the nodes of the configuration)");
-        var verb = new Verb("server", VerbGroup.Run, "One replica, in this process", "paxi server --id 1.1") { InShell = false };
+        var join = new JoinOptions();
+        var verb = new Verb("server", VerbGroup.Run, "One replica, in this process", "paxi server --id 1.1") { InShell = false, Notes = JoinOptions.Notes };
         verb.Add(id);
-        shared.AddTo(verb, join);
-        verb.SetAction(async (parsed, cancellation) =>
-        {
-            var settings = await Files.LoadAsync(() => PaxiSettings.Load(parsed.GetValue(shared.Config), shared.Read(parsed)), cancellation);
-            return await NodeHost.RunServerAsync(settings, parsed.GetRequiredValue(id), parsed.GetValue(join), new TerminalNodeConsole(context), cancellation);
-        });
+        shared.AddTo(verb, join.All);
+        verb.SetAction((parsed, cancellation) => join.RunAsync(
+            parsed, parsed.GetRequiredValue(id), parsed.GetValue(shared.Config), shared.Read(parsed), new TerminalNodeConsole(context), cancellation));
         return verb;
     }
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Cli;
 
@@ -33,12 +33,54 @@ internal sealed class Verb : Command
     /// <summary>Whether it deals with Ctrl-C itself, instead of being cancelled.</summary>
     public bool KeepsInterrupts { get; init; }
 
-    /// <summary>Sets what it does once a cluster's configuration is read.</summary>
+    /// <summary>Sets what it does once a cluster's configuration is known, and adds <c>--at</c> beside its <c>--config</c>.</summary>
     public void RunsOnCluster(
-        CliContext context, Option<string?> config, Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action) =>
+        CliContext context, Option<string?> config, Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action)
+    {
+        var at = AtOption.Create();
+        Options.Insert(Options.IndexOf(config) + 1, at);
         SetAction(async (parsed, cancellation) =>
         {
-            await using var cluster = await Files.LoadAsync(() => context.OpenCluster(parsed.GetValue(config)), cancellation);
-            return await action(parsed, cluster, cancellation);
+            try
+            {
+                await using var cluster = await OpenAsync(context, parsed, parsed.GetValue(at), parsed.GetValue(config), cancellation);
+                return await action(parsed, cluster, cancellation);
+            }
+            catch (NoAnswerException silence)
+            {
+                context.Error.WriteLine($"{context.NameOf(Name)}: {silence.Message}");
+                if (Given<bool>(parsed, "--json"))
+                {
+                    JsonLine.Print(context.Out, json =>
+                    {
+                        json.WriteString("outcome", "failed");
+                        json.WriteString("error", silence.Message);
+                    });
+                }
+
+                return ExitStatus.Failed;
+            }
         });
+    }
+
+    private async Task<IClusterAccess> OpenAsync(
+        CliContext context, ParseResult parsed, string? at, string? config, CancellationToken cancellation)
+    {
+        if (context.InShell && at is not null)
+        {
+            throw new UsageException("--at belongs behind paxi shell; a session stays with one cluster");
+        }
+
+        if (AtOption.Choose(at, config, context.At, Given<TimeSpan?>(parsed, "--timeout")) is not { } inquiry)
+        {
+            return await Files.LoadAsync(() => context.OpenCluster(config), cancellation);
+        }
+
+        var (told, source) = await inquiry.AskAsync(cancellation);
+        return new ClusterAccess(told.ForClient(source), told.HasVote(told.From) ? told.From : null);
+    }
+
+    /// <summary>The value of an option that not every verb has.</summary>
+    private T? Given<T>(ParseResult parsed, string name) =>
+        Options.FirstOrDefault(option => option.Name == name) is Option<T> found ? parsed.GetValue(found) : default;
 }

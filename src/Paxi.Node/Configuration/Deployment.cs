@@ -29,16 +29,20 @@ internal sealed class Deployment
     /// An unknown algorithm, quorums that miss each other, an option of the protocol or client out of range, frames
     /// that are too small.
     /// </exception>
-    public static Deployment Of(PaxiSettings settings)
+    public static Deployment Of(PaxiSettings settings) => Of(settings, settings.Ids);
+
+    /// <summary>With the quorums of other voters than the settings have addresses of.</summary>
+    /// <inheritdoc cref="Of(PaxiSettings)"/>
+    public static Deployment Of(PaxiSettings settings, ImmutableArray<ReplicaId> voters)
     {
         SystemConfiguration.Check(settings);
         var protocol = Checked(settings.Overrides.Algorithm is null ? settings.Source : "--algorithm", () => ProtocolList.Find(settings.Algorithm));
-        var quorums = Checked(settings.Source, () => protocol.CreateQuorums(settings.Ids, settings.Section));
+        var quorums = Checked(settings.Source, () => protocol.CreateQuorums(voters, settings.Section));
         var deployment = new Deployment(settings, protocol, quorums);
         Checked(settings.Source, () =>
         {
             RequireProtocols(settings.Section.GetValue("protocol").GetObject()?.Items.Keys ?? Enumerable.Empty<string>());
-            ProtocolCheck.Run(protocol, settings.Ids[0], quorums, settings.Section, deployment.StateMachine);
+            ProtocolCheck.Run(protocol, voters[0], quorums, settings.Section, deployment.StateMachine);
             deployment.Client(settings.Ids);
             return 0;
         });

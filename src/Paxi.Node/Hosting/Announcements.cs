@@ -17,7 +17,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     public void Starting()
     {
         var who = IsSingle
-            ? $"replica {replicas[0].Id} of {_settings.Replicas.Length} at {replicas[0].Remote}"
+            ? $"replica {replicas[0].Id} of {deployment.Quorums.Members.Length} at {replicas[0].Remote}"
             : $"{replicas.Count} replicas in {replicas.Select(replica => replica.Id.Zone).Distinct().Count()} zones";
         var journal = _settings.Journal == JournalKind.Memory
             ? "journal in memory: NOTHING SURVIVES THIS PROCESS"
@@ -49,7 +49,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     public void Joined(int members, TimeSpan after)
     {
         output.Line("");
-        output.Line($"the cluster has {members} of {_settings.Replicas.Length} members after {Seconds(after)} s; Ctrl-C stops it");
+        output.Line($"the cluster has {members} of {Math.Max(members, deployment.Quorums.Members.Length)} members after {Seconds(after)} s; Ctrl-C stops it");
     }
 
     public void Stopping() => output.Line("stopping");

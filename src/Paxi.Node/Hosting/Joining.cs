@@ -9,8 +9,8 @@ using Paxi.Node.Configuration;
 namespace Paxi.Node.Hosting;
 
 /// <summary>
-/// A node that is new to a running deployment: it asks a running replica who votes, starts as a replica without a vote, and asks for votes for the replicas of its zone that its
-/// configuration lists. They are counted once all of them have caught up.
+/// A node that is new to a running deployment: it asks a running replica who votes, starts as a replica without a vote, and asks for votes for itself and those that
+/// join with it. They are counted once all of them have caught up.
 /// </summary>
 internal static class Joining
 {
@@ -45,25 +45,26 @@ internal static class Joining
 
     /// <summary>Asks for votes until this replica has one.</summary>
     /// <param name="system">The node's.</param>
-    /// <param name="settings">List the replicas of the zone.</param>
+    /// <param name="settings">Say where the voters are.</param>
     /// <param name="self">This node.</param>
-    /// <param name="first">What <see cref="AskEpochAsync"/> gave.</param>
-    /// <param name="join">Whom to ask first.</param>
+    /// <param name="arrival">Whom to ask first, and for whom.</param>
     /// <param name="epoch">The newest epoch that this node knows.</param>
     /// <param name="output">Told what goes on.</param>
     /// <param name="cancellation">Ends the asking.</param>
     public static async Task AskForVotesAsync(
-        ActorSystem system, PaxiSettings settings, ReplicaAddress self, Epoch first, Address join, Func<Epoch> epoch, NodeConsole output,
+        ActorSystem system, PaxiSettings settings, ReplicaAddress self, Arrival arrival, Func<Epoch> epoch, NodeConsole output,
         CancellationToken cancellation)
     {
-        ReplicaId[] add = [.. settings.Ids.Where(id => id.Zone == self.Id.Zone && !first.Voters.Contains(id)).Order()];
+        var (first, add) = (arrival.Epoch, arrival.Newcomers.ToArray());
         output.Line($"{self.Id} has no vote yet in {first}; asking for votes for {string.Join(", ", add)}");
-        var addresses = settings.Replicas.Where(replica => first.Voters.Contains(replica.Id)).Select(replica => replica.Remote).Prepend(join).Distinct().ToArray();
+        var addresses = arrival.Seeds.Union(settings.Replicas.Where(replica => first.Voters.Contains(replica.Id)).Select(replica => replica.Remote)).ToArray();
         var told = "";
         for (var turn = 0; !HasVote(epoch(), self.Id); turn++)
         {
-            var answer = await AskAsync<ChangeEnded>(
-                system, addresses[turn % addresses.Length], new ChangeMembers(add, []), EpochOptions.Create(settings.Section).ChangeTimeout + AskPatience, cancellation);
+            // A change may take long, and so long would one be waited for who is down.
+            var voter = addresses[turn % addresses.Length];
+            var answer = await AskAsync<EpochView>(system, voter, EpochRequest.Instance, AskPatience, cancellation) is null ? null : await AskAsync<ChangeEnded>(
+                system, voter, new ChangeMembers(add, []), EpochOptions.Create(settings.Section).ChangeTimeout + AskPatience, cancellation);
             if (answer?.Error is { } error && error != told && !HasVote(epoch(), self.Id) && !answer.Epoch.Voters.Contains(self.Id))
             {
                 output.Line($"no vote yet: {error}");
@@ -76,10 +77,14 @@ internal static class Joining
         await AnnounceAsync(self.Id, epoch, output, cancellation);
     }
 
-    /// <summary>For a replica that lost its journal: it asks by itself, and gets the vote back when it has caught up.</summary>
+    /// <summary>For a replica that has a vote, or had one with a journal that is lost: then it asks by itself, and gets the vote back when it has caught up.</summary>
     public static async Task AwaitVoteAsync(ReplicaId self, Func<Epoch> epoch, NodeConsole output, CancellationToken cancellation)
     {
-        output.Line($"{self} had a vote with another journal; it gets one for this journal when it has caught up");
+        if (!epoch().Voters.Contains(self))
+        {
+            output.Line($"{self} had a vote with another journal; it gets one for this journal when it has caught up");
+        }
+
         await AnnounceAsync(self, epoch, output, cancellation);
     }
 

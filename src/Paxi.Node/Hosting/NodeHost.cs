@@ -1,9 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
-using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
 
@@ -30,7 +28,9 @@ public static class NodeHost
         var deployment = Deployment.Of(settings);
         PortCheck.Check(settings, [self]);
         var first = join is null ? null : await Joining.AskEpochAsync(settings, self, join, cancellation);
-        return await RunAsync(deployment, [self], join, first, output, cancellation);
+        var arrival = first is null ? null
+            : new Arrival(first, [join!], [.. settings.Ids.Where(other => other.Zone == id.Zone).Except(first.Voters).Order()]);
+        return await RunAsync(deployment, [self], arrival, output, cancellation);
     }
 
     /// <summary>Every replica of the configuration in this process, each an actor system of its own.</summary>
@@ -39,20 +39,21 @@ public static class NodeHost
     {
         var deployment = Deployment.Of(settings);
         PortCheck.Check(settings, settings.Replicas);
-        return await RunAsync(deployment, settings.Replicas, null, null, output, cancellation);
+        return await RunAsync(deployment, settings.Replicas, null, output, cancellation);
     }
 
-    private static async Task<int> RunAsync(
-        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, Address? join, Epoch? first, NodeConsole console, CancellationToken cancellation)
+    internal static async Task<int> RunAsync(
+        Deployment deployment, IReadOnlyList<ReplicaAddress> replicas, Arrival? arrival, NodeConsole console, CancellationToken cancellation)
     {
         // Ctrl-C ends a verb in its own way only from the moment on in which it has given its task back.
         await Task.Yield();
         await using var output = new QueuedConsole(console);
         var clock = Stopwatch.StartNew();
+        var first = arrival?.Epoch;
         var stores = NodeStores.Open(deployment, replicas);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting();
-        var nodes = replicas.Select((replica, index) => new ReplicaNode(deployment, replica, stores[index], join, output, first)).ToList();
+        var nodes = replicas.Select((replica, index) => new ReplicaNode(deployment, replica, stores[index], arrival, output)).ToList();
         try
         {
             await StartAsync(nodes, deployment.Settings, cancellation);
@@ -70,12 +71,12 @@ public static class NodeHost
                 output.Line($"{node.Id} has no vote in {node.Epoch}; start it with --join ADDRESS of a voter to ask for one");
             }
 
-            if (first is not null && !(first.Voters.Contains(nodes[0].Id) && nodes[0].Epoch.Voters.Contains(nodes[0].Id)))
+            if (first is not null)
             {
                 await Task.WhenAny(
                     first.Voters.Contains(nodes[0].Id)
                         ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, cancellation)
-                        : Joining.AskForVotesAsync(nodes[0].System, deployment.Settings, replicas[0], first, join!, () => nodes[0].Epoch, output, cancellation),
+                        : Joining.AskForVotesAsync(nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output, cancellation),
                     UntilEndAsync(nodes, output, cancellation));
             }
 

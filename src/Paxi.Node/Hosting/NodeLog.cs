@@ -84,6 +84,10 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
         {
             Show($"warning: {Name(late.Groups[1].Value)} answers late; it, this node or the network is overloaded", TimeSpan.Zero);
         }
+        else if (line.StartsWith("Couldn't join seed nodes", StringComparison.Ordinal))
+        {
+            Show("warning: finds no cluster yet, which the first replica listed founds; its replica serves without, but sees no new nodes", Patience);
+        }
         else if (Buffered().Match(line) is { Success: true } buffered)
         {
             var peer = Name(buffered.Groups[2].Value);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Cluster.Hosting;
@@ -41,27 +42,43 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private RestHandler? _rest;
     private IActorRef? _replica;
     private IActorRef? _membership;
+    private IActorRef? _rosterActor;
     private readonly Epoch? _first;
+    private readonly Roster _roster;
+    private readonly KeptHandout _kept;
+    private readonly bool _hasFile;
+    private readonly ImmutableArray<Address> _seeds;
 
     /// <summary>Whether it founds the cluster where there is none.</summary>
     private readonly bool _founds;
     private readonly TaskCompletionSource _lostVote = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _hadVote;
 
-    /// <param name="first">For a node that is new to a running deployment: the epoch that it was told; null for that of the configuration.</param>
     /// <param name="store">This node's from now on; closed when it stops.</param>
-    /// <param name="join">Where to look for the cluster; null for the seeds.</param>
-    public ReplicaNode(Deployment deployment, ReplicaAddress self, IJournalStore store, Address? join, NodeConsole output, Epoch? first = null)
+    /// <param name="arrival">Null for a node that goes by its configuration alone.</param>
+    public ReplicaNode(Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output)
     {
-        _first = first;
+        _first = arrival?.Epoch;
         _deployment = deployment;
         _self = self;
         _store = store;
         _observer = new NodeObserver(self.Id, ballot => output.Line($"{self.Id} leads with ballot {ballot}"));
         _observer.EpochBegan += OnEpoch;
         NodeMetrics.Start();
-        _founds = join is null && EntryActor.Founds(self.Remote, deployment.Settings.Seeds);
-        _host = Build(join, output);
+        _hasFile = arrival?.Told is null;
+        _kept = new KeptHandout(deployment.Settings, self, output);
+        // A copy of a data directory that runs at another address must not go to the replicas of the original.
+        var told = arrival?.Told ?? (_kept.Read() is { } kept && kept.Find(self.Id)!.Remote.Equals(self.Remote) ? kept : null);
+        _roster = new Roster(deployment, self.Id, told, arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
+        _seeds = arrival?.Seeds ?? [.. deployment.Settings.Seeds.Union(_roster.Unlisted.Select(static replica => replica.Remote))];
+        _founds = EntryActor.Founds(self.Remote, _seeds);
+        if (arrival?.Told is { } handed)
+        {
+            // On disk before it can get a vote: from then on the others may be unable to do without it.
+            Keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
+        }
+
+        _host = Build(output);
     }
 
     public ReplicaId Id => _self.Id;
@@ -110,14 +127,14 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _store.Dispose();
     }
 
-    private WebApplication Build(Address? join, NodeConsole output)
+    private WebApplication Build(NodeConsole output)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.Logging.SetMinimumLevel(LogLevel.Warning).AddProvider(new NodeLog(output, _self.Id.ToString(), Peers()));
         builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopPatience);
         // Who ends this node decides when: signals are the program's business.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka, join));
+        builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka));
         if (_self.Rest is { } rest)
         {
             RestServer.Configure(builder, PortCheck.RestEndPoint(rest));
@@ -134,9 +151,10 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     /// <summary>Who is at which address, for the log.</summary>
     private Dictionary<string, string> Peers() =>
-        _deployment.Settings.Replicas.ToDictionary(static replica => replica.Remote.ToString(), static replica => replica.Id.ToString(), StringComparer.Ordinal);
+        _roster.Now.Replicas.DistinctBy(static replica => replica.Remote)
+            .ToDictionary(static replica => replica.Remote.ToString(), static replica => replica.Id.ToString(), StringComparer.Ordinal);
 
-    private void Configure(AkkaConfigurationBuilder akka, Address? join)
+    private void Configure(AkkaConfigurationBuilder akka)
     {
         var settings = _deployment.Settings;
         var host = PortCheck.RemotingHost(settings, _self);
@@ -152,8 +170,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             })
             .WithClustering(new ClusterOptions
             {
-                Roles = [.. NodeRoles.Of(_self.Id)],
-                SeedNodes = _founds ? [] : join is null ? [.. settings.Seeds.Select(seed => seed.ToString())] : [join.ToString()],
+                Roles = [.. NodeRoles.Of(_self.Id), NodeRoles.OfRest(_self.Rest)],
+                SeedNodes = _founds ? [] : [.. _seeds.Select(static seed => seed.ToString())],
             })
             .ConfigureLoggers(static loggers =>
             {
@@ -168,6 +186,13 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var settings = _deployment.Settings;
         var transport = new AkkaTransport(system, settings);
+        foreach (var replica in _roster.Unlisted)
+        {
+            transport.Move(replica.Id, replica.Remote);
+        }
+
+        _rosterActor = system.ActorOf(RosterActor.Props(_roster, Keep), RosterActor.Name);
+        system.EventStream.Subscribe(_rosterActor, typeof(MembershipView));
         var handle = ReplicaHandle.Start(system, new ReplicaStart
         {
             FirstEpoch = _first!,
@@ -185,7 +210,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         });
         _replica = handle.Replica;
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
-        system.ActorOf(EntryActor.Props(_founds ? settings.Seeds : []), EntryActor.Name);
+        system.ActorOf(EntryActor.Props(_founds ? _seeds : []), EntryActor.Name);
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;
@@ -194,10 +219,22 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
         _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync);
+        _rest.Handout = new HandoutEndpoint(() => _roster.Now);
+    }
+
+    /// <summary>A node whose file has always listed everybody needs nothing else.</summary>
+    private void Keep(Handout now)
+    {
+        var listed = _deployment.Settings.Ids;
+        if (now.Epoch is not null && (!_hasFile || _kept.Exists || now.Replicas.Any(replica => !listed.Contains(replica.Id))))
+        {
+            _kept.Write(now);
+        }
     }
 
     private void OnEpoch(Epoch epoch)
     {
+        _rosterActor!.Tell(epoch, ActorRefs.NoSender);
         var hasVote = epoch.Voters.Contains(_self.Id);
         if (_hadVote && !hasVote && !epoch.IsJoint)
         {

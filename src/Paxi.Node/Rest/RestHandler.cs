@@ -22,6 +22,9 @@ internal sealed class RestHandler(
         new StatusEndpoint(access),
         BrowserGuard.Of(settings));
 
+    /// <summary>Set by a node before the first request.</summary>
+    public HandoutEndpoint? Handout { get; set; }
+
     public async Task HandleAsync(HttpContext context)
     {
         Answers.Protect(context);
@@ -63,7 +66,9 @@ internal sealed class RestHandler(
 
         if (MembersEndpoint.Serves(path.Segment))
         {
-            return members.HandleAsync(context, path);
+            return Handout is not null && HandoutEndpoint.Serves(context.Request, path)
+                ? Handout.HandleAsync(context)
+                : members.HandleAsync(context, path);
         }
 
         if (OwnerEndpoint.Serves(path.Segment))

@@ -9,7 +9,7 @@ public sealed class UsageTests : CommandLineSpec
     [InlineData("put", "paxi put: KEY is missing: the key, 1 to 1024 bytes of UTF-8; see paxi put --help")]
     [InlineData("put k", "paxi put: VALUE is missing: the value as text, - for standard input, or --file F; see paxi put --help")]
     [InlineData("put k v w", "paxi put: 'w' is too much: it takes KEY VALUE; see paxi put --help")]
-    [InlineData("put k v --id", "paxi put: --id needs a value: the replica to ask first (default: the first listed); see paxi put --help")]
+    [InlineData("put k v --id", "paxi put: --id needs a value: the replica to ask first (default: that of --at, or the first listed); see paxi put --help")]
     [InlineData("put k v --id 1", "paxi put: --id must be a replica, zone.node as in 1.1; got '1'; see paxi put --help")]
     [InlineData("put k v --id 1.1 --id 1.2", "paxi put: --id is given 2 times; once is enough; see paxi put --help")]
     [InlineData("put k v --timeout 0", "paxi put: --timeout must be a number of seconds, 0.001 to 3600; got '0'; see paxi put --help")]
@@ -43,7 +43,7 @@ public sealed class UsageTests : CommandLineSpec
     [InlineData("check", "paxi check: FILE is missing: the history: JSON Lines, or Paxi's key,input,output,start,end; see paxi check --help")]
     [InlineData("gte k", "paxi: there is no command 'gte'; did you mean get?; see paxi --help")]
     [InlineData("--id 1.1 get k", "paxi: the command comes first, then '--id'; see paxi --help")]
-    [InlineData("status --ballot", "paxi status: there is no option '--ballot'; it takes --id, --config, --json, --help; see paxi status --help")]
+    [InlineData("status --ballot", "paxi status: there is no option '--ballot'; it takes --id, --config, --at, --json, --help; see paxi status --help")]
     [InlineData("put k --jsno", "paxi put: there is no option '--jsno'; did you mean --json?; a value that begins with -- goes behind a lone --; see paxi put --help")]
     public async Task OneLine(string line, string error) =>
         Assert.Equal(error, await ErrorOfAsync(line.Split(' ')));

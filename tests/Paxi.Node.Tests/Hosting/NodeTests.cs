@@ -19,7 +19,7 @@ public sealed class NodeTests
         Assert.Equal("Akka.Cluster.NoDowning, Akka.Cluster", config.GetString("akka.cluster.downing-provider-class"));
         Assert.Equal(1, config.GetInt("akka.cluster.min-nr-of-members"));
         Assert.False(config.GetBoolean("akka.cluster.run-coordinated-shutdown-when-down"));
-        Assert.Equal(["replica", "zone-1", "id-1.1"], config.GetStringList("akka.cluster.roles"));
+        Assert.Equal(["replica", "zone-1", "id-1.1", $"rest-http%3A%2F%2F127.0.0.1%3A{cluster.Settings.Replicas[0].Rest!.Port}"], config.GetStringList("akka.cluster.roles"));
         Assert.Equal(4 << 20, config.GetByteSize("akka.remote.dot-netty.tcp.maximum-frame-size"));
         Assert.Equal(TimeSpan.FromMilliseconds(333), config.GetTimeSpan("akka.remote.retry-gate-closed-for"));
         Assert.Equal("WARNING", config.GetString("akka.loglevel").ToUpperInvariant());

@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Paxi.Node.Cli.Shell;
 
 /// <summary><c>paxi shell</c>.</summary>
@@ -19,11 +17,7 @@ internal static class ShellVerb
             ],
         };
         verb.Add(config);
-        verb.SetAction(async (parsed, cancellation) =>
-        {
-            await using var cluster = context.OpenCluster(parsed.GetValue(config));
-            return await new ShellSession(context, cluster).RunAsync(cancellation);
-        });
+        verb.RunsOnCluster(context, config, (_, cluster, cancellation) => new ShellSession(context, cluster).RunAsync(cancellation));
         return verb;
     }
 }

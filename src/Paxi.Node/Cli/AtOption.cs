@@ -1,0 +1,41 @@
+using System.CommandLine;
+using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>
+/// <c>--at</c>, and which deployment a client means: that of <c>--at</c> or <c>--config</c>, else that of the variable,
+/// else that of the file in the current directory.
+/// </summary>
+internal static class AtOption
+{
+    public const string Name = "--at";
+    public const string Variable = "PAXI_AT";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    public static Option<string?> Create() => Inputs.Word(Name, "ADDRESS",
+        $"a running replica that tells the configuration, instead of a file: {Contact.Forms} "
+        + $"(without --config: {Variable}, which goes before {PaxiSettings.DefaultFile})");
+
+    /// <summary>Whom to ask; null when a file is meant.</summary>
+    /// <param name="variable">The value of <see cref="Variable"/>; an empty one is none.</param>
+    /// <exception cref="UsageException">Both options are given.</exception>
+    /// <exception cref="ConfigurationException">It is no address.</exception>
+    public static Inquiry? Choose(string? at, string? config, string? variable, TimeSpan? patience = null) => (at, config) switch
+    {
+        (not null, not null) => throw new UsageException("--at and --config are given; write one of them"),
+        (not null, null) => new Inquiry(Name, Contact.ParseList(Name, at), patience ?? Patience),
+        (null, null) when !string.IsNullOrWhiteSpace(variable) =>
+            new Inquiry(Variable, Contact.ParseList(Variable, variable), patience ?? Patience),
+        _ => null,
+    };
+
+    /// <summary>For a client that means a file.</summary>
+    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    public static PaxiSettings LoadFile(string? config) => config is null && !Path.Exists(PaxiSettings.DefaultFile)
+        ? throw new ConfigurationException($"{PaxiSettings.DefaultFile} is not there; name a configuration file with "
+            + $"--config FILE, or a running replica with {Name} ADDRESS or {Variable}")
+        : PaxiSettings.Load(config, SettingsOverrides.None);
+}

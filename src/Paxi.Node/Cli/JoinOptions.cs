@@ -1,0 +1,88 @@
+using System.Collections.Immutable;
+using System.CommandLine;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
+using Paxi.Node.Hosting;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>The options by which <c>server</c> comes into a deployment, with a file or without one.</summary>
+internal sealed class JoinOptions
+{
+    private const string OwnAddress = "to join without a file, say where this replica listens: --address HOST:PORT";
+
+    private readonly Option<string?> _join = Inputs.Word(
+        "--join", "ADDRESS", $"a running node to join through: {Contact.Forms} (default: the nodes of the configuration)");
+
+    private readonly Option<string?> _address = Inputs.Word(
+        "--address", "HOST:PORT", "with --join: where the others reach this replica; the rest comes from the deployment");
+
+    private readonly Option<string?> _rest = Inputs.Word(
+        "--http-address", "HOST:PORT", "with --address: where it serves REST, by which status and the faults ask it (default: nowhere)");
+
+    private readonly Option<string?> _with = Inputs.Word(
+        "--with", "IDS", "with --address: the new replicas that get their votes in one step, as a zone: 4.1,4.2,4.3");
+
+    public static IReadOnlyList<string> Notes { get; } =
+    [
+        "Without a file: paxi server --id 4.1 --join 10.0.0.1:8080 --address 10.0.0.4:4141",
+        "Then cluster.hocon is not read, and what --config sets goes in front of the deployment's settings. "
+            + "The same command restarts the replica, also while nobody answers at ADDRESS.",
+    ];
+
+    public Option[] All => [_join, _address, _rest, _with];
+
+    /// <inheritdoc cref="NodeHost.RunServerAsync"/>
+    public async Task<int> RunAsync(
+        ParseResult parsed, ReplicaId id, string? config, SettingsOverrides overrides, NodeConsole output,
+        CancellationToken cancellation)
+    {
+        var join = parsed.GetValue(_join);
+        if (parsed.GetValue(_address) is { } address)
+        {
+            var contacts = Contact.ParseList(
+                _join.Name, join ?? throw new UsageException("--address goes with --join ADDRESS of a running replica"));
+            var (self, with) = (Self(id, address, parsed.GetValue(_rest)), Ids(parsed.GetValue(_with)));
+            var own = await Files.LoadAsync(() => MachineSettings.Load(config, overrides), cancellation);
+            return await new Newcomer(self, with, own).RunAsync(contacts, output, cancellation);
+        }
+
+        if (Array.Find([_rest, _with], option => parsed.GetValue(option) is not null) is { } stray)
+        {
+            throw new UsageException($"{stray.Name} goes with --address and --join");
+        }
+
+        if (join is not null && config is null && !Path.Exists(PaxiSettings.DefaultFile))
+        {
+            throw new UsageException($"{PaxiSettings.DefaultFile} is not there; {OwnAddress}");
+        }
+
+        var settings = await Files.LoadAsync(() => PaxiSettings.Load(config, overrides), cancellation);
+        if (join is not null && !settings.Ids.Contains(id))
+        {
+            throw new UsageException($"--id {id}: no such replica in {settings.Source}; {OwnAddress}");
+        }
+
+        // A single address of Akka needs no handout, and so does for replicas of every version.
+        if (join is not null && (join.Contains(',') || !join.Contains("akka.tcp://", StringComparison.OrdinalIgnoreCase)))
+        {
+            var (told, _) = await Newcomer.AskAsync(Contact.ParseList(_join.Name, join), cancellation);
+            join = told.Find(told.From)!.Remote.ToString();
+        }
+
+        return await NodeHost.RunServerAsync(settings, id, join, output, cancellation);
+    }
+
+    private ReplicaAddress Self(ReplicaId id, string address, string? rest) => new(
+        id,
+        PaxiSettings.ParseAddress(_address.Name, Contact.Parse(_address.Name, address, Contact.RemoteScheme).Remote.ToString()),
+        rest is null ? null : Contact.Parse(_rest.Name, rest, Contact.HttpScheme).Rest);
+
+    private static ImmutableArray<ReplicaId> Ids(string? text) =>
+    [
+        .. (text?.Split(',', StringSplitOptions.TrimEntries) ?? []).Select(static word => ReplicaId.TryParse(word, out var id)
+            ? id
+            : throw new UsageException($"--with must be replicas with commas, as in 4.1,4.2,4.3; got {Inputs.Quote(word)}")),
+    ];
+}

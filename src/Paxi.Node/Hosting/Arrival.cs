@@ -1,0 +1,17 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>How a node that is started with <c>--join</c> comes into its deployment.</summary>
+/// <param name="Epoch">The one that it was told; its journal may know a later one.</param>
+/// <param name="Seeds">Where it looks for the cluster.</param>
+/// <param name="Newcomers">For whom it asks for votes when it has none; itself among them.</param>
+internal sealed record Arrival(Epoch Epoch, ImmutableArray<Address> Seeds, ImmutableArray<ReplicaId> Newcomers)
+{
+    /// <summary>What a node without a file runs with; null for one that has a file.</summary>
+    public Handout? Told { get; init; }
+}

@@ -1,0 +1,176 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Quorums;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>
+/// A node that knows its own addresses and where to ask. It runs with what it is told there; after its first start,
+/// when nobody answers, with what it has kept.
+/// </summary>
+/// <param name="self">Its id and addresses.</param>
+/// <param name="with">Others that shall get their votes in the same step.</param>
+/// <param name="own">What it sets for itself.</param>
+internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> with, MachineSettings own)
+{
+    /// <summary>A deployment that is started at the same time needs some seconds to begin.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>The others may need this one's vote, and it can do without their answer.</summary>
+    private static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(5);
+
+    /// <summary>Waits for a replica that has begun.</summary>
+    /// <exception cref="ConfigurationException">None answers.</exception>
+    public static async Task<(Handout Handout, string Source)> AskAsync(
+        ImmutableArray<Contact> contacts, CancellationToken cancellation)
+    {
+        try
+        {
+            return await new Inquiry("--join", contacts, Patience) { Waits = true }.AskAsync(cancellation);
+        }
+        catch (NoAnswerException silence)
+        {
+            throw new ConfigurationException(silence.Message, silence);
+        }
+    }
+
+    /// <inheritdoc cref="NodeHost.RunServerAsync"/>
+    public async Task<int> RunAsync(ImmutableArray<Contact> contacts, NodeConsole output, CancellationToken cancellation)
+    {
+        var alone = SharedSettings.Create("--address, --http-address", [self], [], own);
+        PortCheck.Check(alone, [self]);
+        var file = new KeptHandout(alone, self, output);
+        var kept = file.Read();
+        output.Line($"asking {string.Join(", ", contacts)} for the configuration");
+        var (told, source) = kept is null
+            ? await AskAsync(contacts, cancellation)
+            : await AskAgainAsync(contacts, kept, output, cancellation) ?? (kept, file.Path);
+
+        // At a restart an older address of its own may still stand in the founders' file, and be anybody's by now.
+        if (told.Find(self.Id) is { } other && !other.Remote.Equals(self.Remote)
+            && await Listeners.ListensAsync(other, cancellation) == true
+            && (!self.Remote.Equals(kept?.Find(self.Id)?.Remote) || await IsThereAsync(other, told, cancellation)))
+        {
+            throw new ConfigurationException(
+                $"--id {self.Id} is taken by the replica at {other.Remote}; choose another id, or stop that one to replace it");
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        var (deployment, arrival) = Plan(told, source, isRestart: kept is not null);
+        output.Line($"configuration of {source}{(deployment.Settings.Admin ? ", with admin = on" : "")}");
+        return await NodeHost.RunAsync(deployment, [self], arrival, output, cancellation);
+    }
+
+    /// <param name="told">With an epoch.</param>
+    /// <exception cref="ConfigurationException">This node cannot be a replica there: the one line that says why.</exception>
+    public (Deployment Deployment, Arrival Arrival) Plan(Handout told, string source, bool isRestart)
+    {
+        var epoch = told.Epoch!;
+        ReplicaAddress[] others = [.. told.Replicas.Where(replica => replica.Id != self.Id && told.HasVote(replica.Id))];
+        if (others.FirstOrDefault(replica => replica.Remote.Equals(self.Remote)) is { } owner)
+        {
+            throw new ConfigurationException($"--address {self.Remote} is that of replica {owner.Id}; choose another ({source})");
+        }
+
+        if (others.Length == 0 && !epoch.Voters.Contains(self.Id))
+        {
+            throw new ConfigurationException($"{source} knows the address of no voter of {epoch}; join through one of them");
+        }
+
+        var settings = SharedSettings.Create(source, [.. others, self], told.Settings, own);
+        if (told.ForClient(source).Algorithm is var algorithm && algorithm != settings.Algorithm)
+        {
+            throw new ConfigurationException($"{source} runs {algorithm}, not {settings.Algorithm}; name no algorithm");
+        }
+
+        ImmutableArray<ReplicaId> newcomers = [.. with.Append(self.Id).Except(epoch.Voters).Order()];
+        var deployment = told.HasVote(self.Id)
+            ? Deployment.Of(settings, epoch.Voters.Contains(self.Id) ? epoch.Voters : epoch.Before)
+            : Widen(settings, [.. epoch.Voters.Concat(newcomers).Order()]);
+
+        // Somebody must found the cluster after a power cut, also when those with a file have all been removed.
+        var founds = isRestart && self.Id == (told.HasVote(told.Founder) ? told.Founder : epoch.Voters[0]);
+        ImmutableArray<Address> seeds = [.. others.Select(static replica => replica.Remote)];
+        return (deployment, new Arrival(epoch, founds ? [self.Remote, .. seeds] : seeds, newcomers) { Told = told });
+    }
+
+    /// <summary>
+    /// The settings of the answer, with the members of whoever knows the later epoch; null when the answer is not known
+    /// to be of the same deployment.
+    /// </summary>
+    public static Handout? Merge(Handout kept, Handout answer)
+    {
+        if (answer.Epoch is null || (kept.Deployment != 0 && kept.Deployment != answer.Deployment))
+        {
+            return null;
+        }
+
+        var (later, earlier) = answer.Epoch.Number > kept.Epoch!.Number ? (answer, kept) : (kept, answer);
+        return answer with
+        {
+            Epoch = later.Epoch,
+            Replicas =
+            [
+                .. later.Replicas.Concat(earlier.Replicas).Prepend(answer.Find(answer.From)!)
+                    .DistinctBy(static replica => replica.Id),
+            ],
+        };
+    }
+
+    private static async Task<(Handout, string)?> AskAgainAsync(
+        ImmutableArray<Contact> contacts, Handout kept, NodeConsole output, CancellationToken cancellation)
+    {
+        try
+        {
+            var (answer, source) = await new Inquiry("--join", contacts, RestartPatience).AskAsync(cancellation);
+            if (Merge(kept, answer) is { } merged)
+            {
+                return (merged, source);
+            }
+
+            output.Line(answer.Epoch is null ? $"{source} has not begun yet"
+                : $"{source} is not the one of this journal; to join it, start with an empty data directory");
+        }
+        catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
+        {
+            output.Line(fault.Message);
+        }
+
+        return null;
+    }
+
+    /// <summary>Whether what listens at a replica's address says that it is that replica.</summary>
+    private static async Task<bool> IsThereAsync(ReplicaAddress replica, Handout told, CancellationToken cancellation)
+    {
+        try
+        {
+            var place = new Contact(Contact.RemoteScheme, replica.Remote.Host, replica.Remote.Port!.Value);
+            var (answer, _) = await new Inquiry("--id", [place], Patience).AskAsync(cancellation);
+            return answer.From == replica.Id && answer.Deployment == told.Deployment;
+        }
+        catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
+        {
+            return false;
+        }
+    }
+
+    private Deployment Widen(PaxiSettings settings, ImmutableArray<ReplicaId> voters)
+    {
+        try
+        {
+            var deployment = Deployment.Of(settings, voters);
+            return deployment.Protocol.ChangesMembers ? deployment : throw new ConfigurationException(
+                $"--id {self.Id} is no voter, and {settings.Algorithm} cannot change its members ({settings.Source})");
+        }
+        catch (ConfigurationException fault) when (fault.InnerException is QuorumException)
+        {
+            throw new ConfigurationException(
+                $"{string.Join(", ", voters)} cannot be the voters: {fault.Message}; --with names others that join with {self.Id}",
+                fault);
+        }
+    }
+}

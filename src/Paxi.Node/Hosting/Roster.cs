@@ -1,0 +1,73 @@
+using System.Collections.Immutable;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Membership;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>
+/// Who is where now, as one node knows it: from its settings, from what it was told or has kept, and from the cluster.
+/// One caller at a time changes it; <see cref="Now"/> is for any thread.
+/// </summary>
+internal sealed class Roster
+{
+    private readonly SortedDictionary<ReplicaId, ReplicaAddress> _places = [];
+    private HashSet<ReplicaId> _running = [];
+    private volatile Handout _now;
+
+    /// <param name="told">By another replica, or by this one before a restart; the settings go in front of it.</param>
+    /// <param name="founder">See <see cref="Handout.Founder"/>.</param>
+    public Roster(Deployment deployment, ReplicaId self, Handout? told, ReplicaId founder)
+    {
+        var settings = deployment.Settings;
+        Unlisted = [.. told?.Replicas.Where(replica => !settings.Ids.Contains(replica.Id)) ?? []];
+        foreach (var replica in settings.Replicas.Concat(Unlisted))
+        {
+            Place(replica);
+        }
+
+        _now = new Handout(
+            self, founder, 0, null, [.. _places.Values], SharedSettings.Of(settings, deployment.Protocol.Settings.Name));
+    }
+
+    /// <summary>Those known at the start that the settings do not list.</summary>
+    public ImmutableArray<ReplicaAddress> Unlisted { get; }
+
+    public Handout Now => _now;
+
+    public void Begin(Epoch epoch) => Publish(_now with { Epoch = epoch, Deployment = epoch.Identity?.Id ?? 0 });
+
+    public void See(MembershipView view)
+    {
+        _running = [.. view.Members.Where(static member => member.Reachable).Select(static member => member.Id)];
+        foreach (var member in view.Members.Where(member => member.Id != _now.From))
+        {
+            var (remote, known) = (member.Address.Address, _places.GetValueOrDefault(member.Id));
+            // Older versions do not tell where they serve REST.
+            var rest = member.Rest is { } text ? Contact.Find(text, Contact.HttpScheme)?.Rest
+                : remote.Equals(known?.Remote) ? known.Rest : null;
+            Place(new ReplicaAddress(member.Id, remote, rest));
+        }
+
+        Publish(_now);
+    }
+
+    private void Place(ReplicaAddress replica) => _places[replica.Id] = replica.Rest is { } rest && Contact.IsAny(rest.Host)
+        ? replica with { Rest = new UriBuilder(rest) { Host = replica.Remote.Host }.Uri }
+        : replica;
+
+    private void Publish(Handout next)
+    {
+        // The others are remembered while there is room: they may vote in an epoch that is not known here yet.
+        foreach (var id in _places.Keys.OrderBy(Rank).Skip(Handout.MaxReplicas).ToList())
+        {
+            _places.Remove(id);
+        }
+
+        _now = next with { Replicas = [.. _places.Values.Where(replica => Rank(replica.Id) < int.MaxValue)] };
+
+        int Rank(ReplicaId id) => id == next.From ? 0 : next.HasVote(id) ? 1 : _running.Contains(id) ? 2 : int.MaxValue;
+    }
+}

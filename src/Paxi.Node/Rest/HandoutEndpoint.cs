@@ -1,0 +1,19 @@
+using Microsoft.AspNetCore.Http;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Rest;
+
+/// <summary>The <see cref="Handout"/>. It is a parameter of <c>/members</c>, since every other path is a key.</summary>
+internal sealed class HandoutEndpoint(Func<Handout> handout)
+{
+    public const string Path = "/members?with=configuration";
+
+    public static bool Serves(HttpRequest request, RestPath path) => MembersEndpoint.Serves(path.Segment)
+        && HttpMethods.IsGet(request.Method) && path.Parameter("with") == "configuration" && !MembersEndpoint.Changes(path);
+
+    public Task HandleAsync(HttpContext context)
+    {
+        context.Response.ContentType = "application/json";
+        return context.Response.WriteAsync(handout().ToJson() + "\n", context.RequestAborted);
+    }
+}

@@ -1,0 +1,85 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Paxi.Node.Cli;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Cli;
+
+/// <summary><c>--at</c> and <c>--join</c> where no replica hands out anything.</summary>
+public sealed class AtTests : CommandLineSpec
+{
+    [Theory]
+    [InlineData("a:1", null, "no address", true)]
+    [InlineData(null, "file", "a:1", false)]
+    [InlineData(null, null, "a:1", true)]
+    [InlineData(null, null, "", false)]
+    [InlineData(null, null, null, false)]
+    public void Options_go_before_the_variable_and_that_before_the_directory(string? at, string? config, string? variable, bool asks) =>
+        Assert.Equal(asks, AtOption.Choose(at, config, variable) is not null);
+
+    [Theory]
+    [InlineData("get k --at a:1 --config f", "write one of them")]
+    [InlineData("remove 1.1 --at a", "--at a: it must be HOST:PORT")]
+    [InlineData("server --id 4.1 --address a:1", "--address goes with --join")]
+    [InlineData("server --id 4.1 --with 4.2", "--with goes with --address")]
+    [InlineData("server --id 4.1 --join a:1", "--address HOST:PORT")]
+    [InlineData("server --id 4.1 --join a:1 --address http://b:1", "it must be HOST:PORT or akka.tcp")]
+    [InlineData("server --id 4.1 --join a:1 --address b:1 --with 4", "--with must be replicas")]
+    public async Task Wrong_usage(string line, string part) =>
+        Assert.Contains(part, await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Nobody_there_is_a_failure()
+    {
+        using var deaf = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        deaf.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var ran = await RunAsync($"put k v --json --at {deaf.LocalEndPoint}");
+        Assert.Equal((1, "failed"), (ran.Status, ran.Json.GetProperty("outcome").GetString()));
+        Assert.StartsWith($"paxi put: --at {deaf.LocalEndPoint}: no replica answers there", ran.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("", "SSH-2.0-Other\r\n", "no node of Paxi")]
+    [InlineData("http://", "SSH-2.0-Other\r\n", "no node of Paxi")]
+    [InlineData("http://", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", "no node of Paxi")]
+    [InlineData("http://", "HTTP/1.1 200 OK\r\nContent-Length: 9999999\r\n\r\n", "no node of Paxi")]
+    [InlineData("http://", "HTTP/1.1 302 Found\r\nLocation: /\r\nContent-Length: 0\r\n\r\n", "no node of Paxi")]
+    [InlineData("http://", "HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\nepoch 1: 1.1", "too old")]
+    public async Task Another_server_is_a_wrong_address(string scheme, string answer, string part)
+    {
+        using var server = new TcpListener(IPAddress.Loopback, 0);
+        server.Start();
+        var error = ErrorOfAsync("get", "k", "--timeout", "100", "--at", $"{scheme}{server.LocalEndpoint}");
+        using var asker = await AcceptAsync(server, error);
+        await asker.ReceiveAsync(new byte[1024]);
+        await asker.SendAsync(Encoding.ASCII.GetBytes(answer));
+        Assert.Contains(part, await error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Ctrl_C_ends_the_waiting_and_nothing_is_written()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        using var interrupt = new CancellationTokenSource();
+        silent.Start();
+        var context = new CliContext(Stream.Null, TextWriter.Null, Stream.Null, false, () => 80) { OpenCluster = _ => Cluster };
+        var status = PaxiCommandLine.RunAsync(
+            ["server", "--id", "4.1", "--join", $"{silent.LocalEndpoint}", "--address", $"127.0.0.1:{FreePorts.Take(1)[0]}", "--data", PathOf("data")],
+            context, interrupt.Token);
+        using var asker = await AcceptAsync(silent, status);
+
+        await interrupt.CancelAsync();
+
+        Assert.Equal(130, await status);
+        Assert.False(Directory.Exists(PathOf("data")));
+    }
+
+    private static async Task<Socket> AcceptAsync(TcpListener server, Task verb)
+    {
+        var accepted = server.AcceptSocketAsync();
+        Assert.Same(accepted, await Task.WhenAny(accepted, verb));
+        return await accepted;
+    }
+}
