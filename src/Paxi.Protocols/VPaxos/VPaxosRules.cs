@@ -45,7 +45,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     {
         // The master. The first ballot has nothing to take over, and is active at once.
         Move when step.Ballot == 1 && row.NextBallot == 0 => new Row { Ballot = 1, NextBallot = 1, Zone = step.Zone, NextZone = step.Zone },
-        Move when step.Ballot == row.NextBallot + 1 => row with { NextBallot = step.Ballot, NextZone = step.Zone },
+        Move when step.Ballot == row.NextBallot + 1 && step.Before == row.Ballot => row with { NextBallot = step.Ballot, NextZone = step.Zone },
         Complete when step.Ballot == row.NextBallot && step.Before == row.Ballot => row with
         {
             Ballot = step.Ballot,
@@ -65,7 +65,7 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     public override Errand? Owed(View view)
     {
         var (key, here, master, own) = view;
-        if (master.Zone == here && Awaits(own, master.Ballot))
+        if (IsArriving(view))
         {
             return new Errand(here, new Step(Activate, key, master.Ballot));
         }
@@ -102,9 +102,15 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
     private static bool Awaits(Row own, long ballot) =>
         ballot == 1 ? own.NextBallot == 0 : own is { Custody: Custody.Frozen, IsMoving: true } && own.NextBallot == ballot;
 
-    private static Errand MoveTo(View view, int zone) => new(Wide, new Step(Move, view.Object, view.Wide.NextBallot + 1) { Zone = zone });
+    private static bool IsArriving(View view) => view.Wide.Zone == view.Here && Awaits(view.Local, view.Wide.Ballot);
 
+    /// <summary>It names the active ballot too, or a move that has just arrived would be taken back.</summary>
+    private static Errand MoveTo(View view, int zone) =>
+        new(Wide, new Step(Move, view.Object, view.Wide.NextBallot + 1) { Zone = zone, Before = view.Wide.Ballot });
+
+    /// <summary>Commands stay where their object is about to serve, also if it leaves again: else they may chase it for ever.</summary>
     private static int? ZoneOf(View view) =>
-        view.Local.Serves || (view.Local.Custody == Custody.Frozen && view.Local.NextBallot > view.Wide.NextBallot) ? view.Here
-        : view.Wide.NextBallot > 0 ? view.Wide.NextZone : null;
+        view.Local.Serves || IsArriving(view) || (view.Local.Custody == Custody.Frozen && view.Local.NextBallot > view.Wide.NextBallot)
+            ? view.Here
+            : view.Wide.NextBallot > 0 ? view.Wide.NextZone : null;
 }

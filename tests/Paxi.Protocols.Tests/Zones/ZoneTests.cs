@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Zones;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Zones;
@@ -125,6 +126,26 @@ public sealed class ZoneTests
         Pass(cluster, 2);
         Assert.Null(Put(cluster, "2.2", "zone 2", "a"));
         Assert.Equal("a", Put(cluster, "2.3", "zone 2", "b"));
+    }
+
+    [Fact]
+    public void A_move_that_arrives_just_after_its_timeout_stays()
+    {
+        var far = new double[,] { { 143, 143 }, { 143, 143 } };
+        using var cluster = new SimulatedCluster(ProtocolList.Find("vpaxos"), new ClusterOptions
+        {
+            Zones = 2,
+            Settings = AtOnce + "protocol.vpaxos.move-timeout = 500ms",
+            Network = new NetworkOptions { Delay = DelayDistribution.Zones(far) },
+        });
+        cluster.Start();
+        Pass(cluster, 5);
+        Put(cluster, "1.1", "k", "a");
+        Put(cluster, "2.1", "k", "b");
+        Pass(cluster, 10);
+        var decisions = cluster.Coverage.Decisions;
+        Pass(cluster, 5);
+        Assert.Equal(decisions, cluster.Coverage.Decisions);
     }
 
     [Fact]
