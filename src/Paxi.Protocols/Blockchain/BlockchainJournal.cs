@@ -1,0 +1,63 @@
+using Paxi.Actors.Journal;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Blockchain;
+
+/// <summary>
+/// What a miner has on disk beside the log.
+/// <code>
+/// table 4   id       block    those that are not final
+/// table 5   height   id       of the last final blocks; none where the log came from another replica
+/// table 6   0        votes
+/// </code>
+/// </summary>
+internal static class BlockchainJournal
+{
+    public const byte BlockTable = 4;
+    public const byte FinalTable = 5;
+    public const byte VoteTable = 6;
+
+    /// <summary>Ids of final blocks stay for this many heights at least, and for twice as many at most.</summary>
+    private const int Remembered = 1 << 16;
+
+    public static JournalWrite Put(Block block) =>
+        JournalWrite.Put(BlockTable, Bytes(block.Id), new WireWriter().Block(block).WrittenMemory);
+
+    public static JournalWrite Put(Votes votes) =>
+        JournalWrite.Put(VoteTable, JournalKey.Of(0), new WireWriter().Votes(votes).WrittenMemory);
+
+    public static JournalWrite Delete(Block block) => JournalWrite.Delete(BlockTable, Bytes(block.Id));
+
+    public static JournalWrite Final(BlockId id) => JournalWrite.Put(FinalTable, JournalKey.Of(id.Height), Bytes(id));
+
+    /// <summary>What may go when the final height moves on.</summary>
+    public static JournalWrite[] Forget(long from, long to) => from / Remembered == to / Remembered ? []
+        : [JournalWrite.DeleteRange(FinalTable, JournalKey.Of(0), JournalKey.Of(to - Remembered + 1))];
+
+    public static BlockId ReadFinal(IJournalStore store) => store.Read(FinalTable).Select(ReadId).LastOrDefault();
+
+    /// <summary>Whether another block is known to be final at the height of this one.</summary>
+    public static bool HasRival(IJournalStore store, BlockId id) =>
+        store.ReadDurable(FinalTable, JournalKey.Of(id.Height)).Take(1).Select(ReadId)
+            .Any(final => final.Height == id.Height && final != id);
+
+    public static IEnumerable<Block> ReadBlocks(IJournalStore store) => store.Read(BlockTable).Select(static row =>
+    {
+        var reader = new WireReader(row.Value);
+        return reader.Block();
+    });
+
+    public static Votes ReadVotes(IJournalStore store) => store.Read(VoteTable).Select(static row =>
+    {
+        var reader = new WireReader(row.Value);
+        return reader.Votes();
+    }).FirstOrDefault(new Votes(1, default));
+
+    private static BlockId ReadId(KeyValuePair<byte[], byte[]> row)
+    {
+        var reader = new WireReader(row.Value);
+        return reader.Id();
+    }
+
+    private static ReadOnlyMemory<byte> Bytes(BlockId id) => new WireWriter(40).Id(id).WrittenMemory;
+}

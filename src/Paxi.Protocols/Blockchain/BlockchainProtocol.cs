@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Blockchain;
+
+/// <summary>A proof-of-work chain, for teaching; BlockchainMessages.cs has the protocol.</summary>
+public sealed class BlockchainProtocol : IProtocol
+{
+    internal const string Role = "miner";
+
+    internal static readonly LogRoles Log = new(Keeper: Role);
+
+    public string Name => "blockchain";
+
+    /// <summary>With <c>finality = depth</c> it is judged by the same promises, and a partition breaks them.</summary>
+    public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true);
+
+    public ProtocolSettings Settings => BlockchainOptions.Own;
+
+    public IReadOnlyList<RoleDefinition> Roles { get; } = [new(Role, MinerActor.Props), Log.DefineLearner()];
+
+    public string ProposerRole => Role;
+
+    public bool ProposesAnywhere => true;
+
+    public string ReaderRole => Role;
+
+    /// <summary>Majorities; with <c>finality = depth</c> each replica decides alone.</summary>
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+        new BlockchainOptions(settings).HasVotes ? QuorumSystem.Majority(members)
+            : QuorumSystem.Flexible(members, members.Length, 1);
+
+    public void RegisterMessages(WireRegistry registry)
+    {
+        ArgumentNullException.ThrowIfNull(registry);
+        BlockchainWire.Register(registry);
+    }
+
+    public void Validate(ReplicaContext context)
+    {
+        _ = new BlockchainOptions(context.Settings);
+        ProtocolCheck.RequireReadMode(this, context);
+    }
+}

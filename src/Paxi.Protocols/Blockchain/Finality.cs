@@ -1,0 +1,128 @@
+using Paxi.Actors.Quorums;
+
+namespace Paxi.Protocols.Blockchain;
+
+/// <summary>
+/// Makes deep blocks final, in rounds without a leader or a clock. In each round a replica
+/// <list type="number">
+/// <item>prevotes the highest deep block of its best chain, or its lock if that is higher;</item>
+/// <item>with the prevotes of a majority, precommits the highest block that a majority has prevoted;</item>
+/// <item>with the precommits of a majority, takes the highest block that a majority has precommitted as final, and
+/// the highest that anybody has as its lock for the next round. Its best chain goes through its lock.</item>
+/// </list>
+/// Majorities meet, so the precommits of a round lie on one chain, and whoever leaves the round has seen one at or
+/// above each block that became final in it. From then on all locks, and so all votes, are at or above that block.
+/// </summary>
+internal sealed class Finality(BlockTree tree, QuorumSystem quorums, Votes stored)
+{
+    /// <summary>The last word of each member; this replica's too, once it is durable.</summary>
+    private readonly View?[] _views = new View?[quorums.Members.Length];
+
+    public Votes Own { get; private set; } = stored;
+
+    public IEnumerable<View> Views => _views.OfType<View>();
+
+    public void Hear(View view)
+    {
+        ref var known = ref _views[quorums.IndexOf(view.From)];
+        known = known?.Votes.Step > view.Votes.Step ? known : view;
+    }
+
+    /// <summary>
+    /// After the root has moved. An own vote that is below it or has lost becomes one for the root: that supports
+    /// nothing but what is final, and others can count it without blocks that nobody has any more.
+    /// </summary>
+    public void Rebase()
+    {
+        BlockId? Kept(BlockId? vote) => vote is { } id && !tree.Has(id) ? tree.Root : vote;
+        Own = new Votes(Own.Round, Kept(Own.Lock)!.Value, Kept(Own.Prevote), Kept(Own.Precommit));
+    }
+
+    /// <summary>Step 1, if this replica has a reason to open the round or another one has opened it.</summary>
+    public void Prevote(BlockId deep, bool mayOpen)
+    {
+        if (Own.Prevote is not null)
+        {
+            return;
+        }
+
+        var hasWork = Own.Lock != tree.Root || tree.Down(deep).Any(static block => block.Requests.Count > 0);
+        if ((mayOpen && hasWork) || Views.Any(view => view.Votes.Round == Own.Round && view.Votes.Prevote is not null))
+        {
+            Own = Own with { Prevote = deep.Height > Own.Lock.Height ? deep : Own.Lock };
+        }
+    }
+
+    /// <summary>Step 2.</summary>
+    public void Precommit()
+    {
+        if (Own is { Prevote: not null, Precommit: null } && Count(static votes => votes.Prevote) is { } count)
+        {
+            Own = Own with { Precommit = count.Agreed };
+        }
+    }
+
+    /// <summary>Step 3; or takes over round, lock and final block of a replica that is further.</summary>
+    /// <returns>The highest block of the tree that is known to be final.</returns>
+    public BlockId Conclude()
+    {
+        var final = tree.Root;
+        if (Count(static votes => votes.Precommit) is { } count)
+        {
+            (final, Own) = (count.Agreed, new Votes(Own.Round + 1, count.Highest));
+        }
+
+        foreach (var view in _views)
+        {
+            if (view?.Final.Height > final.Height && tree.Has(view.Final))
+            {
+                final = view.Final;
+            }
+
+            if (view?.Votes.Round > Own.Round && Find(view.Votes.Lock) is { } locked)
+            {
+                Own = new Votes(view.Votes.Round, locked);
+            }
+        }
+
+        return final;
+    }
+
+    /// <summary>A vote counts when its chain is here: so a majority has each final block on disk.</summary>
+    private BlockId? Find(BlockId? vote) =>
+        vote is not { } id ? null : id.Height <= tree.Root.Height ? tree.Root : tree.Has(id) ? id : null;
+
+    /// <summary>Of this round's votes of one kind; null without those of a majority.</summary>
+    private (BlockId Agreed, BlockId Highest)? Count(Func<Votes, BlockId?> kind)
+    {
+        Span<BlockId?> votes = stackalloc BlockId?[_views.Length];
+        var (voters, highest) = (VoteSet.Empty, tree.Root);
+        for (var member = 0; member < votes.Length; member++)
+        {
+            // A vote that was rebased must not pass for one that was cast, so the voter's root must be final here.
+            votes[member] = _views[member] is { } view && view.Votes.Round == Own.Round
+                && view.Final.Height <= tree.Root.Height ? Find(kind(view.Votes)) : null;
+            if (votes[member] is { } vote)
+            {
+                (voters, highest) = (voters.With(member), vote.Height > highest.Height ? vote : highest);
+            }
+        }
+
+        return quorums.IsPhase2Quorum(voters) ? (Agreed(votes), highest) : null;
+    }
+
+    private BlockId Agreed(ReadOnlySpan<BlockId?> votes)
+    {
+        var (agreed, support) = (tree.Root, new Dictionary<BlockId, VoteSet>());
+        for (var member = 0; member < votes.Length; member++)
+        {
+            foreach (var block in tree.Down(votes[member] ?? tree.Root))
+            {
+                var voters = support[block.Id] = support.GetValueOrDefault(block.Id, VoteSet.Empty).With(member);
+                agreed = block.Id.Height > agreed.Height && quorums.IsPhase2Quorum(voters) ? block.Id : agreed;
+            }
+        }
+
+        return agreed;
+    }
+}

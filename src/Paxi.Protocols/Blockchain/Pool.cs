@@ -1,0 +1,50 @@
+namespace Paxi.Protocols.Blockchain;
+
+/// <summary>
+/// Requests in the order of their arrival. Each stays until it is in a final block, so a reorganization has nothing
+/// to put back.
+/// </summary>
+internal sealed class Pool
+{
+    public const int MostBytes = 16 << 20;
+
+    private readonly List<Request> _requests = [];
+
+    /// <summary>For each request, whether a client waits for it at this replica.</summary>
+    private readonly Dictionary<UInt128, bool> _isAsked = [];
+
+    public long Bytes { get; private set; }
+
+    /// <returns>False when it is new and there is no room.</returns>
+    public bool TryAdd(Request request, bool isAsked)
+    {
+        if (!_isAsked.TryGetValue(request.Hash, out var wasAsked))
+        {
+            if (Bytes + request.SizeHint > MostBytes)
+            {
+                return false;
+            }
+
+            _requests.Add(request);
+            Bytes += request.SizeHint;
+        }
+
+        _isAsked[request.Hash] = isAsked || wasAsked;
+        return true;
+    }
+
+    public bool IsAsked(Request request) => _isAsked.GetValueOrDefault(request.Hash);
+
+    /// <summary>The oldest that are not mined yet, up to so many bytes; a longer one goes alone.</summary>
+    public List<Request> Next(HashSet<UInt128> mined, long bytes) =>
+    [
+        .. _requests.Where(request => !mined.Contains(request.Hash))
+            .TakeWhile((request, index) => (bytes -= request.SizeHint) >= 0 || index == 0),
+    ];
+
+    public void Remove(Func<Request, bool> goes)
+    {
+        _requests.RemoveAll(request => goes(request) && _isAsked.Remove(request.Hash));
+        Bytes = _requests.Sum(static request => request.SizeHint);
+    }
+}
