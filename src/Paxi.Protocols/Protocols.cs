@@ -1,5 +1,6 @@
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Abd;
+using Paxi.Protocols.Blockchain;
 using Paxi.Protocols.Chain;
 using Paxi.Protocols.EPaxos;
 using Paxi.Protocols.HPaxos;
@@ -29,6 +30,7 @@ public static class ProtocolList
         new SDPaxosProtocol(),
         new VPaxosProtocol(),
         new WanKeeperProtocol(),
+        new BlockchainProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>
