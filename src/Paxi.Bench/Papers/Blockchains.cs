@@ -1,0 +1,181 @@
+using System.Globalization;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Protocols;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+using static System.FormattableString;
+using static Paxi.Bench.Papers.PaperExperiments;
+
+namespace Paxi.Bench.Papers;
+
+/// <summary>Miners on links of one constant delay d, with a block every T: forks, waiting, and races.</summary>
+internal static class Blockchains
+{
+    private const string Poisson = "blocks as a Poisson process";
+    private const string Nakamoto = "Nakamoto 2008, section 11";
+
+    /// <summary>T, in ms.</summary>
+    private const double Interval = 20;
+
+    /// <summary>A miner with a tenth of the power makes up so many blocks once in 59,000 races.</summary>
+    private const int Hopeless = 5;
+
+    private static readonly double[] s_delays = [0.01, 0.1, 0.3, 1];
+    private static readonly int[] s_depths = [1, 6, 12];
+
+    public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
+    {
+        var race = Race(scale, cancellation);
+        return new PaperFindings(
+        [
+            .. s_delays.Select(delay => Forks(scale, delay, cancellation)),
+            .. s_depths.Select(depth => Confirmation(scale, depth, cancellation)),
+            .. Enumerable.Range(1, 3).Select(lead => Overtaking(race, lead)),
+        ]);
+    }
+
+    /// <summary>
+    /// While a block travels, the other four of five miners work at its height. With a delay near T some are still
+    /// below it, so there the formula is an upper bound.
+    /// </summary>
+    private static PaperRow Forks(PaperScale scale, double delay, CancellationToken cancellation)
+    {
+        using var cluster = Start(scale, miners: 5, delay, "finality = depth, confirmations = 30");
+        var (first, heights) = (cluster.Replicas[0], scale.Choose(400, 10_000));
+        KeepBusy(cluster, first);
+        Executions(cluster, [first], heights, cancellation);
+        cluster.ThrowIfFailed();
+        var forks = double.Parse(cluster.StatusOf(first)!.Find("miner", "forks")!, CultureInfo.InvariantCulture);
+        return Share(Poisson, Invariant($"5 miners, d/T = {delay}: heights with a fork, 1 - exp(-0.8 d/T)"),
+            1 - Math.Exp(-0.8 * delay), forks, heights) with
+        {
+            Relation = delay > 0.1 ? PaperRelation.AtMost : PaperRelation.Equal,
+            Place = new PaperPlace(new PaperChart("Heights with a fork (%) over d/T") { IsLogarithmicOver = true }, "", delay),
+        };
+    }
+
+    /// <summary>One write after another, with the votes, on links that take next to no time.</summary>
+    private static PaperRow Confirmation(PaperScale scale, int depth, CancellationToken cancellation)
+    {
+        using var cluster = Start(scale, miners: 3, delay: 0.001, Invariant($"confirmations = {depth}"));
+        var (client, writes) = (cluster.AddClient(), scale.Choose(60, 1_000));
+        double Write()
+        {
+            var (begun, outcome) = (cluster.World.Now, (Outcome?)null);
+            client.Send(new Set("k", new byte[1]), reply => outcome = reply.Outcome);
+            cluster.World.Run(() => outcome is not null, TimeSpan.FromMinutes(1));
+            cancellation.ThrowIfCancellationRequested();
+            return outcome == Outcome.Done ? (cluster.World.Now - begun).TotalMilliseconds : double.NaN;
+        }
+
+        // The first one waits for its session too.
+        Write();
+        var mean = Enumerable.Range(0, writes).Average(_ => Write());
+        cluster.ThrowIfFailed();
+        return new PaperRow(Poisson, Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
+            "ms", depth * Interval, mean, Chance * Interval * Math.Sqrt((double)depth / writes))
+        {
+            Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the confirmations"), "", depth),
+        };
+    }
+
+    /// <summary>
+    /// One miner of ten is cut off, and both sides go on, which breaks agreement on purpose. For each block by which
+    /// one of the two chains grew: whether it was that miner's.
+    /// </summary>
+    private static List<bool> Race(PaperScale scale, CancellationToken cancellation)
+    {
+        using var cluster = Start(scale, miners: 10, delay: 0.001, "finality = depth, confirmations = 30");
+        var (alone, other) = (cluster.Replicas[0], cluster.Replicas[1]);
+        foreach (var peer in cluster.Replicas.Skip(1))
+        {
+            cluster.Network.Link(alone, peer).IsCut = cluster.Network.Link(peer, alone).IsCut = true;
+        }
+
+        KeepBusy(cluster, alone);
+        KeepBusy(cluster, other);
+        Executions(cluster, [alone], 1, cancellation);
+        var grown = Executions(cluster, [alone, other], scale.Choose(800, 20_000), cancellation);
+        cluster.World.ThrowIfFailed();
+        return grown.ConvertAll(replica => replica == alone);
+    }
+
+    /// <summary>The record is cut into races: once the others have z blocks, does the one ever have as many?</summary>
+    private static PaperRow Overtaking(List<bool> race, int lead)
+    {
+        var (races, won, own, others) = (0, 0, 0, 0);
+        foreach (var isOwn in race)
+        {
+            (own, others) = isOwn ? (own + 1, others) : (own, others + 1);
+            if (others >= lead && (own >= others || others - own >= Hopeless))
+            {
+                (races, won, own, others) = (races + 1, own >= others ? won + 1 : won, 0, 0);
+            }
+        }
+
+        const double Odds = 0.1 / 0.9;
+        var (expected, poisson) = (1.0, Math.Exp(-lead * Odds));
+        for (var blocks = 0; blocks < lead; poisson *= lead * Odds / ++blocks)
+        {
+            expected -= poisson * (1 - Math.Pow(Odds, lead - blocks));
+        }
+
+        return Share(Nakamoto, Invariant($"1 miner of 10, cut off: catches up after z = {lead} blocks"), expected, won, races) with
+        {
+            Place = new PaperPlace(new PaperChart("Races in which a tenth of the power catches up (%) over z"), "", lead),
+        };
+    }
+
+    private static PaperRow Share(string source, string what, double expected, double hits, int tries) => new(
+        source, what, "%", 100 * expected, 100 * hits / tries, 100 * Chance * Math.Sqrt(expected * (1 - expected) / tries));
+
+    private static SimulatedCluster Start(PaperScale scale, int miners, double delay, string settings)
+    {
+        var cluster = new SimulatedCluster(ProtocolList.Find("blockchain"), new ClusterOptions
+        {
+            Seed = scale.Seed,
+            Nodes = miners,
+            Settings = Invariant($"protocol.blockchain {{ block-interval = {Interval}ms, difficulty = 2, {settings} }}"),
+            Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(delay * Interval)) },
+            Disk = new DiskOptions { WriteDelay = DelayDistribution.Constant(TimeSpan.Zero) },
+        });
+        cluster.Start();
+        return cluster;
+    }
+
+    /// <summary>A write long before the last one is deep, so that the miners never rest.</summary>
+    private static void KeepBusy(SimulatedCluster cluster, ReplicaId replica)
+    {
+        var patience = TimeSpan.FromMinutes(1);
+        var client = cluster.AddClient([replica], settings => settings with { Timeout = patience, RetryInterval = patience });
+        void Write()
+        {
+            client.Send(new Set("k", new byte[1]), static _ => { });
+            cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(10 * Interval), Write);
+        }
+
+        cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(Interval), Write);
+    }
+
+    /// <summary>Runs until these replicas have executed so many blocks together; who did, in order.</summary>
+    private static List<ReplicaId> Executions(
+        SimulatedCluster cluster, ReplicaId[] replicas, int blocks, CancellationToken cancellation)
+    {
+        var executed = new List<ReplicaId>();
+        void Note(Moment moment, ReplicaId replica)
+        {
+            if (moment == Moment.Execute && replicas.Contains(replica))
+            {
+                executed.Add(replica);
+            }
+        }
+
+        cluster.Stepped += Note;
+        cluster.World.Run(() => executed.Count >= blocks || cancellation.IsCancellationRequested, TimeSpan.FromHours(1));
+        cluster.Stepped -= Note;
+        cancellation.ThrowIfCancellationRequested();
+        return executed.Count >= blocks ? executed
+            : throw new InvalidOperationException($"blockchain: {executed.Count} of {blocks} blocks in a virtual hour");
+    }
+}
