@@ -14,6 +14,7 @@ public static class PaperSections
         new("leaderless", "EPaxos beside WPaxos and HPaxos: conflict and locality", LeaderlessComparison.Run),
         new("hpaxos", "HPaxos, composite matrix, five regions of one replica", FastQuorums.Run),
         new("sdpaxos", "SDPaxos with three and five regions, and its fail-over", SDPaxosLatencies.Run),
+        new("blockchain", "Proof of work: forks, the time to an answer, and races", Blockchains.Run),
         new("locality", "Locality", Locality.Static),
         new("conflict", "Conflict, the hot key in Ohio", Conflicts.Run),
         new("shifting", "Shifting locality", Locality.Shifting),
