@@ -18,6 +18,9 @@ public sealed record ProtocolPromises(bool Linearizable, IReadOnlyList<ReadMode>
     /// </summary>
     public bool MovesObjects { get; init; }
 
+    /// <summary>For a protocol with slots: whether they are decided with no leader or owner at all, so that none is missed.</summary>
+    public bool Leaderless { get; init; }
+
     /// <summary>Whether it has commands whose effect depends on what they find.</summary>
     public bool CompareAndSet { get; init; } = true;
 

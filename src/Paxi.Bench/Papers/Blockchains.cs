@@ -59,7 +59,7 @@ internal static class Blockchains
     private static PaperRow Confirmation(PaperScale scale, int depth, CancellationToken cancellation)
     {
         using var cluster = Start(scale, miners: 3, delay: 0.001, Invariant($"confirmations = {depth}"));
-        var (client, writes) = (cluster.AddClient(), scale.Choose(60, 1_000));
+        var (client, writes) = (cluster.AddClient(), scale.Choose(60, 2_000));
         double Write()
         {
             var (begun, outcome) = (cluster.World.Now, (Outcome?)null);

@@ -71,7 +71,7 @@ internal sealed record ClusterStatus(string Algorithm, ImmutableArray<ReplicaLin
     public bool HasOwners => Replicas.Any(static replica => replica.Ownership is not null);
 
     /// <summary>Whether any replica serves, with no leader or owner to ask for.</summary>
-    public bool HasEqualReplicas => !ClusterOrder.HasSlots(Algorithm);
+    public bool HasEqualReplicas => ClusterOrder.IsLeaderless(Algorithm);
 
     public int Answering => Replicas.Count(replica => replica.Status is not null);
 

@@ -9,4 +9,8 @@ internal static class ClusterOrder
     /// <summary>Whether commands have slots, and somebody decides them; without, any replica serves any key.</summary>
     public static bool HasSlots(string algorithm) =>
         !ProtocolList.All.Any(protocol => protocol.Name == algorithm && protocol.Promises.Order != CommandOrder.Slots);
+
+    /// <summary>Whether there is no leader or owner to ask for.</summary>
+    public static bool IsLeaderless(string algorithm) =>
+        !HasSlots(algorithm) || ProtocolList.All.Any(protocol => protocol.Name == algorithm && protocol.Promises.Leaderless);
 }

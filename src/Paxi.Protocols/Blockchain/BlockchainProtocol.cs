@@ -19,7 +19,8 @@ public sealed class BlockchainProtocol : IProtocol
     public string Name => "blockchain";
 
     /// <summary>With <c>finality = depth</c> it is judged by the same promises, and a partition breaks them.</summary>
-    public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true);
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true) { Leaderless = true };
 
     public ProtocolSettings Settings => BlockchainOptions.Own;
 
