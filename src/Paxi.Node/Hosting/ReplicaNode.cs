@@ -70,7 +70,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         // A copy of a data directory that runs at another address must not go to the replicas of the original.
         var told = arrival?.Told ?? (_kept.Read() is { } kept && kept.Find(self.Id)!.Remote.Equals(self.Remote) ? kept : null);
         _roster = new Roster(deployment, self.Id, told, arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
-        _seeds = arrival?.Seeds ?? [.. deployment.Settings.Seeds.Union(_roster.Unlisted.Select(static replica => replica.Remote))];
+        // The cluster may live on at a listed replica that was replaced at another address.
+        _seeds = arrival?.Seeds ?? [.. deployment.Settings.Seeds.Union(told?.Replicas.Select(static replica => replica.Remote) ?? [])];
         _founds = EntryActor.Founds(self.Remote, _seeds);
         if (arrival?.Told is { } handed)
         {
@@ -222,11 +223,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
     }
 
-    /// <summary>A node whose file has always listed everybody needs nothing else.</summary>
+    /// <summary>A node whose file has always listed everybody where they are needs nothing else.</summary>
     private void Keep(Handout now)
     {
-        var listed = _deployment.Settings.Ids;
-        if (now.Epoch is not null && (!_hasFile || _kept.Exists || now.Replicas.Any(replica => !listed.Contains(replica.Id))))
+        var listed = _deployment.Settings.Replicas.Select(static replica => (replica.Id, replica.Remote));
+        if (now.Epoch is not null && (!_hasFile || _kept.Exists || now.Replicas.Any(replica => !listed.Contains((replica.Id, replica.Remote)))))
         {
             _kept.Write(now);
         }
