@@ -51,7 +51,7 @@ public sealed record CommitSeen(long Slot, ReplicaId Peer) : INoSerializationVer
 
 /// <summary>Learner → acceptor: these entries are decided; they came from another replica.</summary>
 /// <param name="Entries">Consecutive, from the first slot that the learner lacked.</param>
-internal sealed record Learned(IReadOnlyList<LogEntry> Entries) : INoSerializationVerificationNeeded;
+public sealed record Learned(IReadOnlyList<LogEntry> Entries) : INoSerializationVerificationNeeded;
 
 /// <summary>Acceptor → learner: what <see cref="Learned"/> brought is durable, or was there. The learner has a bounded number of bytes on this way.</summary>
 /// <param name="Bytes">Of the entries.</param>

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
@@ -48,7 +49,7 @@ internal sealed partial class MinerActor
         var before = (_tip, _tree.Root);
         if (_goal is { } goal && goal.Height <= _log.Decided)
         {
-            // Which requests the log has brought is not known. Those that somebody waits for here are mined again.
+            // Which requests a snapshot has brought is not known. Those that somebody waits for here are mined again.
             _pool.Remove(request => !_pool.IsAsked(request));
             MoveRoot(goal);
         }
@@ -192,6 +193,30 @@ internal sealed partial class MinerActor
         }
 
         _log.Decide(entry.Slot, isAsked ? _context.Self : entry.Ballot.Owner);
+    }
+
+    /// <summary>What came from another's log was executed without results; the sessions have them.</summary>
+    private void AnswerLearned(IReadOnlyList<LogEntry> entries)
+    {
+        var executed = entries.SelectMany(static entry => CommandsOf(entry.Batch)).ToHashSet();
+        foreach (var request in _pool.Remove(request => _pool.IsAsked(request) && executed.IsSupersetOf(CommandsOf(request.Batch))))
+        {
+            Learner.Tell(new Learn(entries[^1].Slot, entries[^1].Ballot, entries[^1].Batch, request.Batch));
+        }
+    }
+
+    private static List<(ulong Session, long Sequence)> CommandsOf(Batch batch)
+    {
+        var commands = new List<(ulong, long)>();
+        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        {
+            while (reader.NextCommand())
+            {
+                commands.Add((reader.Session, reader.Sequence));
+            }
+        }
+
+        return commands;
     }
 
     private sealed record Said(View View, Block[] Precommitted);

@@ -79,6 +79,9 @@ internal sealed partial class MinerActor : UntypedActor, IWithTimers
             case Propose propose when _winner is { } winner:
                 Gateway.Tell(new PassOn(winner, propose.Asked, propose.Hops, propose.Batch));
                 return;
+            case ReadRequests reads when _winner is { } winner:
+                Gateway.Tell(new ReadsRefused(reads.Batch, RefusalReason.NoLeader, winner));
+                return;
             case var _ when _winner is not null:
                 return;
             case ReadRequests reads:
@@ -117,6 +120,10 @@ internal sealed partial class MinerActor : UntypedActor, IWithTimers
                 break;
             case Behind behind when IsPeer(behind.From):
                 OnBehind(behind);
+                break;
+            case Learned learned:
+                _log.Handle(learned);
+                AnswerLearned(learned.Entries);
                 break;
             case Tick:
                 OnTick();

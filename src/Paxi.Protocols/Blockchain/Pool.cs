@@ -42,9 +42,13 @@ internal sealed class Pool
             .TakeWhile((request, index) => (bytes -= request.SizeHint) >= 0 || index == 0),
     ];
 
-    public void Remove(Func<Request, bool> goes)
+    /// <returns>Those that went.</returns>
+    public List<Request> Remove(Predicate<Request> goes)
     {
-        _requests.RemoveAll(request => goes(request) && _isAsked.Remove(request.Hash));
+        var gone = _requests.FindAll(goes);
+        gone.ForEach(request => _isAsked.Remove(request.Hash));
+        _requests.RemoveAll(request => !_isAsked.ContainsKey(request.Hash));
         Bytes = _requests.Sum(static request => request.SizeHint);
+        return gone;
     }
 }
