@@ -75,6 +75,9 @@ public sealed record Reply : INoSerializationVerificationNeeded
     /// <summary>For a history: the versions, the oldest first.</summary>
     public IReadOnlyList<ReadOnlyMemory<byte>>? Versions { get; init; }
 
+    /// <summary>For <see cref="GetSiblings"/>; <see cref="Value"/> is then the latest of them.</summary>
+    public Siblings? Siblings { get; init; }
+
     /// <summary>For a transaction: the end of each of its commands.</summary>
     public IReadOnlyList<Reply>? Parts { get; init; }
 

@@ -24,7 +24,8 @@ internal static class Replies
             case CommandStatus.Done:
                 return Done(command, body, from);
             case CommandStatus.Invalid when command.IsRead || !command.WasSentUnlike:
-                return Failed($"invalid: {Encoding.UTF8.GetString(body.Span)}");
+                var reason = Encoding.UTF8.GetString(body.Span);
+                return Failed(command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}");
             case CommandStatus.Invalid:
                 // The table refuses a number that is too far above the lowest one; another copy, with a higher lowest one, may have passed.
                 return Unknown($"one copy was invalid: {Encoding.UTF8.GetString(body.Span)}");

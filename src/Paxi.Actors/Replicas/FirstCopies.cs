@@ -108,7 +108,8 @@ internal sealed class FirstCopies(ReplicaId self, IStateMachine machine, Random 
             var kept = new List<(long, ReadOnlyMemory<byte>)>();
             while (reader.NextCommand())
             {
-                if ((!reader.Body.IsEmpty && machine.IsReadOnly(reader.Body.Span)) || passes(in reader))
+                var body = reader.Body.Span;
+                if ((!body.IsEmpty && (SiblingsCodec.IsRead(body) || machine.IsReadOnly(body))) || passes(in reader))
                 {
                     kept.Add((reader.Sequence, reader.Body));
                 }

@@ -79,6 +79,17 @@ public interface IReplicaObserver
     /// </summary>
     void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings) { }
 
+    // Of a protocol with siblings, which tells by Serves of each write that it acknowledges.
+
+    /// <summary>Only some voters own each register in the replica's epoch; told at each start, before anything else.</summary>
+    void Spreads(ReplicaId replica, Spread spread) { }
+
+    /// <summary>A write gets its version. It replaces what was shown with that context; without one, all lesser versions.</summary>
+    void Writes(ReplicaId replica, string register, RegisterVersion version, string? context) { }
+
+    /// <summary>The replica is about to answer a read by these siblings and this context.</summary>
+    void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }
+
     // Of a protocol that orders instances (CommandOrder.Instances).
 
     /// <summary>A replica's vote is durable: for that batch, with at least these dependencies.</summary>

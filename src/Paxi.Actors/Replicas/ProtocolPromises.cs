@@ -30,6 +30,12 @@ public sealed record ProtocolPromises(bool Linearizable, IReadOnlyList<ReadMode>
     /// </summary>
     public bool Converges { get; init; }
 
+    /// <summary>
+    /// For a protocol that <see cref="Converges"/>: whether it takes <see cref="Clients.SiblingCommand"/>s, and loses no version that a later one has not
+    /// replaced (<see cref="IReplicaObserver.Writes"/> and the calls around it).
+    /// </summary>
+    public bool Siblings { get; init; }
+
     /// <summary>For a protocol that is not <see cref="Linearizable"/>: what a client may rely on, whichever replicas it asks.</summary>
     public SessionGuarantees Guarantees { get; init; }
 

@@ -24,6 +24,12 @@ public static class KeyValueCodec
     {
         switch (command)
         {
+            case SiblingCommand wrapped:
+                var plain = SiblingsCodec.Plain(wrapped);
+                Validate(plain);
+                SiblingsCodec.WriteWrapper(wrapped, writer);
+                WriteSingle(plain, writer);
+                break;
             case KeyCommand single:
                 Validate(single);
                 WriteSingle(single, writer);
@@ -47,7 +53,7 @@ public static class KeyValueCodec
     /// <summary>Whether the command changes nothing.</summary>
     public static bool IsReadOnly(Command command) => command switch
     {
-        Get or GetHistory => true,
+        Get or GetHistory or GetSiblings => true,
         Invoke invoke => invoke.IsReadOnly,
         Transact transaction => AllReads(transaction.Commands),
         _ => false,
@@ -62,6 +68,11 @@ public static class KeyValueCodec
         if (command is Invoke)
         {
             return new Reply { Outcome = Outcome.Done, Value = result };
+        }
+
+        if (command is GetSiblings siblings)
+        {
+            return SiblingsCodec.ReadResult(siblings, result);
         }
 
         var reader = new WireReader(result);
