@@ -68,12 +68,12 @@ internal static class Reporting
 
     public static int Status(LoadReport report)
     {
-        if (report.Linearizable == false || report.Operations == 0)
+        if (report is { Linearizable: false, OwesLinearizability: true } || report.Operations == 0)
         {
             return ExitStatus.Failed;
         }
 
-        return report.Check is not null && report.Linearizable is null ? ExitStatus.Undecided : ExitStatus.Good;
+        return report is { Check: not null, Linearizable: null, OwesLinearizability: true } ? ExitStatus.Undecided : ExitStatus.Good;
     }
 }
 

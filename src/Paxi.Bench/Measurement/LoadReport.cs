@@ -1,4 +1,5 @@
 using HdrHistogram;
+using Paxi.Protocols;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
 
@@ -67,6 +68,13 @@ public sealed record LoadReport
     /// <summary>What the checker said, in one line; null when it was not asked.</summary>
     public string? Check { get; init; }
 
+    /// <summary>What is not linearizable, where the protocol does not promise to be: no failure. Else null.</summary>
+    public CheckReport? Anomaly { get; init; }
+
+    /// <summary>False for a protocol whose promises leave linearizability out.</summary>
+    internal bool OwesLinearizability =>
+        !ProtocolList.All.Any(protocol => protocol.Name == Algorithm && !protocol.Promises.Linearizable);
+
     /// <summary>Operations done in each second.</summary>
     public IReadOnlyList<long> PerSecond { get; init; } = [];
 
@@ -107,6 +115,8 @@ public sealed record LoadReport
         var check = LinearizabilityChecker.Check(history);
         var verdict = check.Verdict switch
         {
+            Verdict.Yes when !OwesLinearizability => $"no anomaly in this run, but {Algorithm} is {CheckReport.NotPromised}",
+            Verdict.No when !OwesLinearizability => $"{CheckReport.NotPromised}; key {check.Key}: {check.Reason}",
             Verdict.Yes => "linearizable",
             Verdict.No => $"NOT linearizable, key {check.Key}: {check.Reason}",
             _ => $"undecided: {check.Reason}",
@@ -114,6 +124,7 @@ public sealed record LoadReport
         return this with
         {
             Linearizable = check.Verdict switch { Verdict.Yes => true, Verdict.No => false, _ => null },
+            Anomaly = check.Verdict == Verdict.No && !OwesLinearizability ? check : null,
             Check = $"{verdict} ({check.Operations:N0} operations, warm-up included, judged in {check.Elapsed.TotalSeconds:0.0} s)",
         };
     }

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Measurement;
 
@@ -45,6 +46,12 @@ public static class ReportWriter
         if (report.Check is { } check)
         {
             Line(text, "history", check);
+        }
+
+        if (report.Anomaly is { } anomaly)
+        {
+            using var picture = new StringWriter(text);
+            FragmentText.Write(picture, anomaly);
         }
 
         foreach (var note in Bottleneck.Notes(report))

@@ -52,7 +52,11 @@ public static class ReportPage
             page.Box("bad", "This run does not count:", reason);
         }
 
-        if (result.Report.Linearizable == false)
+        if (result.Report.Anomaly is not null)
+        {
+            page.Box("notice", "An anomaly:", $"{result.Report.Check}; {RunFolder.AnomalyName} has the picture");
+        }
+        else if (result.Report.Linearizable == false)
         {
             page.Box("bad", "Not linearizable:", result.Report.Check ?? "the checker found a contradiction");
         }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Paxi.Bench.Measurement;
+using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Reports;
 
@@ -110,6 +111,7 @@ public static class SweepPage
 
     private static string Remark(SweepPoint point) =>
         point.Invalid is { } reason ? $"does not count: {reason}"
+        : point.Report.Anomaly is not null ? CheckReport.NotPromised
         : point.Report.Linearizable == false ? "NOT linearizable"
         : Bottleneck.Find(point.Report) is not null ? "the load generator is the bottleneck"
         : "";

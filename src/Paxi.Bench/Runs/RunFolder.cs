@@ -6,6 +6,7 @@ using Paxi.Bench.Measurement;
 using Paxi.Bench.Reports;
 using Paxi.Node.Cli;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.Linearizability;
 
 namespace Paxi.Bench.Runs;
 
@@ -23,6 +24,8 @@ internal sealed class RunFolder
 
     private const string HistoryName = "history.jsonl";
 
+    internal const string AnomalyName = "anomaly.html";
+
     private const double NanosecondsPerMillisecond = 1e6;
     private const int TicksPerHalfDistance = 5;
 
@@ -34,6 +37,7 @@ internal sealed class RunFolder
         Path = path;
         File.Delete(System.IO.Path.Combine(path, InvalidName));
         File.Delete(System.IO.Path.Combine(path, HistoryName));
+        File.Delete(System.IO.Path.Combine(path, AnomalyName));
     }
 
     /// <summary>Absolute.</summary>
@@ -87,6 +91,10 @@ internal sealed class RunFolder
         }
 
         Draw(() => ReportPage.Write(Path, result));
+        if (result.Report.Anomaly is { } anomaly)
+        {
+            Draw(() => HtmlPicture.Write(System.IO.Path.Combine(Path, AnomalyName), anomaly, []));
+        }
     }
 
     /// <summary>The page of several runs.</summary>

@@ -46,6 +46,9 @@ public sealed record FragmentOperation(Operation Operation, bool IsOpen, bool Is
 /// <summary>The outcome of a check.</summary>
 public sealed record CheckReport
 {
+    /// <summary>What every verdict says of a protocol whose promises leave linearizability out: no failure.</summary>
+    public const string NotPromised = "not linearizable, and it does not promise to be";
+
     /// <summary>Yes, no, or unknown.</summary>
     public required Verdict Verdict { get; init; }
 

@@ -64,10 +64,11 @@ public sealed record RunReport
         string[] judged =
         [
             .. promises.Converges ? ["the replicas converge"] : Array.Empty<string>(),
+            .. promises.Siblings ? ["a version stays until a later one replaces it"] : Array.Empty<string>(),
             .. promises.Guarantees.HasFlag(SessionGuarantees.ReadYourWrites) ? ["clients read their writes"] : Array.Empty<string>(),
             .. promises.Guarantees.HasFlag(SessionGuarantees.MonotonicReads) ? ["reads are monotonic"] : Array.Empty<string>(),
         ];
-        return $"{protocol.Name} is NOT LINEARIZABLE and does not promise to be; it promises {(judged.Length == 0 ? "nothing to clients" : $"that {string.Join(", that ", judged)}")}";
+        return $"{protocol.Name} is {CheckReport.NotPromised}; it promises {(judged.Length == 0 ? "nothing to clients" : $"that {string.Join(", that ", judged)}")}";
     }
 
     /// <summary>Every option that was drawn, a line each.</summary>

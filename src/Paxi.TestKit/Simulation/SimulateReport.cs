@@ -25,6 +25,7 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         if (tally.Weaker is { } weaker)
         {
             output.WriteLine(weaker);
+            WriteAnomaly(output);
         }
 
         var index = 0;
@@ -80,6 +81,26 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         json.WriteEndObject();
         json.Flush();
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
+    }
+
+    /// <summary>What it means to be not linearizable, by the first seed that shows it.</summary>
+    private void WriteAnomaly(TextWriter output)
+    {
+        var limits = new CheckLimits { Configurations = 200_000, Time = TimeSpan.FromSeconds(5), Parallelism = 1 };
+        foreach (var (seed, history) in tally.Unjudged)
+        {
+            if (LinearizabilityChecker.Check(history, limits) is { Verdict: Verdict.No } anomaly)
+            {
+                output.WriteLine(Text($"an anomaly, which is no failure, in seed {seed}, key {anomaly.Key}: {anomaly.Reason}"));
+                FragmentText.Write(output, anomaly);
+                return;
+            }
+        }
+
+        if (tally.Unjudged.Count > 0)
+        {
+            output.WriteLine(Text($"no anomaly was found up to seed {tally.Unjudged.Keys.Last()}; other seeds may have one"));
+        }
     }
 
     private static void WriteFailure(TextWriter output, RunReport full, RunReport shortest)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.TestKit.Histories;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -9,6 +10,9 @@ internal sealed class SimulateTally(ulong first, int count)
     /// <summary>A fault that was planned in this many runs and never happened is worth a word.</summary>
     private const int Enough = 20;
 
+    /// <summary>An anomaly is looked for in so many seeds.</summary>
+    private const ulong Searched = 20;
+
     private readonly Lock _lock = new();
     private readonly UInt128[] _hashes = new UInt128[count];
     private readonly SortedDictionary<ulong, RunReport> _failed = [];
@@ -18,6 +22,9 @@ internal sealed class SimulateTally(ulong first, int count)
 
     /// <inheritdoc cref="RunReport.Weaker"/>
     public string? Weaker { get; private set; }
+
+    /// <summary>Of the first seeds, where they passed without a promise of linearizability.</summary>
+    public SortedDictionary<ulong, History> Unjudged { get; } = [];
 
     public long Operations { get; private set; }
 
@@ -56,6 +63,10 @@ internal sealed class SimulateTally(ulong first, int count)
             else if (report.Undecided is { } reason)
             {
                 _undecided.Add(report.Options.Seed, reason);
+            }
+            else if (report.Weaker is not null && report.Options.Seed - first < Searched)
+            {
+                Unjudged.Add(report.Options.Seed, report.History);
             }
 
             return new SimulateProgress(Done, count, _failed.Count);

@@ -17,7 +17,7 @@ public sealed class LatestTests
         {
             var report = Run(seed, new LatestProtocol(), zones, nodes, faults);
             Assert.True(report.Passed, $"seed {seed}: {report.Violation} {report.Undecided}");
-            Assert.Contains("NOT LINEARIZABLE", report.Weaker, StringComparison.Ordinal);
+            Assert.Contains("not linearizable", report.Weaker, StringComparison.Ordinal);
             coverage.Add(report.Coverage);
         }
 

@@ -20,7 +20,7 @@ public sealed class LeaderlessTests
     {
         var report = SimulationRun.Run(new LoneCopies(isLinearizable: false, converges: true), Options(1, "none"));
         Assert.Equal("replicas converge", report.Violation?.Check);
-        Assert.Equal("lone-copies is NOT LINEARIZABLE and does not promise to be; it promises that the replicas converge", report.Weaker);
+        Assert.Equal("lone-copies is not linearizable, and it does not promise to be; it promises that the replicas converge", report.Weaker);
     }
 
     [Fact]
