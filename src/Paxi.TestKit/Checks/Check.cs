@@ -81,6 +81,15 @@ public abstract class Check
     /// <summary>Those versions of a register are all that the replica has of it; none replaces another.</summary>
     public virtual void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings) { }
 
+    /// <inheritdoc cref="IReplicaObserver.Spreads"/>
+    public virtual void Spreads(ReplicaId replica, Spread spread) { }
+
+    /// <inheritdoc cref="IReplicaObserver.Writes"/>
+    public virtual void Writes(ReplicaId replica, string register, RegisterVersion version, string? context) { }
+
+    /// <inheritdoc cref="IReplicaObserver.Shows"/>
+    public virtual void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }
+
     /// <summary>A replica's vote for an instance is durable.</summary>
     public virtual void Accepted(ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) { }
 

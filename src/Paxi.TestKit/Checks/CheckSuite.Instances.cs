@@ -17,6 +17,36 @@ public sealed partial class CheckSuite
         }
     }
 
+    /// <inheritdoc cref="Check.Spreads"/>
+    public void Spreads(ReplicaId replica, Spread spread)
+    {
+        Observations++;
+        foreach (var check in _checks)
+        {
+            check.Spreads(replica, spread);
+        }
+    }
+
+    /// <inheritdoc cref="Check.Writes"/>
+    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context)
+    {
+        Observations++;
+        foreach (var check in _checks)
+        {
+            check.Writes(replica, register, version, context);
+        }
+    }
+
+    /// <inheritdoc cref="Check.Shows"/>
+    public void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
+    {
+        Observations++;
+        foreach (var check in _checks)
+        {
+            check.Shows(replica, register, siblings, context);
+        }
+    }
+
     /// <inheritdoc cref="Check.Accepted(ReplicaId, Instance, Ballot, BatchView, InstanceSet)"/>
     public void Accepted(ReplicaId replica, Instance instance, Ballot ballot, Batch batch, InstanceSet dependencies)
     {

@@ -5,11 +5,15 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>When nobody writes any more, all replicas come to hold the same versions of each register. The run asks for it at its end.</summary>
+/// <summary>
+/// When nobody writes any more, the owners of each register come to hold the same versions of it; where it is spread, nobody else holds any.
+/// The run asks for it at its end.
+/// </summary>
 /// <param name="book">Who votes, and which registers have places of their own.</param>
 public sealed class ReplicasConvergeCheck(EpochBook book) : Check
 {
     private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion[]>> _held = new(StringComparer.Ordinal);
+    private (long Epoch, Spread? Spread) _newest;
 
     public override string Name => "replicas converge";
 
@@ -30,6 +34,16 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
 
     public override void Forgets(ReplicaId replica, string register, RegisterVersion version) => Hold(replica, register, []);
 
+    public override void Spreads(ReplicaId replica, Spread spread) =>
+        _newest = book.EpochOf(replica) >= _newest.Epoch ? (book.EpochOf(replica), spread) : _newest;
+
+    /// <summary>Who is to hold it in the newest epoch.</summary>
+    internal IReadOnlyCollection<ReplicaId> OwnersOf(string register) => _newest.Epoch == book.Newest.Number && _newest.Spread is { } spread
+        ? spread.OwnersOf(register)
+        : [.. book.Newest.Voters.Where(voter => book.Holds(voter, register))];
+
+    internal RegisterVersion[] HeldBy(ReplicaId replica, string register) => _held.GetValueOrDefault(register)?.GetValueOrDefault(replica) ?? [];
+
     /// <summary>A register of which two voters hold different versions, in one line; null when there is none.</summary>
     /// <param name="broken">Voters that do not count.</param>
     public string? FindDifference(IReadOnlyCollection<ReplicaId> broken)
@@ -37,9 +51,10 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
         foreach (var (register, replicas) in _held)
         {
             (ReplicaId Replica, RegisterVersion[] Versions)? first = null;
-            foreach (var voter in book.Newest.Voters)
+            var owners = OwnersOf(register);
+            foreach (var voter in owners)
             {
-                if (broken.Contains(voter) || !book.Holds(voter, register))
+                if (broken.Contains(voter))
                 {
                     continue;
                 }
@@ -51,6 +66,13 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
                 }
 
                 first ??= (voter, held);
+            }
+
+            // For an owner that stays away others keep what they have.
+            if (_newest.Spread is not null && !owners.Any(broken.Contains)
+                && replicas.Keys.Except(owners).Except(broken).Where(other => replicas[other].Length > 0).ToArray() is [var stray, ..])
+            {
+                return $"{stray} still holds {Show(replicas[stray])} of {register}, whose owners are {string.Join(", ", owners)}";
             }
         }
 

@@ -14,8 +14,35 @@ internal sealed partial class NodeObserver
         {
             cluster.World.RecordNumbers((ulong)Moment.Vote, replica.Packed, (ulong)siblings.Count, []);
             cluster.Checks.Holds(replica, register, siblings);
+            cluster.Coverage["registers handed off"] += siblings.Count == 0 ? 1 : 0;
             cluster.Coverage.Votes++;
             cluster.Report(Moment.Vote, replica);
+        }
+    }
+
+    public void Spreads(ReplicaId replica, Spread spread)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Checks.Spreads(replica, spread);
+        }
+    }
+
+    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Checks.Writes(replica, register, version, context);
+            cluster.Coverage["writes with a context"] += context is null ? 0 : 1;
+        }
+    }
+
+    public void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Checks.Shows(replica, register, siblings, context);
+            cluster.Coverage["reads of several siblings"] += siblings.Count > 1 ? 1 : 0;
         }
     }
 

@@ -127,6 +127,7 @@ internal static class HistoryCommands
     /// <summary>Without client, times and results; null for a command that histories do not know.</summary>
     public static Operation? ToOperation(Command command) => command switch
     {
+        SiblingCommand wrapped => ToOperation(SiblingsCodec.Plain(wrapped)),
         Get get => new Operation { Kind = OperationKind.Get, Key = get.Key },
         Set set => new Operation { Kind = OperationKind.Set, Key = set.Key, Value = Text(set.Value) },
         Delete delete => new Operation { Kind = OperationKind.Delete, Key = delete.Key },

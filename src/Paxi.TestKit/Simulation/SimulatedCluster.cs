@@ -45,6 +45,7 @@ public sealed class SimulatedCluster : IDisposable
         Quorums = protocol.CreateQuorums(Replicas, Settings);
         Epochs = new EpochBook(Quorums, protocol.LeavesOutAfter(Settings) is not null);
         Convergence = new ReplicasConvergeCheck(Epochs);
+        Siblings = new SiblingsCheck(Epochs, Convergence);
         World = new SimulatedWorld(new WorldOptions
         {
             Seed = _options.Seed,
@@ -113,6 +114,9 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Whether the registers of all replicas are alike; it is told of them where the protocol promises that they come to be.</summary>
     public ReplicasConvergeCheck Convergence { get; }
+
+    /// <summary>Whether versions survive; it is told of them where the protocol promises siblings.</summary>
+    public SiblingsCheck Siblings { get; }
 
     /// <summary>What happened so far.</summary>
     public Coverage Coverage { get; } = new();
@@ -383,6 +387,7 @@ public sealed class SimulatedCluster : IDisposable
             var order = new VersionOrder();
             checks = [.. checks, .. Guarantees.Where(guarantee => promises.Guarantees.HasFlag(guarantee)).Select(guarantee => new SessionCheck(guarantee, order, Model))];
             checks = promises.Converges ? [.. checks, Convergence] : checks;
+            checks = promises.Siblings ? [.. checks, Siblings] : checks;
         }
 
         checks = Ledger.Histories is { } histories ? [.. checks, histories] : checks;

@@ -19,8 +19,21 @@ public sealed partial class SimulationRun
             return true;
         }
 
-        Advance(() => _cluster.Convergence.FindDifference(_broken) is null, _options.LivenessBound);
-        return !IsOver && !(_cluster.Convergence.FindDifference(_broken) is { } difference && FailToConverge(difference));
+        var (observed, difference) = (-1L, (string?)null);
+        Advance(() => FindDifference() is null, _options.LivenessBound);
+        return !IsOver && !(FindDifference() is { } left && FailToConverge(left));
+
+        string? FindDifference()
+        {
+            // Most steps of the world change nothing that a check sees.
+            if (observed != _cluster.Checks.Observations)
+            {
+                observed = _cluster.Checks.Observations;
+                difference = _cluster.Convergence.FindDifference(_broken) ?? _cluster.Siblings.FindMissing(_broken);
+            }
+
+            return difference;
+        }
     }
 
     private bool AnswerAlike()
@@ -73,7 +86,8 @@ public sealed partial class SimulationRun
                     return $"{replica} has not answered a read of k{number}";
                 }
 
-                if (first is { } other && value != other.Value)
+                // Replicas converge through the owners: where all of those stay away, others answer by what they have.
+                if (first is { } other && value != other.Value && !_cluster.Convergence.OwnersOf($"k{number}").All(_broken.Contains))
                 {
                     return $"{other.Replica} answers a read of k{number} by {Histories.Operation.Quote(other.Value)}, and {replica} by {Histories.Operation.Quote(value)}";
                 }

@@ -51,6 +51,9 @@ public sealed record Workload
     /// <summary>Of 100 operations, how many are on keys of the client's zone, of which every zone has its share; 0: all keys are alike to all clients, and so are all replicas.</summary>
     public int Locality { get; init; }
 
+    /// <summary>Of 100 operations, how many read siblings, or write with the context that their client has read last.</summary>
+    public int Contexts { get; init; }
+
     /// <summary>How many zones the keys are shared out to.</summary>
     public int Zones { get; init; } = 1;
 
@@ -89,12 +92,14 @@ public sealed record Workload
 
             // From a generator of its own: protocols without owners draw what they always did.
             Locality = promises.Owners && zones > 1 ? new[] { 0, 50, 80, 95 }[random.Fork("locality").Next(4)] : 0,
+            Contexts = promises.Siblings ? new[] { 0, 50, 90, 100 }[random.Fork("contexts").Next(4)] : 0,
         };
     }
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Operations} operations of {Clients} clients in {Actors} sessions on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, "
         + $"{Swaps} % compare-and-sets, {Transactions} % transactions; think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
+        + $"{(Contexts > 0 ? $"{Contexts} % with siblings and contexts, " : "")}"
         + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}");
 }
 
@@ -115,6 +120,7 @@ internal sealed class WorkloadClient
     private readonly long _number;
     private readonly int _zone;
     private readonly Dictionary<string, ReadOnlyMemory<byte>?> _known = [];
+    private readonly Dictionary<string, string> _contexts = [];
     private int _written;
     private bool _isIdle;
     private int _pauses;
@@ -172,7 +178,7 @@ internal sealed class WorkloadClient
             return;
         }
 
-        var command = Next();
+        var command = _workload.Contexts > 0 && _random.Next(100) < _workload.Contexts ? WithContext(Next()) : Next();
         _client.Send(command, reply => End(command, reply), _number);
     }
 
@@ -188,6 +194,11 @@ internal sealed class WorkloadClient
                 Delete => null,
                 _ => reply.Value,
             };
+        }
+
+        if (command is GetSiblings read && reply.Siblings is { } siblings)
+        {
+            _contexts[read.Key] = siblings.Context;
         }
 
         var isHasty = _random.Next(100) < _workload.Bursts || _awake > 0;
@@ -217,6 +228,14 @@ internal sealed class WorkloadClient
 
         return (kind - _workload.Swaps) < 0 ? Swap() : new Set(Key(), Value());
     }
+
+    private Command WithContext(Command command) => command switch
+    {
+        Get get => new GetSiblings(get.Key) { Mode = get.Mode },
+        Set set => new SetAfter(set.Key, set.Value, _contexts.GetValueOrDefault(set.Key, "")),
+        Delete delete => new DeleteAfter(delete.Key, _contexts.GetValueOrDefault(delete.Key, "")),
+        _ => command,
+    };
 
     private KeyCommand NextPart() => _random.Next(5) switch
     {

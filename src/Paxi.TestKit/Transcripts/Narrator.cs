@@ -13,6 +13,7 @@ internal sealed class Narrator : Check
 {
     private readonly List<Func<string>> _lines = [];
     private readonly Dictionary<UInt128, string> _batches = [];
+    private Spread? _spread;
 
     public override string Name => "narrator";
 
@@ -63,7 +64,11 @@ internal sealed class Narrator : Check
 
     public override void Holds(ReplicaId replica, string register, RegisterVersion version) => Note($"{replica} has version {MessageText.Describe(version)} of {register}");
 
-    public override void Serves(ReplicaId replica, string register, RegisterVersion version) => Note($"{replica} answers by version {MessageText.Describe(version)} of {register}");
+    public override void Spreads(ReplicaId replica, Spread spread) => _spread = spread;
+
+    public override void Serves(ReplicaId replica, string register, RegisterVersion version) => Note(_spread is not null
+        ? $"{replica} acknowledges a write of {register}, whose owners are {string.Join(", ", _spread.OwnersOf(register))}"
+        : $"{replica} answers by version {MessageText.Describe(version)} of {register}");
 
     public override void Forgets(ReplicaId replica, string register, RegisterVersion version) => Note($"{replica} forgets {register}, deleted by version {MessageText.Describe(version)}");
 

@@ -27,6 +27,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     private readonly HashSet<object> _shown = new(ReferenceEqualityComparer.Instance);
     private readonly SortedDictionary<string, SimulatedClient> _clients = new(StringComparer.Ordinal);
     private readonly List<string> _answers = [];
+    private readonly Dictionary<string, string> _contexts = [];
     private SimulatedCluster? _cluster;
     private int _commands;
 
@@ -147,7 +148,14 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     {
         var request = TranscriptRequest.Parse(words);
         var number = ++_commands;
-        Client(request.Via).Send(request.Command, reply => _answers.Add($"answer {number}: {request.Text} -> {request.Describe(reply)}"));
+        Client(request.Via).Send(request.With(_contexts), reply =>
+        {
+            _answers.Add($"answer {number}: {request.Text} -> {request.Describe(reply)}");
+            if (reply.Siblings is { } siblings)
+            {
+                _contexts[request.Context!] = siblings.Context;
+            }
+        });
     }
 
     /// <summary><c>join 4</c> starts the spare replicas of that zone and asks the first voter to let them vote; <c>leave 4</c> asks it to let that zone go.</summary>

@@ -7,12 +7,16 @@ namespace Paxi.TestKit.Transcripts;
 /// <summary>
 /// A request of a client as a transcript writes it: <c>put k v</c>, <c>get k</c>, <c>delete k</c>, <c>cas k expected|absent new</c>, or several of these at one instant,
 /// <c>transact put x 1 ; get y</c>. With <c>via=1.2</c> for who is asked, <c>via=1.2,1.3</c> where the second one is asked when the first is silent, and <c>mode=quorum</c> for how a read is answered.
+/// <c>get k context=NAME</c> reads the siblings and calls their context so; a put or a delete with it replaces them.
 /// </summary>
 internal sealed record TranscriptRequest(string Text, Command Command, string? Via)
 {
     public const string Verbs = "put, get, delete, cas, transact";
 
     private const string Usage = "write 'put KEY VALUE', 'get KEY', 'delete KEY', 'cas KEY EXPECTED|absent NEW' or 'transact ONE ; ANOTHER'";
+
+    /// <summary>What the transcript calls the context that it reads or passes on; null for a plain request.</summary>
+    public string? Context { get; init; }
 
     /// <summary>Whether a command of that name is a request.</summary>
     public static bool IsVerb(string word) => Verbs.Split(", ").Contains(word);
@@ -21,7 +25,7 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
     public static TranscriptRequest Parse(string[] words)
     {
         var plain = words.Where(word => !word.Contains('=', StringComparison.Ordinal)).ToArray();
-        string? via = null;
+        string? via = null, context = null;
         ReadMode? mode = null;
         foreach (var word in words.Except(plain))
         {
@@ -30,6 +34,9 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
             {
                 case "via":
                     via = value;
+                    break;
+                case "context":
+                    context = value;
                     break;
                 case "mode" when Enum.TryParse<ReadMode>(value, ignoreCase: true, out var parsed):
                     mode = parsed;
@@ -40,8 +47,19 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
         }
 
         Command command = plain[0] == "transact" ? new Transact(Parts(plain)) : One(plain);
-        return new TranscriptRequest(string.Join(' ', plain), mode is null ? command : command with { Mode = mode }, via);
+        return new TranscriptRequest(string.Join(' ', plain), mode is null ? command : command with { Mode = mode }, via) { Context = context };
     }
+
+    /// <summary>What the client sends.</summary>
+    /// <param name="contexts">Those that were read, by their names.</param>
+    /// <exception cref="ArgumentException">The context is none of them, or the command takes none.</exception>
+    public Command With(IReadOnlyDictionary<string, string> contexts) => Context is null ? Command : Command switch
+    {
+        Get get => new GetSiblings(get.Key) { Mode = get.Mode },
+        Set set when contexts.TryGetValue(Context, out var read) => new SetAfter(set.Key, set.Value, read),
+        Delete delete when contexts.TryGetValue(Context, out var read) => new DeleteAfter(delete.Key, read),
+        _ => throw new ArgumentException($"context={Context} is for a get, and then for a put or a delete"),
+    };
 
     /// <summary>What the client got, in words.</summary>
     public string Describe(Reply reply) => reply.Outcome switch
@@ -82,6 +100,7 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
 
     private static string Done(Command command, Reply reply) => command switch
     {
+        Get when reply.Siblings is { Values.Count: > 0 } siblings => string.Join(" and ", siblings.Values.Select(Show)),
         Get => Show(reply.Value),
         CompareAndSet => $"{(reply.Swapped ? "swapped" : "not swapped")}, was {Show(reply.Value)}",
         _ when !reply.IsValueKnown => "done",

@@ -1,0 +1,151 @@
+using System.Collections.Immutable;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.TestKit.Checks;
+
+/// <summary>
+/// A version goes only where a later one replaces it, and one that was acknowledged was on W disks and comes to its
+/// owners. What replaces what is not taken from the protocol's vectors: a write with a context replaces what readers
+/// were shown with that context, a plain one all lesser versions, and each what those had replaced.
+/// </summary>
+/// <param name="book">Who votes.</param>
+/// <param name="placed">Knows the owners, and what each replica has told since its last start.</param>
+public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) : Check
+{
+    private readonly SortedDictionary<string, Register> _registers = new(StringComparer.Ordinal);
+    private Spread? _spread;
+
+    public override string Name => "versions survive";
+
+    public override string Source => "DeCandia et al., Dynamo (2007), sections 4.3 to 4.6";
+
+    public override void Spreads(ReplicaId replica, Spread spread) => _spread = spread;
+
+    public override void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
+    {
+        var known = Find(register);
+        known.Contexts[context] = known.PastOf(siblings).Union(known.Contexts.GetValueOrDefault(context, Past.None));
+    }
+
+    public override void Writes(ReplicaId replica, string register, RegisterVersion version, string? context)
+    {
+        var known = Find(register);
+        var seen = context is null ? new Past(version, []) : known.Contexts.GetValueOrDefault(context, Past.None);
+        if (!known.Pasts.TryAdd(version, seen with { Versions = seen.Versions.Add(version) }))
+        {
+            Violate($"{replica} gives version {version} of {register} to a second write");
+        }
+
+        if (placed.OwnersOf(register).Count is var owners && owners < Math.Min(_spread?.Copies ?? 0, book.Newest.Voters.Length))
+        {
+            Violate($"{register} has {owners} distinct owners, not {_spread!.Copies}");
+        }
+    }
+
+    public override void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings)
+    {
+        var known = Find(register);
+        foreach (var sibling in siblings)
+        {
+            if (!known.Pasts.ContainsKey(sibling))
+            {
+                Violate($"{replica} holds version {sibling} of {register}, which nobody has written");
+            }
+            else if (known.Cover(siblings.Where(other => other != sibling), sibling))
+            {
+                Violate($"{replica} holds version {sibling} of {register} beside one that has replaced it");
+            }
+        }
+
+        var before = known.Held.GetValueOrDefault(replica, []);
+        known.Held[replica] = [.. siblings];
+        known.EverHeld.UnionWith(siblings.Select(sibling => (replica, sibling)));
+
+        // Who drops a register has handed it to others.
+        var rest = siblings.Count > 0 ? siblings : known.Held.Values.SelectMany(static held => held).Concat(known.Lost);
+        foreach (var gone in before.Where(version => !known.Cover(rest, version)))
+        {
+            Violate(siblings.Count > 0
+                ? $"version {gone} of {register} is gone from {replica}, and none that it holds has replaced it"
+                : $"{replica} drops version {gone} of {register}, which nobody else has");
+        }
+    }
+
+    public override void Serves(ReplicaId replica, string register, RegisterVersion version)
+    {
+        var known = Find(register);
+        known.Acknowledged.Add(version);
+        var holders = known.EverHeld.Where(held => known.Cover([held.Version], version)).DistinctBy(static held => held.Replica).Count();
+        var needed = Math.Min(_spread?.Acknowledging ?? 1, book.QuorumsOf(book.EpochOf(replica)).Members.Length);
+        if (holders < needed)
+        {
+            Violate($"{replica} acknowledges version {version} of {register}, which {holders} had on disk, not {needed}");
+        }
+    }
+
+    public override void LostDisk(ReplicaId replica)
+    {
+        foreach (var known in _registers.Values)
+        {
+            known.Lost.AddRange(known.Held.Remove(replica, out var held) ? held : []);
+        }
+    }
+
+    /// <summary>An acknowledged version that an owner lacks, in one line; null when there is none.</summary>
+    /// <param name="broken">They do not count, nor does what only they have, or only disks had that are lost.</param>
+    public string? FindMissing(IReadOnlyCollection<ReplicaId> broken)
+    {
+        foreach (var (register, known) in _registers)
+        {
+            var reachable = known.PastOf(known.Held.Where(held => !broken.Contains(held.Key)).SelectMany(static held => held.Value));
+            var away = known.PastOf(broken.SelectMany(replica => known.Held.GetValueOrDefault(replica, [])).Concat(known.Lost));
+            foreach (var owner in placed.OwnersOf(register).Except(broken))
+            {
+                var own = known.PastOf(placed.HeldBy(owner, register));
+                if (known.Acknowledged.FindIndex(one => !own.Has(one) && (reachable.Has(one) || !away.Has(one))) is >= 0 and var at)
+                {
+                    return $"{owner} has neither the acknowledged version {known.Acknowledged[at]} of {register} nor one that replaced it";
+                }
+            }
+        }
+
+        return null;
+    }
+
+    private Register Find(string register) =>
+        _registers.TryGetValue(register, out var known) ? known : _registers[register] = new Register();
+
+    /// <summary>All versions up to the floor, and these.</summary>
+    private sealed record Past(RegisterVersion Floor, ImmutableHashSet<RegisterVersion> Versions)
+    {
+        public static readonly Past None = new(default, []);
+
+        public bool Has(RegisterVersion version) => version <= Floor || Versions.Contains(version);
+
+        public Past Union(Past other) => new(Floor > other.Floor ? Floor : other.Floor, Versions.Union(other.Versions));
+    }
+
+    private sealed class Register
+    {
+        /// <summary>Of each version: itself and what it replaces.</summary>
+        public Dictionary<RegisterVersion, Past> Pasts { get; } = [];
+
+        public Dictionary<string, Past> Contexts { get; } = [];
+
+        /// <summary>Stays across restarts.</summary>
+        public Dictionary<ReplicaId, RegisterVersion[]> Held { get; } = [];
+
+        public HashSet<(ReplicaId Replica, RegisterVersion Version)> EverHeld { get; } = [];
+
+        public List<RegisterVersion> Lost { get; } = [];
+
+        public List<RegisterVersion> Acknowledged { get; } = [];
+
+        public Past PastOf(IEnumerable<RegisterVersion> versions) =>
+            versions.Distinct().Aggregate(Past.None, (all, one) => all.Union(Pasts.GetValueOrDefault(one, Past.None)));
+
+        public bool Cover(IEnumerable<RegisterVersion> held, RegisterVersion version) =>
+            held.Any(one => Pasts.GetValueOrDefault(one, Past.None).Has(version));
+    }
+}
