@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Dynamo;
+
+/// <summary>
+/// Dynamo (DeCandia et al., SOSP 2007, section 4): serves on both sides of a partition, converges, and is not
+/// linearizable. <c>DynamoMessages.cs</c> has the protocol.
+/// </summary>
+public sealed class DynamoProtocol : IProtocol
+{
+    /// <summary>The one role.</summary>
+    internal const string Registers = "registers";
+
+    public string Name => "dynamo";
+
+    public ProtocolPromises Promises { get; } = new(Linearizable: false, [ReadMode.Log, ReadMode.Any], Transactions: false)
+    {
+        Order = CommandOrder.None,
+        CompareAndSet = false,
+        Converges = true,
+        Siblings = true,
+        TakesCopies = false,
+    };
+
+    public ProtocolSettings Settings => DynamoOptions.Settings;
+
+    public IReadOnlyList<RoleDefinition> Roles { get; } =
+        [new(Registers, static context => DynamoActor.Props(context, new DynamoOptions(context.Settings)))];
+
+    public string ProposerRole => Registers;
+
+    public bool ProposesAnywhere => true;
+
+    public bool ChangesMembers => true;
+
+    public string ReaderRole => Registers;
+
+    /// <summary>Those by which the members change; reads and writes count R and W.</summary>
+    public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
+
+    public void RegisterMessages(WireRegistry registry) => DynamoWire.Register(registry, Registers);
+
+    public void Validate(ReplicaContext context)
+    {
+        _ = new DynamoOptions(context.Settings);
+        ProtocolCheck.RequireReadMode(this, context);
+        ProtocolCheck.RequireObjects(this, context);
+    }
+}

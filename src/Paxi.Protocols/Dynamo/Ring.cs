@@ -1,0 +1,52 @@
+using System.Collections.Immutable;
+using Paxi.Actors;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.Dynamo;
+
+/// <summary>
+/// Consistent hashing: each voter stands at several points of a ring, its virtual nodes, and the ring is cut into equal
+/// partitions (Dynamo, section 4.2, and the second strategy of 6.2).
+/// </summary>
+internal class Ring
+{
+    public const int Partitions = 256;
+
+    private const int PartitionShift = 56;
+
+    private readonly ulong[] _points;
+    private readonly ReplicaId[] _standing;
+
+    public Ring(ImmutableArray<ReplicaId> voters, int virtualNodes)
+    {
+        Voters = voters.Length;
+        (_points, _standing) = (new ulong[Voters * virtualNodes], new ReplicaId[Voters * virtualNodes]);
+        for (var index = 0; index < _points.Length; index++)
+        {
+            _standing[index] = voters[index / virtualNodes];
+            _points[index] = StableHash.Mix(((ulong)_standing[index].Packed << 32) | (uint)(index % virtualNodes));
+        }
+
+        Array.Sort(_points, _standing);
+    }
+
+    public int Voters { get; }
+
+    public static int PartitionOf(ObjectKey key) => PartitionOf(StableHash.Of(key));
+
+    public static int PartitionOf(ulong hash) => (int)(hash >> PartitionShift);
+
+    /// <summary>Each voter once, clockwise; but a zone's second one comes after the first of every zone.</summary>
+    public virtual ReplicaId[] PreferenceList(int partition)
+    {
+        ReplicaId[] met = [.. Clockwise(partition).Distinct().Take(Voters)];
+        return [.. met.OrderBy(voter => met.TakeWhile(other => other != voter).Count(other => other.Zone == voter.Zone))];
+    }
+
+    /// <summary>The virtual nodes from the beginning of the partition on, once round.</summary>
+    protected IEnumerable<ReplicaId> Clockwise(int partition)
+    {
+        var found = Array.BinarySearch(_points, (ulong)partition << PartitionShift);
+        return Enumerable.Range(found < 0 ? ~found : found, _points.Length).Select(at => _standing[at % _points.Length]);
+    }
+}

@@ -1,0 +1,177 @@
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Dynamo;
+
+/// <summary>An object at one replica.</summary>
+internal sealed class Row(ObjectKey key)
+{
+    public ObjectKey Key => key;
+
+    public ulong Hash { get; } = StableHash.Of(key);
+
+    public int Partition => Ring.PartitionOf(Hash);
+
+    /// <summary>All that others are told of; null until the first write is synced, and when the row is gone.</summary>
+    public Versions? Durable { get; set; }
+
+    /// <summary>With what is on its way to the disk.</summary>
+    public Versions Latest { get; set; } = Versions.None;
+
+    /// <summary>Under which this replica coordinates writes with a context; 0 before the first.</summary>
+    public ulong Writer { get; set; }
+
+    /// <summary>The table's count of changes when it changed last.</summary>
+    public long Changed { get; set; }
+}
+
+/// <summary>Writes for the journal, and what holds once they are durable.</summary>
+internal sealed class Changes
+{
+    public List<JournalWrite> Writes { get; } = [];
+
+    public List<(Row Row, Versions Versions)> Rows { get; } = [];
+
+    public long Bytes { get; set; }
+}
+
+/// <summary>The objects of one replica, own ones and hints, in memory and in the journal.</summary>
+internal sealed class RowTable
+{
+    public const byte Table = 1;
+
+    /// <summary>About what a row takes in memory beside its name and versions.</summary>
+    private const int RowBytes = 256;
+
+    private readonly ReplicaContext _context;
+    private readonly Placement _placement;
+    private readonly long _maxHintBytes;
+    private readonly Dictionary<ObjectKey, Row> _rows = [];
+    private readonly long[] _changed = new long[Ring.Partitions];
+
+    public RowTable(ReplicaContext context, Placement placement, long maxHintBytes)
+    {
+        (_context, _placement, _maxHintBytes) = (context, placement, maxHintBytes);
+        foreach (var (key, value) in context.Store.Read(Table))
+        {
+            var reader = new WireReader(value);
+            var (writer, versions) = (reader.VarUInt(), Versions.Read(ref reader));
+            SetDurable(SetLatest(new ObjectKey(key), versions, writer), versions);
+        }
+    }
+
+    public MerkleTrees Trees { get; } = new();
+
+    /// <summary>How often a row has changed on the disk; those found at the start count.</summary>
+    public long Changed { get; private set; }
+
+    /// <summary>Own objects that have a value.</summary>
+    public int Objects { get; private set; }
+
+    /// <summary>Own objects that have only deletions.</summary>
+    public int Deleted { get; private set; }
+
+    /// <summary>Own objects with more than one sibling.</summary>
+    public int Conflicts { get; private set; }
+
+    public int Hints { get; private set; }
+
+    public long HintBytes { get; private set; }
+
+    public Row? Find(ObjectKey key) => _rows.GetValueOrDefault(key);
+
+    public Versions Durable(ObjectKey key) => Find(key)?.Durable ?? Versions.None;
+
+    /// <summary>The greatest <see cref="Row.Changed"/> in it.</summary>
+    public long LastChangeOf(int partition) => _changed[partition];
+
+    public bool HasRoomFor(ObjectKey key) => HintBytes < _maxHintBytes || _placement.IsOwn(Ring.PartitionOf(key));
+
+    /// <returns>False for a hint that there is no room for.</returns>
+    public bool TryMerge(ObjectKey key, Versions versions, Changes changes)
+    {
+        if (!HasRoomFor(key))
+        {
+            return false;
+        }
+
+        var row = Find(key);
+        var before = row?.Latest ?? Versions.None;
+        if (before.Merge(versions) is var merged && merged.Digest != before.Digest)
+        {
+            Put(key, merged, row?.Writer ?? 0, changes);
+        }
+
+        return true;
+    }
+
+    public void Put(ObjectKey key, Versions versions, ulong writer, Changes changes)
+    {
+        var value = new WireWriter(versions.Size + 16);
+        value.VarUInt(writer);
+        versions.Write(value);
+        changes.Writes.Add(JournalWrite.Put(Table, key.Bytes, value.WrittenMemory));
+        changes.Rows.Add((SetLatest(key, versions, writer), versions));
+        changes.Bytes += RowBytes + key.Length + value.Length;
+    }
+
+    /// <summary>They are durable.</summary>
+    public void Apply(Changes changes) => changes.Rows.ForEach(change => SetDurable(change.Row, change.Versions));
+
+    /// <summary>Drops rows that have not changed since. One that a crash brings back is handed off again.</summary>
+    public void Drop(int partition, long upTo, Changes changes)
+    {
+        var rows = Trees.Rows(MerkleTrees.RootOf(partition));
+        foreach (var row in rows.Where(row => row.Changed <= upTo && row.Durable == row.Latest).ToArray())
+        {
+            changes.Writes.Add(JournalWrite.Delete(Table, row.Key.Bytes));
+            _rows.Remove(row.Key);
+            Count(row, -1);
+            SetDurable(row, null);
+        }
+    }
+
+    private Row SetLatest(ObjectKey key, Versions versions, ulong writer)
+    {
+        if (_rows.TryGetValue(key, out var row))
+        {
+            Count(row, -1);
+        }
+        else
+        {
+            _rows.Add(key, row = new Row(key));
+        }
+
+        (row.Latest, row.Writer) = (versions, writer);
+        Count(row, 1);
+        return row;
+    }
+
+    private void SetDurable(Row row, Versions? versions)
+    {
+        Trees.Change(row, row.Durable, versions);
+        row.Durable = versions;
+        _changed[row.Partition] = row.Changed = ++Changed;
+        if (_context.Observer.NamesLogs)
+        {
+            _context.Observer.Holds(_context.Self, row.Key.ToString(), versions?.Names ?? []);
+        }
+    }
+
+    private void Count(Row row, int sign)
+    {
+        if (_placement.IsOwn(row.Partition))
+        {
+            Objects += row.Latest.CommandBytes > 0 ? sign : 0;
+            Deleted += row.Latest.CommandBytes == 0 ? sign : 0;
+            Conflicts += row.Latest.Siblings.Length > 1 ? sign : 0;
+        }
+        else
+        {
+            Hints += sign;
+            HintBytes += sign * (RowBytes + row.Key.Length + row.Latest.Size);
+        }
+    }
+}

@@ -1,0 +1,132 @@
+using System.Buffers.Text;
+using System.Diagnostics.CodeAnalysis;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Dynamo;
+
+/// <summary>The name of one write of an object.</summary>
+/// <param name="Time">Microseconds by the coordinator's clock, but above all that it knew of the object.</param>
+/// <param name="Writer">The coordinator in the upper half; the lower one tells its writers apart.</param>
+internal readonly record struct Dot(long Time, ulong Writer) : IComparable<Dot>
+{
+    public const int LeastBytes = 9;
+    public const int MostBytes = 17;
+
+    /// <summary>So that there is always a later one.</summary>
+    private const long LastTime = 1L << 62;
+
+    public RegisterVersion Version => new(Time, Writer);
+
+    public static Dot Read(ref WireReader reader) => reader.VarInt() is <= LastTime and var time
+        ? new Dot(time, reader.UInt64())
+        : throw new WireFormatException("the time of a version is out of range");
+
+    public void Write(WireWriter writer)
+    {
+        writer.VarInt(Time);
+        writer.UInt64(Writer);
+    }
+
+    public int CompareTo(Dot other) => (Time, Writer).CompareTo((other.Time, other.Writer));
+
+    public ulong MixInto(ulong hash) => StableHash.Mix(StableHash.Mix(hash + (ulong)Time) + Writer);
+
+    /// <summary>The time within its hour, and the coordinator.</summary>
+    public override string ToString() =>
+        $"{Time % TimeSpan.MicrosecondsPerHour}@{ReplicaId.FromPacked((uint)(Writer >> 32))}";
+}
+
+/// <summary>The writes of an object that somebody has seen, or seen replaced.</summary>
+/// <param name="Floor">The last plain write: it stands for itself and all earlier writes of anybody.</param>
+/// <param name="Entries">Above the floor the last write of each writer, in the order of the writers.</param>
+internal sealed record VersionVector(Dot Floor, Dot[] Entries)
+{
+    public static readonly VersionVector Empty = new(default, []);
+
+    public long LastTime => Entries.Length == 0 ? Floor.Time : Entries.Max().Time;
+
+    /// <summary>Reads what <see cref="ToContext"/> gave for this object; the empty text has seen nothing.</summary>
+    /// <param name="context">From a user: anything.</param>
+    public static bool TryParse(string context, ObjectKey key, [NotNullWhen(true)] out VersionVector? vector)
+    {
+        vector = context.Length == 0 ? Empty : null;
+        if (context.Length is > 0 and <= SiblingsCodec.MaxContextLength)
+        {
+            try
+            {
+                var reader = new WireReader(Base64Url.DecodeFromChars(context));
+                vector = Read(ref reader) is var read && read.ToContext(key) == context ? read : null;
+            }
+            catch (Exception fault) when (fault is WireFormatException or FormatException)
+            {
+                return false;
+            }
+        }
+
+        return vector is not null;
+    }
+
+    public static VersionVector Read(ref WireReader reader)
+    {
+        var (floor, count) = (Dot.Read(ref reader), reader.Count(Dot.LeastBytes));
+        var entries = count == 0 ? [] : new Dot[count];
+        for (var index = 0; index < count; index++)
+        {
+            var entry = entries[index] = Dot.Read(ref reader);
+            if (entry.CompareTo(floor) <= 0 || (index > 0 && entry.Writer <= entries[index - 1].Writer))
+            {
+                throw new WireFormatException("a vector has each writer once, in their order, and above its floor");
+            }
+        }
+
+        return new VersionVector(floor, entries);
+    }
+
+    public void Write(WireWriter writer)
+    {
+        Floor.Write(writer);
+        writer.VarInt(Entries.Length);
+        foreach (var entry in Entries)
+        {
+            entry.Write(writer);
+        }
+    }
+
+    /// <summary>With a checksum over the object's name too: another's context would replace what nobody read.</summary>
+    public string ToContext(ObjectKey key)
+    {
+        var writer = new WireWriter();
+        Write(writer);
+        writer.UInt64(MixInto(StableHash.Of(key)));
+        return Base64Url.EncodeToString(writer.WrittenSpan);
+    }
+
+    public bool Covers(Dot dot)
+    {
+        foreach (var entry in Entries)
+        {
+            if (entry.Writer == dot.Writer)
+            {
+                return dot.Time <= entry.Time;
+            }
+        }
+
+        return dot.CompareTo(Floor) <= 0;
+    }
+
+    public VersionVector Union(VersionVector other)
+    {
+        var floor = Floor.CompareTo(other.Floor) >= 0 ? Floor : other.Floor;
+        return new VersionVector(floor,
+        [
+            .. Entries.Concat(other.Entries).Where(entry => entry.CompareTo(floor) > 0)
+                .OrderBy(static entry => (entry.Writer, -entry.Time)).DistinctBy(static entry => entry.Writer),
+        ]);
+    }
+
+    public ulong MixInto(ulong hash) => Entries.Aggregate(
+        Floor.MixInto(hash + (ulong)Entries.Length * 0x9E3779B97F4A7C15UL), static (sum, entry) => entry.MixInto(sum));
+}
