@@ -2,6 +2,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Protocols.Abd;
 using Paxi.Protocols.Blockchain;
 using Paxi.Protocols.Chain;
+using Paxi.Protocols.Dynamo;
 using Paxi.Protocols.EPaxos;
 using Paxi.Protocols.HPaxos;
 using Paxi.Protocols.Paxos;
@@ -31,6 +32,7 @@ public static class ProtocolList
         new VPaxosProtocol(),
         new WanKeeperProtocol(),
         new BlockchainProtocol(),
+        new DynamoProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>
