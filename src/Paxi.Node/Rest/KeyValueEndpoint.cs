@@ -115,12 +115,21 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 
     private async Task AnswerAsync(HttpContext context, Command command, Caller caller, ReadMode? read = null)
     {
-        var reply = await send(command, context.RequestAborted);
+        if (SiblingHeaders.Apply(command, context.Request.Headers) is not { } meant)
+        {
+            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, SiblingHeaders.Usage);
+            return;
+        }
+
+        var reply = await send(meant, context.RequestAborted);
         var headers = context.Response.Headers;
         headers["Id"] = caller.Id;
         headers["Cid"] = caller.Cid;
         switch (reply.Outcome)
         {
+            case Outcome.Done when reply.Siblings is { } siblings:
+                await SiblingHeaders.AnswerAsync(context, siblings);
+                break;
             case Outcome.Done:
                 if (hasSlots)
                 {
@@ -146,7 +155,9 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 break;
             case Outcome.Failed:
                 headers["Outcome"] = "failed";
-                await Answers.TextAsync(context, StatusCodes.Status500InternalServerError, $"not done, without effect: {reply.Error}");
+                var isCallers = meant is SiblingCommand && reply.Error?.StartsWith("invalid", StringComparison.Ordinal) == true;
+                var code = isCallers ? StatusCodes.Status400BadRequest : StatusCodes.Status500InternalServerError;
+                await Answers.TextAsync(context, code, $"not done, without effect: {reply.Error}");
                 break;
             default:
                 headers["Outcome"] = "unknown";
