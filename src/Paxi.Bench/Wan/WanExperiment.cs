@@ -2,6 +2,7 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Bench.Measurement;
 using Paxi.Bench.Runs;
 using Paxi.TestKit.Simulation;
@@ -65,6 +66,8 @@ public sealed class WanExperiment : IDisposable
         }
 
         using var experiment = new WanExperiment(settings);
+        var cluster = experiment._cluster;
+        ProtocolCheck.Run(settings.Protocol, cluster.Replicas[0], cluster.Quorums, cluster.Settings, static () => new KeyValueStore());
     }
 
     public void Dispose() => _cluster.Dispose();
