@@ -1,0 +1,47 @@
+using Paxi.Protocols.Dynamo;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.Dynamo;
+
+/// <summary>Random faults, settings and workloads. More seeds: <c>paxi simulate --algorithm dynamo</c>.</summary>
+public sealed class DynamoSwarmTests
+{
+    [Fact]
+    public void Survives_the_swarm()
+    {
+        var coverage = new Coverage();
+        for (var seed = 1UL; seed <= 16; seed++)
+        {
+            var options = new RunOptions { Seed = seed, Zones = 1, Nodes = 5, Operations = 200, Clients = 8 };
+            var report = SimulationRun.Run(new DynamoProtocol(), options);
+            Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
+            coverage.Add(report.Coverage);
+        }
+
+        Assert.All(
+            ["registers handed off", "reads of several siblings", "members changed", "fault crash", "fault lostdisk"],
+            name => Assert.True(coverage[name] > 0, name));
+    }
+
+    [Theory]
+    [InlineData("dynamo", true)]
+    [InlineData("abd", false)]
+    public void An_anomaly_is_shown_and_is_no_failure(string algorithm, bool hasAnomaly)
+    {
+        using var output = new StringWriter();
+        var options = new SimulateOptions
+        {
+            Algorithm = algorithm,
+            Zones = 1,
+            Nodes = 5,
+            Operations = 200,
+            Seeds = (1, 3),
+            Faults = "partition",
+        };
+        Assert.Equal(SimulateCommand.Good, SimulateCommand.Run(options, ProtocolList.Find, output, output));
+        Assert.All(
+            ["not linearizable, and it does not promise to be", "✗ client"],
+            words => Assert.Equal(hasAnomaly, output.ToString().Contains(words, StringComparison.Ordinal)));
+    }
+}
