@@ -11,6 +11,7 @@ internal static class PlantedBugs
         .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
         .. ZoneBugs.All,
         .. BlockchainBugs.All,
+        .. DynamoBugs.All,
     ];
 
     public static PlantedBug Find(string name) => All.Single(bug => bug.Name == name);
