@@ -31,8 +31,8 @@ public static class ProtocolList
         new SDPaxosProtocol(),
         new VPaxosProtocol(),
         new WanKeeperProtocol(),
-        new BlockchainProtocol(),
         new DynamoProtocol(),
+        new BlockchainProtocol(),
     ];
 
     /// <exception cref="ArgumentException">No protocol has that name; the message lists those there are.</exception>

@@ -9,9 +9,7 @@ internal static class PlantedBugs
     [
         .. AcceptorBugs.All, .. LeaderBugs.All, .. LearnerBugs.All, .. StateBugs.All, .. ReaderBugs.All, .. WPaxosBugs.All, .. EpochBugs.All,
         .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
-        .. ZoneBugs.All,
-        .. BlockchainBugs.All,
-        .. DynamoBugs.All,
+        .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All,
     ];
 
     public static PlantedBug Find(string name) => All.Single(bug => bug.Name == name);
