@@ -84,8 +84,8 @@ public interface IReplicaObserver
     /// <summary>Only some voters own each register in the replica's epoch; told at each start, before anything else.</summary>
     void Spreads(ReplicaId replica, Spread spread) { }
 
-    /// <summary>A write gets its version. It replaces what was shown with that context; without one, all lesser versions.</summary>
-    void Writes(ReplicaId replica, string register, RegisterVersion version, string? context) { }
+    /// <summary>A command, as its client sent it, gets its version. It replaces what was shown with that context; without one, all lesser versions.</summary>
+    void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command) { }
 
     /// <summary>The replica is about to answer a read by these siblings and this context.</summary>
     void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }

@@ -126,6 +126,11 @@ internal sealed partial class DynamoActor
             return $"the context is more than a minute ahead of the clock of {_context.Self}; set the clocks, and read again";
         }
 
+        if (request.Command.Length > Versions.MaxWrittenBytes)
+        {
+            return $"a write with a context has {request.Command.Length} bytes; it may have {Versions.MaxWrittenBytes}";
+        }
+
         if (IsFull || !_table.HasRoomFor(request.Key))
         {
             return SiblingsCodec.NoRoom;
@@ -148,15 +153,19 @@ internal sealed partial class DynamoActor
     private Sibling NewWrite(Request request, long after, ulong writer) =>
         new(new Dot(Math.Max(NextTime(), after + 1), writer), _objects.Kept(request.Command).ToArray());
 
-    private long NextTime() => _lastTime = Math.Max(
-        _lastTime + 1, (Context.System.Scheduler.Now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+    /// <summary>Rises, but follows a clock that is set back far: else this replica's writes would win until then.</summary>
+    private long NextTime()
+    {
+        var clock = (Context.System.Scheduler.Now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        return _lastTime = _lastTime > clock + MaxAhead ? clock : Math.Max(_lastTime + 1, clock);
+    }
 
     private ulong NewWriter() => ((ulong)_context.Self.Packed << 32) | ++_lastWriter;
 
     private void Announce(Request request, Versions versions, string? context)
     {
         Hold(request, versions);
-        _context.Observer.Writes(_context.Self, NameOf(request), versions.Siblings[0].Dot.Version, context);
+        _context.Observer.Writes(_context.Self, NameOf(request), versions.Siblings[0].Dot.Version, context, request.Client.Body);
     }
 
     private string NameOf(Request request) => _context.Observer.LogOf(request.Key);

@@ -13,12 +13,17 @@ internal sealed partial class DynamoActor
     /// <summary>Of versions in open requests. Beyond it no request is taken, and no read begins to gather.</summary>
     private const long MaxHeldBytes = 128 << 20;
 
+    /// <summary>Of read repairs in a tick, one for each key and owner; the trees bring the rest.</summary>
+    private const long MaxRepairBytes = 4 << 20;
+
+    private readonly HashSet<(ObjectKey Key, int Owner)> _repairs = [];
     private readonly Dictionary<long, Request> _requests = [];
     private readonly Outbox _stores;
     private readonly Outbox _fetches;
     private long _lastRequest;
     private long _heldBytes;
     private long _repaired;
+    private long _repairBytes;
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
@@ -47,8 +52,13 @@ internal sealed partial class DynamoActor
     {
         var (before, wanted) = (request.Asked, request.IsRead ? request.Needed : _options.N);
         var (old, @new) = (_placement.Old(request.Partition), _placement.New(request.Partition));
-        request.AskedOld = request.AskedOld.Union(old.Owners).Union(old.First(wanted, _peers.Suspected));
-        request.AskedNew = request.AskedNew.Union(@new.Owners).Union(@new.First(wanted, _peers.Suspected));
+
+        // A stand-in without room answers pings, and nothing else.
+        var passedOver = request.IsRead || Now - request.Since < 3 * _options.SuspectAfter
+            ? _peers.Suspected
+            : _peers.Suspected.Union(before.Except(request.Answered).Except(_placement.Owners(request.Partition)));
+        request.AskedOld = request.AskedOld.Union(old.Owners).Union(old.First(wanted, passedOver));
+        request.AskedNew = request.AskedNew.Union(@new.Owners).Union(@new.First(wanted, passedOver));
         var (outbox, entry) = request.IsRead
             ? (_fetches, new Entry(request.Number, request.Key, request.Known, null))
             : (_stores, new Entry(request.Number, request.Key, null, request.Versions));
@@ -137,8 +147,12 @@ internal sealed partial class DynamoActor
         {
             foreach (var owner in _placement.Owners(request.Partition).Intersect(request.Answered).Except(request.Current))
             {
-                _repaired++;
-                _stores.Add(_context.Members[owner], new Entry(null, request.Key, null, request.Versions));
+                var repair = new Entry(null, request.Key, null, request.Versions);
+                if (_repairBytes < MaxRepairBytes && _repairs.Add((request.Key, owner)))
+                {
+                    (_repaired, _repairBytes) = (_repaired + 1, _repairBytes + repair.Size);
+                    _stores.Add(_context.Members[owner], repair);
+                }
             }
         }
     }
@@ -146,6 +160,8 @@ internal sealed partial class DynamoActor
     private void RepeatRequests()
     {
         var now = Now;
+        _repairs.Clear();
+        _repairBytes = 0;
         foreach (var request in _requests.Values.OrderBy(static request => request.Number).ToArray())
         {
             if (now - request.Since >= (request.IsServed ? _options.SuspectAfter : DynamoOptions.Patience))

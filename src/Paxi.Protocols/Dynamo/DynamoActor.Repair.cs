@@ -16,6 +16,9 @@ internal sealed partial class DynamoActor
     /// <summary>To each member one push is under way at most.</summary>
     private VoteSet _pushing;
 
+    /// <summary>Who has refused a push since the last repair.</summary>
+    private VoteSet _full;
+
     /// <summary>Whose turn it was last to compare trees, and whose has come without a push so far.</summary>
     private int _turn;
     private VoteSet _due;
@@ -27,6 +30,13 @@ internal sealed partial class DynamoActor
 
     private void Repair()
     {
+        // Also an idle replica must know whom not to pass a write to.
+        foreach (var member in _placement.Self < 0 ? VoteSet.Empty : Everybody.Without(_placement.Self))
+        {
+            _peers.Expect(member);
+        }
+
+        _full = VoteSet.Empty;
         int[] partitions = [.. _table.Trees.Partitions];
         var sharing = partitions.Where(_placement.IsOwn)
             .Aggregate(VoteSet.Empty, (all, own) => all.Union(_placement.Owners(own).Without(_placement.Self)));
@@ -113,6 +123,10 @@ internal sealed partial class DynamoActor
             {
                 GoOn(round.Push, member);
             }
+            else
+            {
+                _full = _full.With(member);
+            }
         }
     }
 
@@ -139,13 +153,13 @@ internal sealed partial class DynamoActor
         }
     }
 
-    /// <summary>To the owners on the new ring, and to stand-ins for those that are gone.</summary>
+    /// <summary>To the owners on the new ring, and to stand-ins where fewer than W of them are left.</summary>
     private void HandOver()
     {
         var (missing, areEnough) = (new List<(int Member, int Partition)>(), true);
         foreach (var partition in _table.Trees.Partitions)
         {
-            var takers = _placement.New(partition).First(_options.N, _peers.Gone);
+            var takers = _placement.New(partition).First(_options.W, _peers.Gone).Union(_placement.New(partition).Owners.Except(_peers.Gone));
             areEnough &= _placement.New(partition).AreEnough(takers, _options.W);
             foreach (var member in takers.Without(_placement.Self))
             {
@@ -156,7 +170,7 @@ internal sealed partial class DynamoActor
             }
         }
 
-        foreach (var those in missing.Where(one => !_pushing.Contains(one.Member)).GroupBy(static one => one.Member))
+        foreach (var those in missing.Where(one => !_pushing.Union(_full).Contains(one.Member)).GroupBy(static one => one.Member))
         {
             BeginPush(those.Key, those.Select(static one => one.Partition));
         }

@@ -85,7 +85,7 @@ public abstract class Check
     public virtual void Spreads(ReplicaId replica, Spread spread) { }
 
     /// <inheritdoc cref="IReplicaObserver.Writes"/>
-    public virtual void Writes(ReplicaId replica, string register, RegisterVersion version, string? context) { }
+    public virtual void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command) { }
 
     /// <inheritdoc cref="IReplicaObserver.Shows"/>
     public virtual void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }

@@ -28,12 +28,12 @@ public sealed partial class CheckSuite
     }
 
     /// <inheritdoc cref="Check.Writes"/>
-    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context)
+    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
         Observations++;
         foreach (var check in _checks)
         {
-            check.Writes(replica, register, version, context);
+            check.Writes(replica, register, version, context, command);
         }
     }
 

@@ -14,6 +14,7 @@ namespace Paxi.TestKit.Checks;
 public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) : Check
 {
     private readonly SortedDictionary<string, Register> _registers = new(StringComparer.Ordinal);
+    private readonly Dictionary<UInt128, string?> _issued = [];
     private Spread? _spread;
 
     public override string Name => "versions survive";
@@ -25,12 +26,14 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     public override void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
     {
         var known = Find(register);
+        known.Shown.Add((context, [.. siblings.OrderDescending()]));
         known.Contexts[context] = known.PastOf(siblings).Union(known.Contexts.GetValueOrDefault(context, Past.None));
     }
 
-    public override void Writes(ReplicaId replica, string register, RegisterVersion version, string? context)
+    public override void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
         var known = Find(register);
+        known.Values[version] = _issued.GetValueOrDefault(BatchView.DigestOf(command.Span));
         var seen = context is null ? new Past(version, []) : known.Contexts.GetValueOrDefault(context, Past.None);
         if (!known.Pasts.TryAdd(version, seen with { Versions = seen.Versions.Add(version) }))
         {
@@ -113,6 +116,23 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         return null;
     }
 
+    /// <summary>A client sends the command of that digest, which writes this value; null deletes.</summary>
+    internal void Issue(UInt128 body, string? value) => _issued[body] = value;
+
+    /// <summary>A client has read these values with that context.</summary>
+    internal void Read(string register, string?[] values, string context)
+    {
+        var known = Find(register);
+        if (!known.Shown.Exists(shown => shown.Context == context && shown.Versions.Select(known.Values.GetValueOrDefault).SequenceEqual(values)))
+        {
+            Violate($"a client reads {values.Length} siblings of {register} that are not the values of the versions under their context");
+        }
+    }
+
+    /// <summary>What a client has written in the latest version that these owners hold.</summary>
+    internal string? LatestValue(string register, IEnumerable<ReplicaId> owners) =>
+        Find(register).Values.GetValueOrDefault(owners.SelectMany(owner => placed.HeldBy(owner, register)).DefaultIfEmpty().Max());
+
     private Register Find(string register) =>
         _registers.TryGetValue(register, out var known) ? known : _registers[register] = new Register();
 
@@ -132,6 +152,10 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         public Dictionary<RegisterVersion, Past> Pasts { get; } = [];
 
         public Dictionary<string, Past> Contexts { get; } = [];
+
+        public Dictionary<RegisterVersion, string?> Values { get; } = [];
+
+        public List<(string Context, RegisterVersion[] Versions)> Shown { get; } = [];
 
         /// <summary>Stays across restarts.</summary>
         public Dictionary<ReplicaId, RegisterVersion[]> Held { get; } = [];

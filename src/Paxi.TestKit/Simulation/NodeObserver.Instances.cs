@@ -28,11 +28,11 @@ internal sealed partial class NodeObserver
         }
     }
 
-    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context)
+    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
         if (!system.IsDead)
         {
-            cluster.Checks.Writes(replica, register, version, context);
+            cluster.Checks.Writes(replica, register, version, context, command);
             cluster.Coverage["writes with a context"] += context is null ? 0 : 1;
         }
     }

@@ -60,6 +60,11 @@ public sealed class SimulatedClient
         if (issued is not null)
         {
             _cluster.Model.Issue(body, issued);
+            if (_cluster.Protocol.Promises.Siblings)
+            {
+                _cluster.Siblings.Issue(body, issued.Value);
+            }
+
             token = mode == ReadMode.Any ? null : HistoryCommands.Invoke(_cluster.History, issued);
             if (token is { } recorded)
             {
@@ -77,6 +82,11 @@ public sealed class SimulatedClient
 
             var reply = (Reply)message;
             End(issued, token, mode, body, reply);
+            if (command is GetSiblings read && reply.Siblings is { } siblings)
+            {
+                _cluster.Siblings.Read(read.Key, [.. siblings.Values.Select(HistoryCommands.Text)], siblings.Context);
+            }
+
             answered(reply);
         }));
     }
@@ -187,5 +197,5 @@ internal static class HistoryCommands
         _ => operation with { Result = Text(reply.Value) },
     };
 
-    private static string? Text(ReadOnlyMemory<byte>? value) => value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
+    public static string? Text(ReadOnlyMemory<byte>? value) => value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
 }

@@ -94,6 +94,13 @@ public sealed partial class SimulationRun
 
                 first ??= (replica, value);
             }
+
+            if (_cluster.Protocol.Promises.Siblings && _cluster.Convergence.OwnersOf($"k{number}").Except(_broken).ToArray() is [_, ..] owners
+                && _cluster.Siblings.LatestValue($"k{number}", owners) is var latest && latest != first?.Value)
+            {
+                return $"all answer a read of k{number} by {Histories.Operation.Quote(first?.Value)}, "
+                    + $"and its latest version is {Histories.Operation.Quote(latest)}";
+            }
         }
 
         return null;

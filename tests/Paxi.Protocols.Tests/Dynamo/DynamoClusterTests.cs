@@ -115,6 +115,30 @@ public sealed class DynamoClusterTests : IDisposable
         Assert.True(client.Execute(new Get("k")) is { Outcome: Outcome.Done, Value: null });
     }
 
+    [Fact]
+    public void A_clock_that_was_ahead_wins_no_more_when_it_is_right_again()
+    {
+        var client = Start(new ClusterOptions { Nodes = 5 });
+        _cluster.Node("1.1").System.StepClock(TimeSpan.FromDays(1));
+        client.Execute(new Set("other", s_value));
+        _cluster.Node("1.1").System.StepClock(TimeSpan.FromDays(-1));
+        SetAll(client, 20);
+        SendAll(_cluster.AddClient([new ReplicaId(1, 2)]), 20, static key => new Delete(key));
+        Assert.All(SendAll(client, 20, static key => new Get(key)), static read => Assert.Null(read.Value));
+    }
+
+    [Fact]
+    public void Dead_owners_and_full_stand_ins_are_passed_over()
+    {
+        Start(new ClusterOptions { Nodes = 7, Settings = "protocol.dynamo.max-hint-bytes = 10k" });
+        var list = new Ring(_cluster.Replicas, 64).PreferenceList(Ring.PartitionOf(new ObjectKey("k0")));
+        Array.ForEach(list[..2], owner => _cluster.Node(owner).Crash());
+        _cluster.World.Advance(TimeSpan.FromSeconds(3));
+        var client = _cluster.AddClient([list[3]]);
+        Assert.Equal(Outcome.Done, client.Execute(new SetAfter("k0", new byte[11_000], "")).Outcome);
+        SetAll(client, 1);
+    }
+
     private static void AssertFails(SimulatedClient client, Command command, string words)
     {
         var reply = client.Execute(command);

@@ -22,6 +22,8 @@ internal static class DynamoBugs
         Of("version vector without dots", "a write replaces all that its coordinator took before, read or not",
             "Preguiça et al., Dotted Version Vectors (2010): two clients that write through one server",
             Passing(static siblings => siblings.DistinctBy(static sibling => sibling.Dot.Writer))),
+        Of("version without its value", "owners get the right versions, and each as a deletion", "a judge that compares versions alone misses it",
+            Passing(static siblings => siblings.Select(static sibling => sibling with { Command = [] }))),
         Of("hint counted twice", "a stand-in's answer counts for itself and for an owner",
             "Dynamo, section 4.6: W counts disks",
             (right, context) => Props.Create(() => new DoubleCounter(right, context))) with { Plans = With(n: 2, w: 2) },
