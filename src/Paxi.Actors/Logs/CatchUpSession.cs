@@ -212,9 +212,10 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     public void EndDownload() => (Download, _wantsSnapshot) = (null, false);
 
     /// <summary>A part came of a snapshot that has less than what is executed, for late votes have brought that. True when it was still wanted: what is missing now is behind it, and in the log.</summary>
-    public bool EndOvertaken(long executed)
+    /// <param name="from">If it is the one that is asked for a later snapshot, it lacks that, and has the log instead.</param>
+    public bool EndOvertaken(long executed, ReplicaId from)
     {
-        if (!_wantsSnapshot || !IsActive || Download?.Slot > executed)
+        if (!_wantsSnapshot || !IsActive || (Download?.Slot > executed && from != Peer))
         {
             return false;
         }

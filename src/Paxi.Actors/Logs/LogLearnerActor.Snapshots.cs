@@ -79,7 +79,7 @@ public sealed partial class LogLearnerActor
 
         if (chunk.Slot <= _executed)
         {
-            if (_catchUp.EndOvertaken(_executed))
+            if (_catchUp.EndOvertaken(_executed, chunk.From))
             {
                 EndArrival();
                 Ask();
