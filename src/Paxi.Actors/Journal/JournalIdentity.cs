@@ -29,7 +29,8 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
         var (here, there) = (Pairs(Settings), Pairs(other.Settings));
         foreach (var key in here.Keys.Union(there.Keys))
         {
-            var (left, right) = (here.GetValueOrDefault(key, "nothing"), there.GetValueOrDefault(key, "nothing"));
+            var absent = key.StartsWith("protocol.", StringComparison.Ordinal) ? "its default" : "nothing";
+            var (left, right) = (here.GetValueOrDefault(key, absent), there.GetValueOrDefault(key, absent));
             if (left != right)
             {
                 return (key, left, right);

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Replicas;
@@ -26,6 +27,9 @@ public sealed class ProtocolSettings
 
     /// <summary>Keys that the stored data depends on: they must be alike too, and a journal opens with the values only that it was written with.</summary>
     public IReadOnlyList<string> Durable { get; init; } = [];
+
+    /// <summary>Keys that may be <c>0</c>, <c>0ms</c> or <c>null</c>, as others may not; the protocol's reader judges those.</summary>
+    public IReadOnlyList<string> MayBeNothing { get; init; } = [];
 
     /// <summary>For each key that the simulator may vary, the values from which it draws.</summary>
     public IReadOnlyList<KeyValuePair<string, IReadOnlyList<string>>> Drawn { get; init; } = [];
@@ -56,8 +60,17 @@ public sealed class ProtocolSettings
             return;
         }
 
+        var rest = new HoconObject();
+        foreach (var (key, value) in written.Items)
+        {
+            if (!(MayBeNothing.Contains(key) && value.IsString() && value.GetString() is null or "0" or "0ms" or "0s"))
+            {
+                rest.Items.Add(key, value);
+            }
+        }
+
         var fault = _defaults.IsEmpty ? $"paxi.{PathOf(written.Items.Keys.First())} is no known key; {Name} has no settings of its own"
-            : SettingsCheck.FindFault(written, _defaults.Root.GetObject(), PathOf(""))?.Message;
+            : SettingsCheck.FindFault(rest, _defaults.Root.GetObject(), PathOf(""))?.Message;
         if (fault is not null)
         {
             throw new ArgumentException(fault);

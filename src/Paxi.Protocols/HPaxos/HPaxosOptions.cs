@@ -22,6 +22,7 @@ internal sealed record HPaxosOptions(PaxosOptions Classic, LogOptions Log, int F
         """)
     {
         Agreed = ["fast-quorum"],
+        MayBeNothing = ["reopen-after"],
         Drawn =
         [
             new("fast-quorum", ["smallest", "smallest", "smallest", "all"]),

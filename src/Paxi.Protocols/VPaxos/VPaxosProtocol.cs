@@ -27,6 +27,7 @@ public sealed class VPaxosProtocol : IProtocol
         """)
     {
         Durable = [ZoneOptions.Fz],
+        MayBeNothing = [ZoneOptions.Fz, "master-zone"],
         Drawn =
         [
             new(ZoneOptions.Fz, ["0", "1", "1"]),

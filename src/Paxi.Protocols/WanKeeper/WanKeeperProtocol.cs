@@ -30,6 +30,7 @@ public sealed class WanKeeperProtocol : IProtocol
         """)
     {
         Durable = [ZoneOptions.Fz],
+        MayBeNothing = [ZoneOptions.Fz, "upper-zone", "policy", "ship-after"],
         Drawn =
         [
             new(ZoneOptions.Fz, ["0", "1", "1"]),
