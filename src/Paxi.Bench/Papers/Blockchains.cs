@@ -58,8 +58,21 @@ internal static class Blockchains
     /// <summary>One write after another, with the votes, on links that take next to no time.</summary>
     private static PaperRow Confirmation(PaperScale scale, int depth, CancellationToken cancellation)
     {
+        // Worlds of its own for each depth, or all rows would draw the same waits and err together.
+        var (worlds, writes) = scale.Choose((1, 60), (10, 200));
+        var mean = Enumerable.Range(0, worlds).Average(world =>
+            MeanLatency(scale with { Seed = scale.Seed + (ulong)(world * (1000 + depth)) }, depth, writes, cancellation));
+        return new PaperRow(Poisson, Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
+            "ms", depth * Interval, mean, Chance * Interval * Math.Sqrt((double)depth / (worlds * writes)))
+        {
+            Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the confirmations"), "", depth),
+        };
+    }
+
+    private static double MeanLatency(PaperScale scale, int depth, int writes, CancellationToken cancellation)
+    {
         using var cluster = Start(scale, miners: 3, delay: 0.001, Invariant($"confirmations = {depth}"));
-        var (client, writes) = (cluster.AddClient(), scale.Choose(60, 2_000));
+        var client = cluster.AddClient();
         double Write()
         {
             var (begun, outcome) = (cluster.World.Now, (Outcome?)null);
@@ -73,11 +86,7 @@ internal static class Blockchains
         Write();
         var mean = Enumerable.Range(0, writes).Average(_ => Write());
         cluster.ThrowIfFailed();
-        return new PaperRow(Poisson, Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
-            "ms", depth * Interval, mean, Chance * Interval * Math.Sqrt((double)depth / writes))
-        {
-            Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the confirmations"), "", depth),
-        };
+        return mean;
     }
 
     /// <summary>
