@@ -134,6 +134,16 @@ internal static class CompareCommand
                 Console.Out.WriteLine($"     {(char)('A' + index)} / A        {Spread.Of(results.Select(turn => Ratio(turn, index))).Show("0.000")}");
             }
 
+            // The worst verdict of the turns.
+            if (own.Where(static report => report.Check is not null).MinBy(static report => (report.Linearizable != false, report.Linearizable)) is { } judged)
+            {
+                Console.Out.WriteLine($"     history      {judged.Check}");
+                if (judged.Anomaly is { } anomaly)
+                {
+                    TestKit.Linearizability.FragmentText.Write(Console.Out, anomaly);
+                }
+            }
+
             if (own.Any(static report => Bottleneck.Find(report) is not null))
             {
                 Console.Out.WriteLine("     note         in some turns the load generator was the bottleneck");

@@ -88,7 +88,9 @@ internal static class StatusVerbs
             }
             else
             {
-                var reason = status.HasOwners ? "no replica knows an owner; the first one that is asked for the key becomes it" : "no leader is known";
+                var reason = !status.HasOwners ? "no leader is known"
+                    : ClusterOrder.MovesObjects(status.Algorithm) ? "no owner is known: the key was never used, or waits for a group that has no leader"
+                    : "no replica knows an owner; the first one that is asked for the key becomes it";
                 context.Error.WriteLine(string.Create(CultureInfo.InvariantCulture,
                     $"{context.NameOf("owner")}: {reason}; {status.Answering} of {status.Replicas.Length} replicas answer"));
             }

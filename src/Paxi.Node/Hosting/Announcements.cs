@@ -22,7 +22,13 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         var journal = _settings.Journal == JournalKind.Memory
             ? "journal in memory: NOTHING SURVIVES THIS PROCESS"
             : $"journal in {(IsSingle ? NodeStores.DirectoryOf(_settings, replicas[0]) : _settings.DataDirectory)}";
-        output.Line($"{_settings.Algorithm}, {who} ({deployment.Quorums.Name})");
+        var quorums = deployment.Protocol.Promises switch
+        {
+            { Siblings: true } => "sloppy quorums; not linearizable",
+            { MovesObjects: true } => $"a majority within a zone; above the zones {deployment.Quorums.Name}",
+            _ => deployment.Quorums.Name,
+        };
+        output.Line($"{_settings.Algorithm}, {who} ({quorums})");
         output.Line(journal);
     }
 

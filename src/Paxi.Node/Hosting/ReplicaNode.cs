@@ -70,6 +70,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         // A copy of a data directory that runs at another address must not go to the replicas of the original.
         var told = arrival?.Told ?? (_kept.Read() is { } kept && kept.Find(self.Id)!.Remote.Equals(self.Remote) ? kept : null);
         _roster = new Roster(deployment, self.Id, told, arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
+        foreach (var moved in _roster.Moved)
+        {
+            output.Error($"warning: {moved.Id} was last seen at {moved.Remote}; if it is still there, put that into {deployment.Settings.Source}");
+        }
+
         // The cluster may live on at a listed replica that was replaced at another address.
         _seeds = arrival?.Seeds ?? [.. deployment.Settings.Seeds.Union(told?.Replicas.Select(static replica => replica.Remote) ?? [])];
         _founds = EntryActor.Founds(self.Remote, _seeds);

@@ -17,13 +17,15 @@ internal sealed class Roster
     private HashSet<ReplicaId> _running = [];
     private volatile Handout _now;
 
-    /// <param name="told">By another replica, or by this one before a restart; the settings go in front of it.</param>
+    /// <param name="told">By another replica, or by this one before a restart.</param>
     /// <param name="founder">See <see cref="Handout.Founder"/>.</param>
     public Roster(Deployment deployment, ReplicaId self, Handout? told, ReplicaId founder)
     {
         var settings = deployment.Settings;
         Unlisted = [.. told?.Replicas.Where(replica => !settings.Ids.Contains(replica.Id)) ?? []];
-        foreach (var replica in settings.Replicas.Concat(Unlisted))
+        Moved = [.. told?.Replicas.Where(replica => replica.Id != self
+            && settings.Replicas.Any(listed => listed.Id == replica.Id && !listed.Remote.Equals(replica.Remote))) ?? []];
+        foreach (var replica in settings.Replicas.Concat(Unlisted).Concat(Moved))
         {
             Place(replica);
         }
@@ -34,6 +36,9 @@ internal sealed class Roster
 
     /// <summary>Those known at the start that the settings do not list.</summary>
     public ImmutableArray<ReplicaAddress> Unlisted { get; }
+
+    /// <summary>Those last seen elsewhere than the settings say. Either may be right, until the cluster shows it.</summary>
+    public ImmutableArray<ReplicaAddress> Moved { get; }
 
     public Handout Now => _now;
 

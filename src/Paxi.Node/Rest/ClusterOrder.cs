@@ -10,6 +10,10 @@ internal static class ClusterOrder
     public static bool HasSlots(string algorithm) =>
         !ProtocolList.All.Any(protocol => protocol.Name == algorithm && protocol.Promises.Order != CommandOrder.Slots);
 
+    /// <summary>Whether an object belongs to a group, whose leader owns it.</summary>
+    public static bool MovesObjects(string algorithm) =>
+        ProtocolList.All.Any(protocol => protocol.Name == algorithm && protocol.Promises.MovesObjects);
+
     /// <summary>Whether there is no leader or owner to ask for.</summary>
     public static bool IsLeaderless(string algorithm) =>
         !HasSlots(algorithm) || ProtocolList.All.Any(protocol => protocol.Name == algorithm && protocol.Promises.Leaderless);

@@ -93,6 +93,11 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             {
                 output.WriteLine(Text($"an anomaly, which is no failure, in seed {seed}, key {anomaly.Key}: {anomaly.Reason}"));
                 FragmentText.Write(output, anomaly);
+                if (anomaly.FromAnyState)
+                {
+                    output.WriteLine("   (a value that none of these writes is from before them)");
+                }
+
                 return;
             }
         }
