@@ -13,6 +13,14 @@ internal sealed class Peers(ReplicaContext context)
 
     public const int TicksToGiveUp = 5 * TicksToSuspect;
 
+    private const int MostSlack = 3 * TicksToSuspect;
+
+    /// <summary>
+    /// Ticks that a member's answers have lately taken; it gets so many more. Else one behind a long link would be
+    /// suspected with each question, and stand-ins that know nothing would answer for it.
+    /// </summary>
+    private readonly double[] _slack = new double[context.Members.Length];
+
     private readonly int[] _ticks = new int[context.Members.Length];
     private VoteSet _owing;
 
@@ -24,15 +32,19 @@ internal sealed class Peers(ReplicaContext context)
 
     public void Expect(int member) => _owing = _owing.With(member);
 
-    public void Answered(int member) => (_ticks[member], _owing, Suspected, Gone) =
-        (0, _owing.Without(member), Suspected.Without(member), Gone.Without(member));
+    public void Answered(int member)
+    {
+        _slack[member] = Gone.Contains(member) ? 0 : Math.Clamp(_ticks[member] - 1, _slack[member], MostSlack);
+        (_ticks[member], _owing, Suspected, Gone) = (0, _owing.Without(member), Suspected.Without(member), Gone.Without(member));
+    }
 
     public void Tick()
     {
         foreach (var member in _owing)
         {
             var ticks = _ticks[member] = Math.Min(_ticks[member], TicksToGiveUp) + 1;
-            Suspected = ticks > TicksToSuspect ? Suspected.With(member) : Suspected;
+            _slack[member] *= 0.995;
+            Suspected = ticks > TicksToSuspect + _slack[member] ? Suspected.With(member) : Suspected;
             Gone = ticks > TicksToGiveUp ? Gone.With(member) : Gone;
             context.Links.Send(context.Members[member], new Ping(context.Self));
         }
