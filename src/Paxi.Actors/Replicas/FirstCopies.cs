@@ -38,9 +38,6 @@ internal sealed class FirstCopies(ReplicaId self, IStateMachine machine, Random 
     private readonly Dictionary<ulong, Session> _passedOn = [];
     private ulong _floor = ChooseFloor(self, random);
 
-    /// <summary>Whether no replica has told the client yet which id to choose.</summary>
-    public static bool IsNew(ulong session) => session < Told;
-
     /// <summary>What is to go on of a client's block, and the answers to the rest: none for a copy of a write, which its first copy is to answer.</summary>
     public (Batch Batch, IReadOnlyList<ResultBlock> Answers) Take(Batch block)
     {

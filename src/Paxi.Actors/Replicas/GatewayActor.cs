@@ -17,6 +17,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     /// <summary>How often a block may be passed from gateway to gateway.</summary>
     public const byte MaxHops = 3;
 
+    private static readonly TimeSpan VoterPatience = TimeSpan.FromSeconds(1.5);
+
     private readonly ReplicaContext _context;
     private readonly IProtocol _protocol;
     private readonly ITransport _transport;
@@ -29,6 +31,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     /// <summary>Null where the protocol, or its session table, takes copies.</summary>
     private readonly FirstCopies? _copies;
     private int _nextVoter;
+    private TimeSpan? _unansweredSince;
     private ReplicaId? _leader;
     private Ballot _ballot;
     private long _taken;
@@ -154,8 +157,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         else if (!_isVoter)
         {
             // It hears no leader, and does not learn what is decided; any voter does.
-            // Where a session belongs to one replica, only who opens one may be sent to another.
-            var next = _copies is null || FirstCopies.IsNew(batch.Session) ? _nextVoter++ : Math.Max(0, _nextVoter - 1);
+            var next = _copies is null ? _nextVoter++ : VoterOfSessions();
             PassOn(batch, _context.Members[next % _context.Members.Length]);
         }
         else if (_protocol.ProposesAnywhere || _leader == _context.Self)
@@ -170,6 +172,18 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         {
             Hold(batch);
         }
+    }
+
+    /// <summary>Where a session belongs to one replica, all go to the same voter until it is silent.</summary>
+    private int VoterOfSessions()
+    {
+        var now = Context.System.Scheduler.MonotonicClock;
+        if (now - (_unansweredSince ??= now) > VoterPatience)
+        {
+            (_nextVoter, _unansweredSince) = (_nextVoter + 1, now);
+        }
+
+        return _nextVoter;
     }
 
     private void Pass(IncomingBatch batch)
@@ -343,6 +357,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     /// </summary>
     private void Hand(IClientReply reply)
     {
+        _unansweredSince = null;
         if (_origins.Find(reply.Session) is { Client: { } client })
         {
             // Where every replica serves, another one's answer is no reason for the client to leave this one: it is the near one.

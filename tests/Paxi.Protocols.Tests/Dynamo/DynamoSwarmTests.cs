@@ -44,4 +44,11 @@ public sealed class DynamoSwarmTests
             ["not linearizable, and it does not promise to be", "✗ client"],
             words => Assert.Equal(hasAnomaly, output.ToString().Contains(words, StringComparison.Ordinal)));
     }
+
+    /// <summary>Round trips longer than <c>suspect-after</c>; and a removed replica that passes writes on while voters are down.</summary>
+    [Theory]
+    [InlineData(1673UL, 1, 5, "swarm")]
+    [InlineData(2833UL, 3, 3, "swarm,lasting")]
+    public void Slow_and_dead_replicas_are_told_apart(ulong seed, int zones, int nodes, string faults) => Assert.Null(SimulationRun.Run(
+        new DynamoProtocol(), new RunOptions { Seed = seed, Zones = zones, Nodes = nodes, Operations = 300, Faults = FaultChoice.Parse(faults) }).Violation);
 }
