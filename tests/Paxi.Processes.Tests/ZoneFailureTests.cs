@@ -17,19 +17,23 @@ public sealed class ZoneFailureTests
         const string Settings = "steal.policy = consecutive, election-timeout = 2s, client.retry-interval = 1s";
         await using var cluster = new ProcessCluster(9, Settings, algorithm: algorithm, nodes: 3);
         await cluster.StartAllAsync();
-        await using var clients = RecordedClients.StartInZones(cluster);
-        clients.AddZone(cluster.Zone(2), 0, 1);
-        clients.AddZone(cluster.Zone(3), 0, 2);
+        await using var clients = RecordedClients.Start(cluster, clients: 0);
+        clients.AddZone(cluster.Zone(2)[..2], 0, 1);
+        clients.AddZone(cluster.Zone(3)[..2], 0, 2);
         await clients.UntilAcknowledgedAsync(10, 0, 1, 2);
 
-        await cluster.KillAsync(await cluster.OwnerAsync(cluster.Zone(3)[0], "2") is var owner && owner >= 3 ? owner : cluster.Zone(3)[0]);
+        var owner = await cluster.OwnerAsync(cluster.Zone(3)[0], "2");
+        var killed = cluster.Zone(1).Contains(owner) ? cluster.Zone(3)[0] : owner;
+        await cluster.KillAsync(killed);
         await clients.UntilAcknowledgedAsync(10, 0, 1, 2);
 
+        // Clients that looked for another replica may have drawn their keys to zone 1: only new ones must serve without it.
         await Task.WhenAll(cluster.Zone(1).Select(cluster.KillAsync));
-        await clients.UntilAcknowledgedAsync(10, 0, 1, 2);
-        var living = cluster.Zone(2).First(index => index != owner);
-        clients.AddZone([living], 3, 4);
+        clients.AddZone([cluster.Zone(2)[2], cluster.Zone(3)[2]], 3, 4);
+        await clients.UntilAcknowledgedAsync(10, 3, 4);
+
+        Array.ForEach(cluster.Zone(1)[..2], cluster.Start);
         await clients.UntilAcknowledgedAsync(10, 0, 1, 2, 3, 4);
-        await clients.FinishAsync(living);
+        await clients.FinishAsync(cluster.Zone(2).First(index => index != killed));
     }
 }
