@@ -27,6 +27,12 @@ internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, 
         ReplicaContext context, ProtocolSettings own, string zoneKey, ZoneRules rules, Func<IStealPolicy>? policy)
     {
         var zones = ZonesOf(context.Members);
+        if (zones.Contains(ZoneRules.Wide))
+        {
+            // Its group would be taken for the wide one.
+            throw new ArgumentException($"replica {context.Members.Min()} is in zone 0; with algorithm = {own.Name} zones are numbered from 1");
+        }
+
         var zone = Whole(own.WithDefaults(context.Settings), own.PathOf(zoneKey), 0, ushort.MaxValue);
         return zone == 0 || zones.Contains(zone)
             ? new ZoneOptions(rules, policy, PaxosOptions.Create(OfGroups.WithFallback(context.Settings)), zone == 0 ? zones[0] : zone)

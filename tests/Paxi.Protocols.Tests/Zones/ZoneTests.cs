@@ -2,6 +2,8 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Zones;
 using Paxi.TestKit.Simulation;
@@ -169,6 +171,17 @@ public sealed class ZoneTests
         Assert.Equal("abd", DueAt(1));
         errands.Set(new ObjectKey("a"), null, TimeSpan.Zero);
         Assert.Equal("c", DueAt(2));
+    }
+
+    [Theory]
+    [MemberData(nameof(Both))]
+    public void A_zone_0_is_refused_at_the_start(string algorithm)
+    {
+        var (protocol, self) = (ProtocolList.Find(algorithm), new ReplicaId(1, 1));
+        var settings = Reference.Section(Akka.Configuration.Config.Empty);
+        var quorums = protocol.CreateQuorums([new ReplicaId(0, 1), self], settings);
+        var refusal = Assert.Throws<ArgumentException>(() => ProtocolCheck.Run(protocol, self, quorums, settings, static () => new KeyValueStore()));
+        Assert.Equal($"replica 0.1 is in zone 0; with algorithm = {algorithm} zones are numbered from 1", refusal.Message);
     }
 
     private static SimulatedCluster Start(string algorithm, string settings, int nodes = 3)
