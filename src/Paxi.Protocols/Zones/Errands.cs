@@ -79,6 +79,15 @@ internal sealed class Errands(TimeSpan retry)
         }
     }
 
+    /// <summary>No copy of it goes, so it keeps no other out of the window. It is tried again: the object may shrink.</summary>
+    public void Take(TooLarge large)
+    {
+        if (_open.GetValueOrDefault(large.Object) is { Errand.IsCopy: true, Bytes: > 0 } open)
+        {
+            Weigh(open, 1);
+        }
+    }
+
     /// <summary>A new leader has none of what went to the old one.</summary>
     /// <param name="group">Only what is for this group; null for all.</param>
     public void Hurry(int? group, TimeSpan now)

@@ -201,6 +201,7 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
 
     private void OnTooLarge(TooLarge large)
     {
+        _errands.Take(large);
         if (!_toldTooLarge.TryGet(large.Object, out _))
         {
             _toldTooLarge.Put(large.Object, true);

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -184,6 +185,23 @@ public sealed class ZoneTests
         Assert.Equal($"replica 0.1 is in zone 0; with algorithm = {algorithm} zones are numbered from 1", refusal.Message);
     }
 
+    [Fact]
+    public void An_object_that_has_outgrown_its_bound_holds_up_no_other_copy()
+    {
+        var options = new ClusterOptions { Zones = 3, Nodes = 1, Settings = AtOnce, StateMachine = static () => new Blobs() };
+        using var cluster = new SimulatedCluster(ProtocolList.Find("wankeeper"), options);
+        cluster.Start();
+        var client = cluster.AddClient([new ReplicaId(3, 1)]);
+        foreach (var (name, mebibytes) in new[] { ('a', 0), ('b', 0), ('a', 1), ('a', 4), ('b', 2) })
+        {
+            Assert.Equal(Outcome.Done, client.Execute(new Invoke(new[] { (byte)name, (byte)mebibytes }, false)).Outcome);
+            cluster.World.Advance(TimeSpan.FromSeconds(1));
+        }
+
+        var read = new Invoke("b"u8.ToArray(), true) { Mode = ReadMode.Any };
+        Assert.Equal("2", Text(cluster.AddClient([new ReplicaId(2, 1)]).Execute(read)));
+    }
+
     private static SimulatedCluster Start(string algorithm, string settings, int nodes = 3)
     {
         var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions { Zones = 3, Nodes = nodes, Settings = settings });
@@ -213,5 +231,33 @@ public sealed class ZoneTests
     {
         Assert.Equal(Outcome.Done, reply.Outcome);
         return reply.Value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
+    }
+
+    /// <summary>Objects named by a byte. A second byte makes one so many MiB long; without it the command reads that number.</summary>
+    private sealed class Blobs : IObjectStateMachine
+    {
+        private readonly byte[] _mebibytes = new byte[256];
+
+        public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+        {
+            result.Write([(byte)('0' + _mebibytes[command[0]])]);
+            command[1..].CopyTo(_mebibytes.AsSpan(command[0]));
+        }
+
+        public bool IsReadOnly(ReadOnlySpan<byte> command) => command.Length == 1;
+
+        public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => left[0] == right[0];
+
+        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => objects.Add(new ObjectKey(command[..1]));
+
+        public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => state.Write(new byte[_mebibytes[NameOf(key)] << 20]);
+
+        public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state) => _mebibytes[NameOf(key)] = (byte)(state.Length >> 20);
+
+        public void WriteSnapshot(IBufferWriter<byte> snapshot) => snapshot.Write(_mebibytes);
+
+        public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => snapshot.CopyTo(_mebibytes);
+
+        private static byte NameOf(ObjectKey key) => key.Bytes.FirstOrDefault();
     }
 }
