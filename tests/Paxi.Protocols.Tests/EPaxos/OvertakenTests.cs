@@ -1,14 +1,6 @@
-using Akka.Actor;
-using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
-using Paxi.Actors.Epochs;
-using Paxi.Actors.Journal;
-using Paxi.Actors.Links;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Wire;
 using Paxi.Protocols.EPaxos;
 using Xunit;
 
@@ -28,7 +20,7 @@ public sealed class OvertakenTests
     public void A_late_vote_leaves_nothing_in_the_journal_below_the_cut()
     {
         var replica = Overtaken();
-        var round = replica.Sent.OfType<Checkpoint>().First().Round;
+        var round = replica.Sent.Select(static sent => sent.Message).OfType<Checkpoint>().First().Round;
         Array.ForEach(Members, member => replica.Parts.Take(new Checkpointed(member, round, Covered, Covered)));
         replica.Parts.Take(new PreAccepted(Members[1], Own, Frontier.Empty));
         replica.Parts.Outbox.Flush();
@@ -38,7 +30,7 @@ public sealed class OvertakenTests
 
     private static Lone Overtaken()
     {
-        var replica = new Lone();
+        var replica = new Lone(Members);
         replica.Parts.Coordinator.Begin(hasAskedMajority: false);
         replica.Parts.Coordinator.On(new Propose(Commands.Of(1, new Get("x"))));
         replica.Parts.Coordinator.Fill();
@@ -46,56 +38,5 @@ public sealed class OvertakenTests
         Assert.True(replica.Parts.Coordinator.IsAsked(Own));
         replica.Parts.OnSnapshot(new SnapshotStored(Covered, Covered));
         return replica;
-    }
-
-    /// <summary>One replica's agreement, with its links, journal and clock.</summary>
-    private sealed class Lone : MinimalActorRef, ILinks, ITimeProvider
-    {
-        public Lone()
-        {
-            Context = new ReplicaContext
-            {
-                Self = Members[0],
-                Quorums = QuorumSystem.Majority(Members),
-                Epoch = new Epoch(1, [.. Members]),
-                Links = this,
-                Store = new MemoryJournalStore(),
-                Journal = this,
-                Settings = Reference.Section(ConfigurationFactory.ParseString("batch.pace = 0ms")),
-                StateMachine = static () => Commands.Machine,
-                Random = static _ => new SeededRandom(1),
-                Observer = NullObserver.Instance,
-            };
-            Context.Add(EPaxosProtocol.Learner, this);
-            Parts = new Agreement(Context, new EPaxosOptions(Context.Settings), this, this);
-        }
-
-        public ReplicaContext Context { get; }
-
-        public Agreement Parts { get; }
-
-        public List<IWireMessage> Sent { get; } = [];
-
-        public override ActorPath Path => ActorRefs.Nobody.Path;
-
-        public override IActorRefProvider Provider => throw new NotSupportedException();
-
-        public DateTimeOffset Now => default;
-
-        public TimeSpan MonotonicClock => default;
-
-        public TimeSpan HighResMonotonicClock => default;
-
-        public void Send(ReplicaId to, IWireMessage message) => Sent.Add(message);
-
-        public void Broadcast(IWireMessage message) => Sent.Add(message);
-
-        protected override void TellInternal(object message, IActorRef sender)
-        {
-            if (message is Persist persist)
-            {
-                Context.Store.Commit(persist.Writes, _ => Parts.Outbox.OnPersisted(new Persisted(persist.Token)));
-            }
-        }
     }
 }
