@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
@@ -9,7 +10,10 @@ namespace Paxi.Protocols.EPaxos;
 /// <summary>The parts of <see cref="InstancesActor"/> around their one table, and which of them takes which message.</summary>
 internal sealed class Agreement
 {
-    /// <summary>A replica that nobody hears cannot fetch what it misses, so all that it takes may stay unexecuted.</summary>
+    /// <summary>
+    /// A replica that no majority hears may be unable to get what it misses, so all that it takes may stay unexecuted.
+    /// Past this it takes instances only from those that hear it: they may need its votes, and it can fetch from them.
+    /// </summary>
     private const long MostBytesUnheard = 64 << 20;
 
     private readonly ReplicaContext _context;
@@ -54,10 +58,12 @@ internal sealed class Agreement
     /// <returns>False for a message that is none of the protocol's.</returns>
     public bool Take(IWireMessage message)
     {
-        _bytesUnheard = _peers.InTouch.Count > 1 || _context.Members.Length == 1 ? 0 : _bytesUnheard + message.SizeHint;
+        _bytesUnheard = _context.Quorums.IsPhase1Quorum(_peers.InTouch) ? 0 : _bytesUnheard + message.SizeHint;
         switch (message)
         {
-            case PreAccept or Accept or Commit when _bytesUnheard > MostBytesUnheard: break;
+            case PreAccept preAccept when IsPassedOver(preAccept.Instance.Owner): break;
+            case Accept accept when IsPassedOver(accept.From): break;
+            case Commit commit when IsPassedOver(commit.From): break;
             case PreAccept preAccept: _acceptor.On(preAccept); break;
             case PreAccepted preAccepted: Coordinator.On(preAccepted); break;
             case Accept accept: _acceptor.On(accept); break;
@@ -142,6 +148,9 @@ internal sealed class Agreement
             _recoveries.BeginDue();
         }
     }
+
+    private bool IsPassedOver(ReplicaId sender) =>
+        _bytesUnheard > MostBytesUnheard && !_peers.InTouch.Contains(_context.Quorums.IndexOf(sender));
 
     private Beat OwnBeat() => new(_context.Self, _peers.Heard, Table.Committed, Table.Seen, Table.Cut);
 
