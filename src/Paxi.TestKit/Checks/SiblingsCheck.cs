@@ -15,6 +15,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
 {
     private readonly SortedDictionary<string, Register> _registers = new(StringComparer.Ordinal);
     private readonly Dictionary<UInt128, string?> _issued = [];
+    private readonly Dictionary<ReplicaId, int> _starts = [];
     private Spread? _spread;
 
     public override string Name => "versions survive";
@@ -22,6 +23,8 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     public override string Source => "DeCandia et al., Dynamo (2007), sections 4.3 to 4.6";
 
     public override void Spreads(ReplicaId replica, Spread spread) => _spread = spread;
+
+    public override void Restarted(ReplicaId replica) => _starts[replica] = _starts.GetValueOrDefault(replica) + 1;
 
     public override void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
     {
@@ -35,9 +38,16 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         var known = Find(register);
         known.Values[version] = _issued.GetValueOrDefault(BatchView.DigestOf(command.Span));
         var seen = context is null ? new Past(version, []) : known.Contexts.GetValueOrDefault(context, Past.None);
-        if (!known.Pasts.TryAdd(version, seen with { Versions = seen.Versions.Add(version) }))
+        var start = _starts.GetValueOrDefault(replica);
+        if (known.Pasts.ContainsKey(version) && !(known.OnlyInMemory.TryGetValue(version, out var givenIn) && givenIn < start))
         {
             Violate($"{replica} gives version {version} of {register} to a second write");
+        }
+
+        known.Pasts[version] = seen with { Versions = seen.Versions.Add(version) };
+        if (context is not null)
+        {
+            known.OnlyInMemory[version] = start;
         }
 
         if (placed.OwnersOf(register).Count is var owners && owners < Math.Min(_spread?.Copies ?? 0, book.Newest.Voters.Length))
@@ -51,6 +61,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         var known = Find(register);
         foreach (var sibling in siblings)
         {
+            known.OnlyInMemory.Remove(sibling);
             if (!known.Pasts.ContainsKey(sibling))
             {
                 Violate($"{replica} holds version {sibling} of {register}, which nobody has written");
@@ -150,6 +161,12 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     {
         /// <summary>Of each version: itself and what it replaces.</summary>
         public Dictionary<RegisterVersion, Past> Pasts { get; } = [];
+
+        /// <summary>
+        /// Writes with a context that no disk has had, and in which start of their coordinator they were given. Nobody hears of
+        /// one before its sync, so after a crash its version is free.
+        /// </summary>
+        public Dictionary<RegisterVersion, int> OnlyInMemory { get; } = [];
 
         public Dictionary<string, Past> Contexts { get; } = [];
 

@@ -1,4 +1,6 @@
+using Paxi.Actors.Replicas;
 using Paxi.Protocols.Dynamo;
+using Paxi.TestKit.Checks;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -43,6 +45,30 @@ public sealed class DynamoSwarmTests
         Assert.All(
             ["not linearizable, and it does not promise to be", "✗ client"],
             words => Assert.Equal(hasAnomaly, output.ToString().Contains(words, StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_version_that_a_failed_disk_never_had_may_be_given_again() => Assert.Null(SimulationRun.Run(
+        new DynamoProtocol(), new RunOptions { Seed = 695, Zones = 1, Nodes = 5, Operations = 1000, Clients = 16 }).Violation);
+
+    [Theory]
+    [InlineData("", false, true, false)]
+    [InlineData("", false, false, true)]
+    [InlineData("", true, true, true)]
+    [InlineData(null, false, true, true)]
+    public void Every_other_second_use_of_a_version_is_a_violation(string? context, bool isHeld, bool restarts, bool isViolation)
+    {
+        using var cluster = new SimulatedCluster(new DynamoProtocol());
+        var (check, replica, version) = (cluster.Siblings, cluster.Replicas[0], new RegisterVersion(1, 1));
+        check.Writes(replica, "k", version, context, default);
+        check.Holds(replica, "k", isHeld ? [version] : []);
+        if (restarts)
+        {
+            check.Restarted(replica);
+        }
+
+        check.Writes(replica, "k", version, context, default);
+        Assert.Equal(isViolation, Record.Exception(cluster.ThrowIfFailed) is ViolationException);
     }
 
     /// <summary>Round trips longer than <c>suspect-after</c>; and a removed replica that passes writes on while voters are down.</summary>
