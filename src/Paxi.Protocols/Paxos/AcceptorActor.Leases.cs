@@ -9,6 +9,12 @@ namespace Paxi.Protocols.Paxos;
 /// <summary>Leases: granted by answering a heartbeat. While one is out, nobody but its holder is promised a ballot.</summary>
 internal sealed partial class AcceptorActor
 {
+    /// <summary>
+    /// In a joint epoch: until then a lease may run whose holder is still in the epoch before. The quorums of the new
+    /// voters need not meet those who granted it, so nobody is helped to be synced, and the change does not end.
+    /// </summary>
+    private TimeSpan _formerLeaseUntil;
+
     private void OnHeartbeat(HeartbeatHeard heard)
     {
         if (!IsSane(heard.From, heard.Ballot))
@@ -36,7 +42,7 @@ internal sealed partial class AcceptorActor
         }
 
         // A leader of a higher ballot won against every lease before it, so its grant may replace one that runs still.
-        _heard = heard.Ballot;
+        (_heard, _formerLeaseUntil) = (heard.Ballot, TimeSpan.Zero);
         if (_options.HasLeases)
         {
             (_grantee, _grantedUntil) = (heard.From, Now + _options.LeaseDuration);

@@ -65,6 +65,7 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
         {
             // Grants are not written down: it may have granted a lease just before it went down.
             (_grantee, _grantedUntil) = _context.KeptFromLastEpoch<Grant>(LeaseTimer) is { } grant ? (grant.To, grant.Until) : (null, Now + _options.LeaseDuration);
+            _formerLeaseUntil = _context.Epoch.IsJoint && _grantee != _self ? _grantedUntil : TimeSpan.Zero;
         }
     }
 
@@ -95,6 +96,9 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
                 break;
             case ReadQuery query when IsMember(query.From):
                 _context.Links.Send(query.From, new ReadAnswer(_self, query.Round, HighestLiveVote()));
+                break;
+            case SyncQuery when Now < _formerLeaseUntil:
+                // It asks again.
                 break;
             case SyncQuery query:
                 _context.Links.Send(query.From, new SyncAnswer(_self, query.Round, HighestLiveVote(), _promised));
