@@ -23,9 +23,16 @@ internal sealed partial class AcceptorActor
             return;
         }
 
-        if (_votes.IsDiskBehind)
+        if (_votes.IsDiskBehind && accept.From != _self)
         {
             return;
+        }
+
+        // The own leader sends nothing again, and nobody would fetch what its learner has: its accepts are all taken.
+        // Its pipeline bounds them, unless others decide without this disk.
+        if (_votes.IsDiskBehind && _votes.Unwritten > 2 * _options.Pipeline)
+        {
+            _context.Role(PaxosRoles.Leader).Tell(new DiskBehind(accept.Ballot), Self);
         }
 
         Advance(accept.Ballot, accept.Commit, accept.From);

@@ -138,6 +138,10 @@ internal sealed partial class LeaderActor : UntypedActor, IWithTimers
                 _log.Warning("{0} does not execute what ballot {1} decides; it stops leading", _self, late.Ballot);
                 StepDown(lost: true);
                 break;
+            case DiskBehind behind when _state is Leading leading && leading.Slots.Ballot == behind.Ballot:
+                _log.Warning("the disk of {0} does not keep up with ballot {1}; it stops leading", _self, behind.Ballot);
+                StepDown(lost: true);
+                break;
             case PhaseTimeout:
                 OnPhase1Timeout();
                 break;
@@ -150,7 +154,7 @@ internal sealed partial class LeaderActor : UntypedActor, IWithTimers
             case BackOffEnded when _state is Following && !_waiting.IsEmpty && !_isInstalling:
                 Campaign();
                 break;
-            case BackOffEnded or ContactLost or ContactChanged or LearnerLate or RolesStarted:
+            case BackOffEnded or ContactLost or ContactChanged or LearnerLate or DiskBehind or RolesStarted:
                 break;
             default:
                 Unhandled(message);

@@ -35,6 +35,9 @@ internal sealed record AcceptorReady(Ballot Promised, bool IsNew) : INoSerializa
 /// <summary>Acceptor → leader: it has promised a ballot of another replica, or voted in one.</summary>
 internal sealed record BallotRaised(Ballot Ballot) : INoSerializationVerificationNeeded;
 
+/// <summary>Acceptor → leader: what this ballot decides with other replicas piles up before the own disk.</summary>
+internal sealed record DiskBehind(Ballot Ballot) : INoSerializationVerificationNeeded;
+
 /// <summary>Leader → reader: this replica leads.</summary>
 /// <param name="Barrier">Lease reads wait until this slot is executed: the last one that may have been decided before.</param>
 internal sealed record LeadershipWon(Ballot Ballot, long Barrier) : INoSerializationVerificationNeeded;
