@@ -20,6 +20,9 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>The longest wait for an answer, in retransmit intervals.</summary>
     private const int LongestWait = 8;
 
+    /// <summary>A download with fewer bytes is begun anew sooner than its sender is asked again.</summary>
+    private const long WorthGoingOn = 4 << 20;
+
     private readonly int _self = context.Quorums.IndexOf(context.Self);
     private long _target;
     private int _peer;
@@ -28,6 +31,9 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
     /// <summary>The replica that was asked last has nothing.</summary>
     private bool _isRefused;
+
+    /// <summary>Who sent the last part of the download; null once it was given another chance.</summary>
+    private ReplicaId? _sender;
 
     /// <summary>A question is under way, or due.</summary>
     public bool IsActive { get; private set; }
@@ -149,6 +155,23 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         return executed >= _target;
     }
 
+    /// <summary>
+    /// Another replica answers with a snapshot of its own, so perhaps an outage is over, and the one that sent so much
+    /// is there as well: true when that one is to be asked again, once, before all is begun anew.
+    /// </summary>
+    public bool TurnsBack(SnapshotChunk chunk)
+    {
+        if (Download is not { Taken: >= WorthGoingOn } download || chunk.Slot == download.Slot || chunk.From != Peer
+            || _sender is not { } sender || sender == chunk.From)
+        {
+            return false;
+        }
+
+        (_peer, _sender, _fruitless, Wait) = (context.Quorums.IndexOf(sender), null, 0, options.RetransmitInterval);
+        download.AskAgain();
+        return true;
+    }
+
     /// <summary>The download that the part belongs to, which may begin with it; null when it was not asked for.</summary>
     /// <param name="isSane">False for what no correct peer sends: the download is given up.</param>
     public SnapshotDownload? OnChunk(SnapshotChunk chunk, out bool isSane)
@@ -178,7 +201,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
             return null;
         }
 
-        _fruitless = 0;
+        (_fruitless, _sender) = (0, chunk.From);
         return Download;
     }
 

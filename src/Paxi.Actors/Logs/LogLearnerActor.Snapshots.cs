@@ -88,7 +88,11 @@ public sealed partial class LogLearnerActor
             return;
         }
 
-        if (_catchUp.OnChunk(chunk, out var isSane) is { } download)
+        if (_catchUp.TurnsBack(chunk))
+        {
+            Ask();
+        }
+        else if (_catchUp.OnChunk(chunk, out var isSane) is { } download)
         {
             Take(download, chunk);
         }
