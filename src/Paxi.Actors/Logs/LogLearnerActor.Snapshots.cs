@@ -142,7 +142,7 @@ public sealed partial class LogLearnerActor
     {
         var header = arrival.Complete();
         Restored(header);
-        _due.Begin();
+        _due.Install(header.Length);
         _unanswered.Add(_early.DropTo(_executed));
         StopWaiting(_executed);
         Timers.Cancel(CatchUpTimeout.Instance);

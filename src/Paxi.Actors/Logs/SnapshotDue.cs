@@ -12,8 +12,12 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members)
     /// <summary>The log is cut before it has more slots than this, however small they are.</summary>
     private const int MostSlots = 1 << 20;
 
+    /// <summary>A snapshot with fewer bytes is made in a moment.</summary>
+    private const long LongBytes = 4 << 20;
+
     private readonly double _first = members > 1 && place > 0 ? 1 - ((double)place / members) : 1;
     private bool _isFirst = true;
+    private double _sooner = 1;
     private long _bytes;
     private long _begun;
     private long _failed;
@@ -24,16 +28,27 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members)
     public bool IsDue(LogEntry entry, long last, long length)
     {
         _bytes += entry.Size;
-        var part = _isFirst ? _first : 1;
+        var part = _isFirst ? _first : _sooner;
         var slots = entry.Slot - Math.Max(last, _failed);
-        return (slots >= options.SnapshotEverySlots * part || _bytes >= options.SnapshotEveryBytes * part) && (_bytes >= length / Share || slots >= MostSlots);
+        return (slots >= options.SnapshotEverySlots * part || _bytes >= options.SnapshotEveryBytes * part) && (_bytes >= length / Share * _sooner || slots >= MostSlots);
     }
 
     /// <summary>Goes on counting where another one ended.</summary>
-    public void Follow(SnapshotDue last) => (_bytes, _isFirst, _failed) = (last._bytes, last._isFirst, last._failed);
+    public void Follow(SnapshotDue last) =>
+        (_bytes, _isFirst, _failed, _sooner) = (last._bytes, last._isFirst, last._failed, last._sooner);
 
     /// <summary>A snapshot has begun.</summary>
-    public void Begin() => (_begun, _bytes, _isFirst) = (_bytes, 0, false);
+    public void Begin() => (_begun, _bytes, _isFirst, _sooner) = (_bytes, 0, false, 1);
+
+    /// <summary>
+    /// One of so many bytes came from another replica. The next one is due sooner, or both would make all further ones
+    /// at the same slots.
+    /// </summary>
+    public void Install(long length)
+    {
+        Begin();
+        _sooner = length < LongBytes ? 1 : (Math.Max(place, 0) + 1.0) / (members + 1);
+    }
 
     /// <summary>The one that has begun was given up.</summary>
     public void GiveUp() => _bytes += _begun;
