@@ -1,8 +1,10 @@
+using Paxi.Actors.Logs;
+using Paxi.Protocols.Paxos;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Paxos;
 
-/// <summary>A leader whose disk stood still has executed slots that its log lacks, and follows now.</summary>
+/// <summary>A leader whose disk stood still follows now, and its log lacks nothing that it has executed.</summary>
 public sealed class LogBehindChangeTests : PaxosClusterSpec
 {
     [Fact]
@@ -20,10 +22,26 @@ public sealed class LogBehindChangeTests : PaxosClusterSpec
         Advance(3_000);
         Assert.NotEqual(slow, Leader);
 
-        Assert.True(Number(slow, "acceptor", "decided") < Number(slow, "learner", "executed"));
+        Assert.Equal(Number(slow, "learner", "executed"), Number(slow, "acceptor", "decided"));
         var answers = Cluster.ChangeMembers(Leader, [], [.. Cluster.Replicas.Where(id => id != slow)]);
         Cluster.World.Run(() => answers.Count > 0, TimeSpan.FromSeconds(90));
         Assert.Null(Assert.Single(answers).Error);
         Put("after", "2");
+    }
+}
+
+/// <summary>Sync asks for slots that are executed, and that the log lacks.</summary>
+public sealed class LogBehindSyncTests() : RoleSpec(PaxosRoles.Acceptor)
+{
+    [Fact]
+    public void A_gap_that_stays_is_made_up_for_by_a_snapshot()
+    {
+        for (var asked = 1; asked <= 8; asked++)
+        {
+            Assert.Empty(Told<LogBehind>());
+            Tell(new DurableQuery(5, Ballot(1, Second)));
+        }
+
+        Assert.Single(Told<LogBehind>());
     }
 }
