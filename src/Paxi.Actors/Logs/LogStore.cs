@@ -16,6 +16,9 @@ public class LogStore
     /// <summary>A vote may be this far above the decided slots: far more than all pipelines together can open, so what is above is absurd, or we lag far behind.</summary>
     public const int LargestLead = 1 << 16;
 
+    /// <summary>Bytes of votes above the decided slots, all of which are in memory; see <see cref="HasRoomFor"/>.</summary>
+    public const long MostUndecidedBytes = 128 << 20;
+
     private readonly SlotRing<Vote> _votes;
     private readonly IJournalStore _store;
     private readonly long _memoryBytes;
@@ -25,6 +28,9 @@ public class LogStore
 
     /// <summary>What <see cref="Durable"/> is at least.</summary>
     private long _durable;
+
+    /// <summary>Of the votes above <see cref="Decided"/>.</summary>
+    private long _undecidedBytes;
 
     /// <param name="recovery">What <paramref name="store"/> has.</param>
     /// <param name="memoryBytes">Of decided commands that stay in memory.</param>
@@ -41,13 +47,13 @@ public class LogStore
             if (_votes.CanHold(entry.Slot))
             {
                 Put(entry.Slot, entry.Ballot, entry.Batch);
-                Decided = Math.Max(Decided, recovery.Commit);
+                DecideTo(recovery.Commit);
                 MarkDurable(entry.Slot, entry.Ballot);
             }
         }
 
         HighestBallot = recovery.HighestBallot;
-        Decided = Math.Max(Decided, recovery.Commit);
+        DecideTo(recovery.Commit);
 
         DropCovered(recovery.Snapshot);
         if (FirstMissing() is var missing && missing <= Decided)
@@ -63,6 +69,7 @@ public class LogStore
     {
         (_votes, _store, _memoryBytes, _oldest, _durable) = (last._votes, last._store, last._memoryBytes, last._oldest, last._durable);
         (Truncated, Decided, HighestBallot, Bytes, BytesInMemory) = (last.Truncated, last.Decided, last.HighestBallot, last.Bytes, last.BytesInMemory);
+        _undecidedBytes = last._undecidedBytes;
         for (var slot = Math.Max(_durable + 1, _votes.First); slot <= _votes.Last; slot++)
         {
             MarkDurable(slot, _votes[slot].Ballot);
@@ -106,6 +113,13 @@ public class LogStore
     /// <summary>Whether a vote for the slot may be taken.</summary>
     public bool CanHold(long slot) => _votes.CanHold(slot) && slot <= Decided + LargestLead;
 
+    /// <summary>
+    /// As <see cref="CanHold"/>, and within <see cref="MostUndecidedBytes"/>: a replica that cannot fill a gap would keep
+    /// all that comes behind it. There is always room for the next slot, and in the place of a vote, so the log goes on.
+    /// </summary>
+    public bool HasRoomFor(long slot) =>
+        CanHold(slot) && (_undecidedBytes < MostUndecidedBytes || slot <= Decided + 1 || (_votes.Contains(slot) && _votes[slot].IsThere));
+
     /// <summary>The vote of the slot; false when there is none, or none any more.</summary>
     public bool TryGet(long slot, out LogEntry entry)
     {
@@ -125,6 +139,7 @@ public class LogStore
         ref var vote = ref _votes.Set(slot);
         HighestBallot = Ballot.Max(HighestBallot, ballot);
         Bytes += batch.Payload.Length - vote.Length;
+        _undecidedBytes += slot > Decided ? batch.Payload.Length - vote.Length : 0;
         BytesInMemory += batch.Payload.Length - (vote.Batch?.Payload.Length ?? 0);
         vote = new Vote(ballot, Compact(batch), batch.Payload.Length, IsDurable: false);
         _durable = Math.Min(_durable, slot - 1);
@@ -147,13 +162,14 @@ public class LogStore
     /// <summary>The next slot is decided, and the vote there is for the decided command.</summary>
     public void AdvanceDecided()
     {
-        Decided++;
+        DecideTo(Decided + 1);
         Forget();
     }
 
     /// <summary>Forgets everything up to and with the slot.</summary>
     internal void DropTo(long slot)
     {
+        DecideTo(slot);
         for (var dropped = _votes.First; dropped <= Math.Min(slot, _votes.Last); dropped++)
         {
             Bytes -= _votes[dropped].Length;
@@ -162,7 +178,6 @@ public class LogStore
 
         _votes.DropTo(slot);
         Truncated = Math.Max(Truncated, slot);
-        Decided = Math.Max(Decided, Truncated);
         _durable = Math.Max(_durable, Truncated);
     }
 
@@ -220,6 +235,16 @@ public class LogStore
 
         stored.Dispose();
         return entries;
+    }
+
+    private void DecideTo(long slot)
+    {
+        for (var next = Math.Max(Decided + 1, _votes.First); next <= Math.Min(slot, _votes.Last); next++)
+        {
+            _undecidedBytes -= _votes[next].Length;
+        }
+
+        Decided = Math.Max(Decided, slot);
     }
 
     /// <summary>The oldest decided commands leave memory when there are too many bytes of them; they are in the journal.</summary>

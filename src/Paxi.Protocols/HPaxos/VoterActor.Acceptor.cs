@@ -75,7 +75,7 @@ internal sealed partial class VoterActor
         }
     }
 
-    private bool CanVote(long slot) => _log.CanHold(slot) && !_log.IsDiskBehind;
+    private bool CanVote(long slot) => _log.HasRoomFor(slot) && !_log.IsDiskBehind;
 
     private void OnAccept(Accept accept)
     {

@@ -41,7 +41,7 @@ internal sealed partial class AcceptorActor
             // Decided, and the leader does not know; it must catch up.
             TellDecided(accept.From);
         }
-        else if (!_votes.CanHold(accept.Slot))
+        else if (!(accept.From == _self ? _votes.CanHold(accept.Slot) : _votes.HasRoomFor(accept.Slot)))
         {
             _refused.Add();
             _context.Role(PaxosRoles.Learner).Tell(new CommitSeen(accept.Commit, accept.From), Self);
