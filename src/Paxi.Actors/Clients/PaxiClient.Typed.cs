@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Clients;
 
@@ -9,6 +10,7 @@ public sealed partial class PaxiClient
     /// <summary>The value of a key; null when it is absent.</summary>
     /// <exception cref="PaxiFailedException">It was not read: nothing was sent, or no replica takes it.</exception>
     /// <exception cref="PaxiUnknownOutcomeException">No answer came in time.</exception>
+    /// <exception cref="OperationCanceledException">It was cancelled.</exception>
     public async Task<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken cancellation = default) =>
         (await DoAsync(new Get(key), cancellation).ConfigureAwait(false)).Value;
 
@@ -23,7 +25,8 @@ public sealed partial class PaxiClient
 
     /// <summary>Writes a value; returns the previous one, null when the key was absent.</summary>
     /// <exception cref="PaxiFailedException">It certainly had no effect and will have none.</exception>
-    /// <exception cref="PaxiUnknownOutcomeException">It may have taken effect, may yet, or may never.</exception>
+    /// <exception cref="PaxiUnknownOutcomeException">It may have taken effect, may yet, or may never; also when it was cancelled after it was sent.</exception>
+    /// <exception cref="OperationCanceledException">It was cancelled, and has no effect.</exception>
     public async Task<ReadOnlyMemory<byte>?> SetAsync(string key, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
         (await DoAsync(new Set(key, value), cancellation).ConfigureAwait(false)).Value;
 
@@ -92,12 +95,16 @@ public sealed partial class PaxiClient
     private async Task<Reply> DoAsync(Command command, CancellationToken cancellation)
     {
         var reply = await SendAsync(command, cancellation).ConfigureAwait(false);
-        return reply.Outcome switch
+        if (reply.Outcome == Outcome.Done)
         {
-            Outcome.Done => reply,
-            Outcome.Failed => throw new PaxiFailedException(reply),
-            _ => throw new PaxiUnknownOutcomeException(reply),
-        };
+            return reply;
+        }
+
+        PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply) : new PaxiUnknownOutcomeException(reply);
+        var changesNothing = reply.Outcome == Outcome.Failed || KeyValueCodec.IsReadOnly(command);
+        throw cancellation.IsCancellationRequested && changesNothing
+            ? new OperationCanceledException(reply.Error, fault, cancellation)
+            : fault;
     }
 }
 

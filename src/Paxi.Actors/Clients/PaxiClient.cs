@@ -1,22 +1,32 @@
 using System.Security.Cryptography;
 using Akka.Actor;
+using Akka.Configuration;
+using Akka.Hosting.Logging;
+using Microsoft.Extensions.Logging;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The typed client over the client actor. Thread-safe; one serves a whole process. <see cref="SendAsync(Command, CancellationToken)"/>
 /// returns how a command ended; the other methods return what it brought, and throw <see cref="PaxiFailedException"/> or
-/// <see cref="PaxiUnknownOutcomeException"/> when it is not done.
+/// <see cref="PaxiUnknownOutcomeException"/> when it is not done, or <see cref="OperationCanceledException"/> when it was
+/// cancelled and certainly changes nothing.
 /// </summary>
-public sealed partial class PaxiClient : IAsyncDisposable
+public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposable
 {
-    /// <summary>What <see cref="Connect"/> calls its actor system.</summary>
+    /// <summary>What <c>Connect</c> calls its actor system.</summary>
     public const string SystemName = "paxi-client";
+
+    private const string ToLoggers = """
+        akka.loggers = ["Akka.Hosting.Logging.LoggerFactoryLogger, Akka.Hosting"]
+        akka.stdout-loglevel = OFF
+        """;
 
     private static readonly Action<object?> Cancel = static state =>
     {
@@ -70,21 +80,22 @@ public sealed partial class PaxiClient : IAsyncDisposable
     /// <param name="first">Whom to ask first; null for the first replica of the configuration.</param>
     /// <param name="host">An address of this machine that the replicas can reach; null finds the one that leads to the first replica.</param>
     /// <exception cref="ConfigurationException">An option is out of range, or there is no such replica.</exception>
-    public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first = null, string? host = null)
+    public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first = null, string? host = null) =>
+        Connect(settings, first, host, loggers: null);
+
+    /// <summary>The same, with what the actor system logs going to <paramref name="loggers"/>; null for the console.</summary>
+    /// <inheritdoc cref="Connect(PaxiSettings, ReplicaId?, string?)"/>
+    public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers)
     {
         ArgumentNullException.ThrowIfNull(settings);
         var nearest = settings.Find(first ?? settings.Ids[0]);
-        ClientSettings own;
-        try
-        {
-            own = ClientSettings.Create(settings.Section, [nearest.Id, .. settings.Ids.Where(id => id != nearest.Id)]);
-        }
-        catch (ArgumentException fault)
-        {
-            throw new ConfigurationException($"{fault.Message} ({settings.Source})", fault);
-        }
-
-        var system = ActorSystem.Create(SystemName, SystemConfiguration.Client(settings, host ?? LocalHost.Towards(nearest)));
+        var own = SettingsOf(settings, nearest.Id);
+        var config = SystemConfiguration.Client(settings, host ?? LocalHost.Towards(nearest));
+        var system = loggers is null
+            ? ActorSystem.Create(SystemName, config)
+            : ActorSystem.Create(SystemName, BootstrapSetup.Create()
+                .WithConfig(ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
+                .And(new LoggerFactorySetup(loggers)));
         return new PaxiClient(StartActor(system, own, new AkkaTransport(system, settings), "client"), isLive: true, system);
     }
 
@@ -96,6 +107,48 @@ public sealed partial class PaxiClient : IAsyncDisposable
     public Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(command);
+        return ClientTelemetry.IsHeard ? Observe(command, cancellation) : Send(command, cancellation);
+    }
+
+    /// <inheritdoc cref="SendAsync(Command, CancellationToken)"/>
+    public Task<Reply> SendAsync(Command command, ReadMode mode, CancellationToken cancellation = default)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        return SendAsync(command with { Mode = mode }, cancellation);
+    }
+
+    /// <summary>Ends the actor system that <c>Connect</c> started; a client actor that somebody else started lives on.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_ownSystem is not null)
+        {
+            await _ownSystem.Terminate().ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc cref="DisposeAsync"/>
+    public void Dispose() => _ownSystem?.Terminate().GetAwaiter().GetResult();
+
+    /// <summary>For a client that asks that replica first.</summary>
+    /// <exception cref="ConfigurationException">An option is out of range.</exception>
+    internal static ClientSettings SettingsOf(PaxiSettings settings, ReplicaId first)
+    {
+        try
+        {
+            return ClientSettings.Create(settings.Section, [first, .. settings.Ids.Where(id => id != first)]);
+        }
+        catch (ArgumentException fault)
+        {
+            throw new ConfigurationException($"{fault.Message} ({settings.Source})", fault);
+        }
+    }
+
+    /// <summary>A method of its own, or each command would pay for the closure.</summary>
+    private Task<Reply> Observe(Command command, CancellationToken cancellation) =>
+        ClientTelemetry.ObserveAsync(command, () => Send(command, cancellation));
+
+    private Task<Reply> Send(Command command, CancellationToken cancellation)
+    {
         if (cancellation.IsCancellationRequested)
         {
             return Task.FromResult(Replies.Failed(Replies.CancelledUnsent));
@@ -114,22 +167,6 @@ public sealed partial class PaxiClient : IAsyncDisposable
 
         _intake.Add(pending);
         return cancellation.CanBeCanceled ? WithCancellationAsync(pending, completion.Task, cancellation) : completion.Task;
-    }
-
-    /// <inheritdoc cref="SendAsync(Command, CancellationToken)"/>
-    public Task<Reply> SendAsync(Command command, ReadMode mode, CancellationToken cancellation = default)
-    {
-        ArgumentNullException.ThrowIfNull(command);
-        return SendAsync(command with { Mode = mode }, cancellation);
-    }
-
-    /// <summary>Ends the actor system that <see cref="Connect"/> started; a client actor that somebody else started lives on.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        if (_ownSystem is not null)
-        {
-            await _ownSystem.Terminate().ConfigureAwait(false);
-        }
     }
 
     private static IActorRef StartActor(ActorSystem system, ClientSettings settings, IClientTransport transport, string name)

@@ -16,7 +16,8 @@ public abstract class PaxiException : Exception
 /// <summary>The command certainly had no effect and will have none: it can be sent anew.</summary>
 public sealed class PaxiFailedException : PaxiException
 {
-    internal PaxiFailedException(Reply reply)
+    /// <summary>Of a reply that has failed; a stand-in for <see cref="IPaxiClient"/> throws it too.</summary>
+    public PaxiFailedException(Reply reply)
         : base($"not done, without effect: {reply.Error}", reply)
     {
     }
@@ -25,7 +26,8 @@ public sealed class PaxiFailedException : PaxiException
 /// <summary>The command may have taken effect, may yet, or may never. Whoever sends it anew may have it done twice.</summary>
 public sealed class PaxiUnknownOutcomeException : PaxiException
 {
-    internal PaxiUnknownOutcomeException(Reply reply)
+    /// <summary>Of a reply whose outcome is unknown; a stand-in for <see cref="IPaxiClient"/> throws it too.</summary>
+    public PaxiUnknownOutcomeException(Reply reply)
         : base($"unknown whether it took effect or will: {reply.Error}", reply)
     {
     }

@@ -54,13 +54,16 @@ internal static class SettingsLoader
         file.Content.HasPath("akka") ? Reference.Under("akka", file.Content.GetConfig("akka")) : Config.Empty);
 
     /// <inheritdoc cref="PaxiSettings.Of"/>
-    public static PaxiSettings Of(ActorSystem system)
+    public static PaxiSettings Of(ActorSystem system) =>
+        Of($"configuration of the actor system {system.Name}", system.Settings.Config);
+
+    /// <summary>From the section <c>paxi</c> of a configuration that is no file.</summary>
+    public static PaxiSettings Of(string source, Config config)
     {
-        var config = system.Settings.Config;
-        var file = HoconFile.Of($"configuration of the actor system {system.Name}", config);
+        var file = HoconFile.Of(source, config);
         SettingsCheck.CheckSection(file);
         return Create(
-            $"configuration of the actor system {system.Name}",
+            source,
             ReplicaAddresses.Read(file, anySystem: true),
             Reference.Section(config.GetConfig("paxi")),
             Config.Empty,
@@ -157,6 +160,6 @@ internal static class SettingsLoader
         return text.ToString();
     }
 
-    private static string Quote(string value) =>
+    public static string Quote(string value) =>
         $"\"{value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).ReplaceLineEndings(" ")}\"";
 }

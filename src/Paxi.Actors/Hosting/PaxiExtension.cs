@@ -19,7 +19,7 @@ namespace Paxi.Actors.Hosting;
 /// ["Paxi.Actors.Hosting.PaxiExtensionProvider, Paxi.Actors"]</c>. What the system's own actors send, keep and deploy
 /// stays as it is.
 /// </summary>
-public sealed class PaxiExtension : IExtension
+public sealed partial class PaxiExtension : IExtension
 {
     /// <summary>A node of Paxi's own calls it <c>membership</c>, which here the application may have.</summary>
     private const string MembershipName = "paxi-membership";
@@ -31,10 +31,12 @@ public sealed class PaxiExtension : IExtension
     private PaxiClient? _client;
     private ReplicaHandle? _replica;
     private ReplicaId? _self;
+    private bool _needsLeader;
 
     internal PaxiExtension(ExtendedActorSystem system)
     {
         _system = system;
+        _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
         // Not the section akka: what the system runs with is settled, and must be seen as it is.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
         _settings = new(() => ReadSettings(system));
@@ -96,14 +98,14 @@ public sealed class PaxiExtension : IExtension
         ArgumentNullException.ThrowIfNull(options);
         lock (_gate)
         {
-            if (_replica is not null || _client is not null)
+            if (_replica is not null || (_client is not null && _self != options.Self))
             {
                 throw new InvalidOperationException(
                     _replica is null ? "the replica must be started before the client of its system" : $"this system hosts replica {_self} already");
             }
 
             _replica = Start(options, _settings.Value);
-            _self = options.Self;
+            (_self, _needsLeader) = (options.Self, options.Protocol.NeedsLeader);
             return _replica;
         }
     }
@@ -189,9 +191,7 @@ public sealed class PaxiExtension : IExtension
     private PaxiClient StartClient()
     {
         var settings = _settings.Value;
-        var first = _self ?? settings.Ids[0];
-        var client = Checked(settings, () => ClientSettings.Create(settings.Section, [first, .. settings.Ids.Where(id => id != first)]));
-        return PaxiClient.Start(_system, client, _transport.Value);
+        return PaxiClient.Start(_system, PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]), _transport.Value);
     }
 
     private static T Checked<T>(PaxiSettings settings, Func<T> part)

@@ -1,6 +1,8 @@
 using Akka.Hosting;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Hosting;
 
@@ -31,6 +33,7 @@ public static class PaxiHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(options);
+        builder.AddSetup(new ReplicaSetup(options.Self, WireRegistry.Of(options.Protocol)));
         return builder.WithSettings(options).WithActors((system, registry) =>
         {
             var paxi = PaxiExtension.Get(system);

@@ -51,6 +51,16 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
 
         return null;
     }
+
+    /// <summary>Null when the replica takes requests; else what is missing, in one line.</summary>
+    /// <param name="needsLeader"><see cref="IProtocol.NeedsLeader"/>: then one that knows no leader serves nobody.</param>
+    public string? WhyNotReady(bool needsLeader)
+    {
+        var leader = Find(KernelRoles.Gateway, "leader") ?? "none";
+        return State == ReplicaState.Running && (leader != "none" || !needsLeader)
+            ? null
+            : $"{State.ToString().ToLowerInvariant()}, leader {leader} {Reason}".TrimEnd();
+    }
 }
 
 /// <summary>Gathers the status of every role, or of those that answer in time, and sends it on.</summary>

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Wire;
 
@@ -7,7 +8,11 @@ public sealed class WireExtension : IExtension
 {
     private volatile WireRegistry? _registry;
 
-    internal WireExtension(ActorSystem system) => Refusals = new Refusals(system);
+    internal WireExtension(ActorSystem system)
+    {
+        Refusals = new Refusals(system);
+        _registry = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Registry : null;
+    }
 
     /// <summary>What this system may take in; nothing but client messages and <see cref="IColdMessage"/>s until <see cref="Attach"/>.</summary>
     public WireRegistry? Registry => _registry;

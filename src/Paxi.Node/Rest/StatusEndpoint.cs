@@ -46,11 +46,9 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
 
     private async Task HealthAsync(HttpContext context)
     {
-        var health = await ReadAsync(context.RequestAborted);
-        // A replica that runs but knows no leader serves nobody; one whose protocol has none is asked for its state alone.
-        var well = health.State == "running" && (health.Leader is not null || access.ProposesAnywhere);
-        await Answers.TextAsync(context, well ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable,
-            well ? "ok" : $"{health.State}, leader {health.Leader ?? "none"} {health.Reason}".TrimEnd());
+        var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, context.RequestAborted);
+        var missing = replica.WhyNotReady(needsLeader: !access.ProposesAnywhere);
+        await Answers.TextAsync(context, missing is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, missing ?? "ok");
     }
 
     private async Task StatusAsync(HttpContext context)

@@ -110,6 +110,23 @@ public sealed class PaxiClientTests : ClientSpec
     }
 
     [Fact]
+    public void A_typed_method_throws_as_cancelled_only_where_nothing_is_unsure()
+    {
+        StartOpen();
+        var client = new PaxiClient(Client);
+        using var cancellation = new CancellationTokenSource();
+        Task read = client.GetAsync("k", cancellation.Token), write = client.SetAsync("k", "v", cancellation.Token);
+        Next();
+        cancellation.Cancel();
+        World.Settle();
+        var unsent = client.SetAsync("k", "w", cancellation.Token);
+
+        Assert.Equal(cancellation.Token, Assert.IsAssignableFrom<OperationCanceledException>(Fault(read)).CancellationToken);
+        Assert.IsAssignableFrom<OperationCanceledException>(Fault(unsent));
+        Assert.IsType<PaxiUnknownOutcomeException>(Fault(write));
+    }
+
+    [Fact]
     public void Cancelled_commands_do_not_pile_up()
     {
         StartOpen(Defaults with { MaxOutstanding = 1, MaxWaiting = 10 });

@@ -1,0 +1,59 @@
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+
+namespace Paxi.Actors.Clients;
+
+/// <summary>
+/// A span and a duration for each command of a <see cref="PaxiClient"/>, named as OpenTelemetry names those of database
+/// clients. Keys and values are in neither. While nobody listens they cost two comparisons.
+/// </summary>
+public static class ClientTelemetry
+{
+    /// <summary>Of the activity source and of the meter: for <c>AddSource</c> and <c>AddMeter</c>.</summary>
+    public const string Name = "Paxi.Client";
+
+    private static readonly ActivitySource Source = new(Name);
+
+    private static readonly Histogram<double> Duration = new Meter(Name).CreateHistogram(
+        "db.client.operation.duration", "s", "From the call of a command to its end", tags: null,
+        new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries = [0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
+        });
+
+    internal static bool IsHeard => Source.HasListeners() || Duration.Enabled;
+
+    internal static async Task<Reply> ObserveAsync(Command command, Func<Task<Reply>> send)
+    {
+        var operation = Operation(command);
+        var tags = new TagList { { "db.system.name", "paxi" }, { "db.operation.name", operation } };
+        using var span = Source.StartActivity(operation, ActivityKind.Client, parentContext: default, tags);
+        var began = Stopwatch.GetTimestamp();
+        var reply = await send().ConfigureAwait(false);
+        if (reply.Outcome == Outcome.Done)
+        {
+            span?.SetTag("paxi.slot", reply.Slot).SetTag("paxi.replica", reply.Leader.ToString());
+        }
+        else
+        {
+            // Without the reason, in which a state machine may quote the command.
+            var error = reply.Outcome == Outcome.Failed ? "failed" : "unknown";
+            tags.Add("error.type", error);
+            span?.SetTag("error.type", error).SetStatus(ActivityStatusCode.Error);
+        }
+
+        Duration.Record(Stopwatch.GetElapsedTime(began).TotalSeconds, tags);
+        return reply;
+    }
+
+    private static string Operation(Command command) => command switch
+    {
+        Get or GetSiblings => "get",
+        Set or SetAfter => "set",
+        Delete or DeleteAfter => "delete",
+        CompareAndSet => "cas",
+        Transact => "txn",
+        GetHistory => "history",
+        _ => "invoke",
+    };
+}

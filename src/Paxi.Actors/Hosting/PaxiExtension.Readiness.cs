@@ -1,0 +1,64 @@
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Hosting;
+
+/// <content>Whether the replica of this system takes requests.</content>
+public sealed partial class PaxiExtension
+{
+    private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// Null while the replica is ready: it has read its journal, runs, and knows a leader where its protocol needs one.
+    /// Else one line that says what is missing. Takes 3 s at most.
+    /// </summary>
+    public async Task<string?> WhyNotReadyAsync(CancellationToken cancellation = default) =>
+        await StatusAsync(cancellation).ConfigureAwait(false) is { } status ? status.WhyNotReady(_needsLeader)
+        : Replica is null ? "this actor system has started no replica"
+        : "the replica does not answer; it may be reading its journal";
+
+    /// <summary>
+    /// Ends when the replica is ready. That needs other replicas, so wait for it after the host has started, not in its
+    /// start: a deployment that starts one process after the other would wait for ever.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">
+    /// It will never be: the system hosts no replica or has ended, or the replica has failed.
+    /// </exception>
+    /// <exception cref="OperationCanceledException">The waiting was cancelled.</exception>
+    public async Task WhenReadyAsync(CancellationToken cancellation = default)
+    {
+        while (true)
+        {
+            if (_self is null || _system.WhenTerminated.IsCompleted)
+            {
+                throw new InvalidOperationException(
+                    $"the actor system {_system.Name} {(_self is null ? "hosts no replica" : "has ended")}");
+            }
+
+            switch (await StatusAsync(cancellation).ConfigureAwait(false))
+            {
+                case { State: ReplicaState.Failed } failed:
+                    throw new InvalidOperationException($"replica {_self} has failed: {failed.Reason}");
+                case { } status when status.WhyNotReady(_needsLeader) is null:
+                    return;
+            }
+
+            await Task.Delay(ReadinessInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<ReplicaStatus?> StatusAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return Replica is { Replica: var replica } && !_system.WhenTerminated.IsCompleted
+                ? await replica.Ask<ReplicaStatus>(StatusRequest.Instance, StatusPatience, cancellation).ConfigureAwait(false)
+                : null;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+}

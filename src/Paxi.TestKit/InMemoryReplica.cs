@@ -1,0 +1,71 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.TestKit;
+
+/// <summary>
+/// For integration tests: one real replica in this process, on a free port of the loopback interface, with its journal
+/// in memory. Several may run side by side.
+/// </summary>
+public sealed class InMemoryReplica : IAsyncDisposable
+{
+    private static readonly ReplicaId Id = new(1, 1);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    private readonly ActorSystem _system;
+
+    private InMemoryReplica(ActorSystem system) => _system = system;
+
+    /// <summary>A client beside the replica.</summary>
+    public IPaxiClient Client => PaxiExtension.Get(_system).Client;
+
+    /// <summary>Where it listens: the value of <c>Replicas:1.1</c> in the configuration of an application under test.</summary>
+    public string Address => ((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString();
+
+    /// <summary>Starts one, and waits until it takes requests.</summary>
+    /// <param name="protocol">As <c>ProtocolList.Find("paxos")</c>.</param>
+    /// <param name="stateMachine">Makes the empty state machine; null for the key-value store.</param>
+    /// <param name="settings">The content of a section <c>paxi</c>, in HOCON.</param>
+    /// <exception cref="Actors.Configuration.ConfigurationException">A setting is wrong.</exception>
+    /// <exception cref="TimeoutException">It was not ready within a minute.</exception>
+    public static async Task<InMemoryReplica> StartAsync(
+        IProtocol protocol, Func<IStateMachine>? stateMachine = null, string settings = "")
+    {
+        ArgumentNullException.ThrowIfNull(protocol);
+        var replica = new InMemoryReplica(ActorSystem.Create(PaxiSettings.SystemName, Configuration(settings)));
+        try
+        {
+            var paxi = PaxiExtension.Get(replica._system);
+            paxi.StartReplica(new PaxiOptions { Self = Id, Protocol = protocol, StateMachine = stateMachine });
+            await paxi.WhenReadyAsync().WaitAsync(Patience).ConfigureAwait(false);
+            return replica;
+        }
+        catch
+        {
+            await replica.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Ends the replica; what it stored is gone.</summary>
+    public async ValueTask DisposeAsync() => await _system.Terminate().ConfigureAwait(false);
+
+    private static Config Configuration(string settings)
+    {
+        var port = FreePorts.Take(1)[0];
+        return ConfigurationFactory.ParseString(FormattableString.Invariant($$"""
+                paxi { journal = memory, address."{{Id}}" = "akka.tcp://{{PaxiSettings.SystemName}}@127.0.0.1:{{port}}" }
+                akka { loglevel = ERROR, stdout-loglevel = OFF, actor.provider = remote }
+                akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
+                akka.remote.dot-netty.tcp.transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"
+                """))
+            .WithFallback(Reference.Under("paxi", ConfigurationFactory.ParseString(settings)))
+            .WithFallback(Reference.Whole);
+    }
+}

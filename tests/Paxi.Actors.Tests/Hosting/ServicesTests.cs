@@ -1,0 +1,196 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Wire;
+using Paxi.Protocols;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Hosting;
+
+/// <summary>Paxi among the services of a .NET host: configuration, logging, health, traces and metrics.</summary>
+public sealed class ServicesTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+
+    [Fact]
+    public async Task A_client_from_the_configuration_is_healthy_for_as_long_as_the_deployment_answers()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"));
+        var log = new FirstLine();
+
+        // Not by DisposeAsync, which many applications do not call.
+        using var services = Services(("Replicas:1_1", replica.Address.Split('@')[1]), ("Timeout", "00:00:30"), ("Read", "quorum"))
+            .AddLogging(logging => logging.AddProvider(log))
+            .AddHealthChecks().AddPaxi().Services
+            .BuildServiceProvider();
+        await services.GetRequiredService<IPaxiClient>().SetAsync("k", "v");
+        Assert.Equal("v", await replica.Client.GetStringAsync("k"));
+        await UntilAsync(services, HealthStatus.Healthy);
+
+        await replica.DisposeAsync();
+        var report = await UntilAsync(services, HealthStatus.Unhealthy);
+        Assert.StartsWith("a read was not done", report.Entries["paxi"].Description, StringComparison.Ordinal);
+        Assert.NotEmpty(await log.Line.WaitAsync(Patience));
+    }
+
+    [Theory]
+    [InlineData("Host", "127.0.0.1", "either File or Replicas")]
+    [InlineData("Replicas:one", "127.0.0.1:1", "'one' is no id of a replica")]
+    [InlineData("Replicas:1.1", "127.0.0.1", "HOST:PORT")]
+    [InlineData("Replicas:1.1", "127.0.0.1:1\"}", "HOST:PORT")]
+    [InlineData("File", "missing.hocon", "missing.hocon")]
+    public void Wrong_replicas_are_named_at_the_start(string key, string value, string message) =>
+        Assert.Contains(message, Assert.Throws<OptionsValidationException>(() => Validate((key, value))).Message, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("First", "2.1", "First = 2.1: no such replica; it may be 1.1")]
+    [InlineData("Timeout", "5", "5 s are 00:00:05")]
+    [InlineData("Timout", "00:00:05", "'Timout'")]
+    [InlineData("Read", "fast", "Read")]
+    [InlineData("Read", "7", "read")]
+    public void Wrong_options_are_named_at_the_start(string key, string value, string message) => Assert.Contains(
+        message,
+        Assert.ThrowsAny<Exception>(() => Validate(("Replicas:1.1", "127.0.0.1:1"), (key, value))).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_hosted_replica_is_ready_when_it_knows_a_leader_and_its_client_may_be_taken_before_the_start()
+    {
+        var addresses = FreePorts.Take(3).Select((port, index) =>
+            KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();
+        using var first = Host(addresses, 0);
+        using var second = Host(addresses, 1);
+        var client = second.Services.GetRequiredService<IPaxiClient>();
+        var system = second.Services.GetRequiredService<ActorSystem>();
+        var paxi = PaxiExtension.Get(system);
+        Assert.NotNull(WireExtension.Get(system).Registry);
+        var ready = paxi.WhenReadyAsync();
+
+        await second.StartAsync().WaitAsync(Patience);
+        Assert.Contains("leader none", await paxi.WhyNotReadyAsync(), StringComparison.Ordinal);
+        await UntilAsync(second.Services, HealthStatus.Unhealthy);
+        Assert.False(ready.IsCompleted);
+
+        await first.StartAsync().WaitAsync(Patience);
+        await ready.WaitAsync(Patience);
+        await UntilAsync(second.Services, HealthStatus.Healthy);
+        Assert.Null(await client.SetAsync("k", "v"));
+
+        await Task.WhenAll(first.StopAsync(), second.StopAsync()).WaitAsync(Patience);
+        await system.WhenTerminated.WaitAsync(Patience);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => paxi.WhenReadyAsync());
+    }
+
+    [Fact]
+    public async Task Each_command_has_a_span_below_that_of_its_caller_and_a_duration()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"));
+        using var request = new Activity("request").Start();
+        var spans = new ConcurrentQueue<Activity>();
+        var measured = new ConcurrentQueue<string>();
+        using var tracing = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == ClientTelemetry.Name,
+            Sample = (ref ActivityCreationOptions<ActivityContext> span) =>
+                span.TraceId == request.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(tracing);
+        using var metering = new MeterListener();
+        metering.InstrumentPublished = (instrument, listener) =>
+        {
+            if (instrument is { Meter.Name: ClientTelemetry.Name, Name: "db.client.operation.duration" })
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        metering.SetMeasurementEventCallback<double>((_, _, tags, _) =>
+        {
+            // Clients of other tests are measured too.
+            if (Activity.Current?.TraceId == request.TraceId)
+            {
+                measured.Enqueue(string.Join(' ', tags.ToArray().Select(tag => tag.Value)));
+            }
+        });
+        metering.Start();
+
+        await replica.Client.SetAsync("k", "v");
+        await replica.Client.SendAsync(new Get(""));
+
+        Assert.Same(request, Activity.Current);
+        Assert.Equal(["paxi set", "paxi get failed"], measured);
+        Assert.Equal(
+            [("set", request.SpanId, ActivityStatusCode.Unset), ("get", request.SpanId, ActivityStatusCode.Error)],
+            spans.Select(span => (span.DisplayName, span.ParentSpanId, span.Status)));
+    }
+
+    private static IServiceCollection Services(params (string Key, string Value)[] settings) => new ServiceCollection().AddPaxiClient(
+        new ConfigurationBuilder().AddInMemoryCollection(settings.Select(pair => KeyValuePair.Create(pair.Key, (string?)pair.Value))).Build());
+
+    private static void Validate(params (string Key, string Value)[] settings)
+    {
+        using var services = Services(settings).BuildServiceProvider();
+        services.GetRequiredService<IStartupValidator>().Validate();
+    }
+
+    private static IHost Host(KeyValuePair<ReplicaId, Address>[] addresses, int index) => new HostBuilder().ConfigureServices(services => services
+        .AddAkka("shop", akka => akka
+            .AddHocon(CounterHosts.Remoting(addresses[index].Value.Port!.Value), HoconAddMode.Prepend)
+            .WithPaxi(new PaxiOptions
+            {
+                Self = addresses[index].Key,
+                Addresses = addresses,
+                Protocol = ProtocolList.Find("paxos"),
+                Settings = ConfigurationFactory.ParseString("journal = memory, client.timeout = 60s"),
+            }))
+        .AddPaxiClient()
+        .AddHealthChecks().AddPaxiReplica()).Build();
+
+    /// <summary>A check gives up after seconds, which a busy machine may need.</summary>
+    private static async Task<HealthReport> UntilAsync(IServiceProvider services, HealthStatus status)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        while (true)
+        {
+            var report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync(patience.Token);
+            if (report.Status == status)
+            {
+                return report;
+            }
+        }
+    }
+
+    /// <summary>Keeps the first warning of an actor system.</summary>
+    private sealed class FirstLine : ILoggerProvider, ILogger
+    {
+        private readonly TaskCompletionSource<string> _line = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<string> Line => _line.Task;
+
+        public ILogger CreateLogger(string categoryName) =>
+            categoryName.StartsWith("Akka", StringComparison.Ordinal) ? this : Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            _line.TrySetResult(formatter(state, exception));
+
+        public void Dispose()
+        {
+        }
+    }
+}
