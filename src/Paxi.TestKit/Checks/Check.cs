@@ -117,8 +117,10 @@ public abstract class Check
 
     internal void Attach(CheckSuite suite) => _suite = suite;
 
-    protected void Violate(string message) =>
-        (_suite ?? throw new InvalidOperationException($"the check {Name} belongs to no suite")).Report(Name, Source, message);
+    protected void Violate(string message) => Violate(Name, Source, message);
+
+    private protected void Violate(string name, string source, string message) =>
+        (_suite ?? throw new InvalidOperationException($"the check {Name} belongs to no suite")).Report(name, source, message);
 
     /// <summary>The log in a message: nothing where there is only one.</summary>
     protected static string In(string log) => log.Length == 0 ? "" : $" of {log}";

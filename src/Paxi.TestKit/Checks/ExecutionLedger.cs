@@ -55,6 +55,9 @@ public sealed class ExecutionLedger
     /// <summary>Called with the digest of each command of a slot that is executed for the first time, in order.</summary>
     public event Action<UInt128>? TookEffectFirst;
 
+    /// <summary>The same with the command's bytes.</summary>
+    internal event Action<UInt128, byte[]>? ExecutedFirst;
+
     /// <summary>Called when a replica starts anew: it makes a state machine.</summary>
     public event Action<ReplicaId>? Restarted;
 
@@ -176,8 +179,17 @@ public sealed class ExecutionLedger
     private void TakeEffectFirst(IStateMachine reference, PendingEffect effect)
     {
         _discarded.ResetWrittenCount();
-        reference.Execute(effect.Body, _discarded);
+        try
+        {
+            reference.Execute(effect.Body, _discarded);
+        }
+        catch (InvalidCommandException)
+        {
+            // That of one log lacks the objects that moved there. Elsewhere the states differ in the end.
+        }
+
         TookEffectFirst?.Invoke(effect.Digest);
+        ExecutedFirst?.Invoke(effect.Digest, effect.Body);
     }
 
     private void NoteHalves(PendingEffect effect, string log, bool isNew)

@@ -51,7 +51,7 @@ public sealed class InstanceBook(IStateMachine machine)
         {
             foreach (var (otherBody, isOtherRead) in other.Commands)
             {
-                if (!(writesOnly ? isRead || isOtherRead : isRead && isOtherRead) && machine.Conflicts(body, otherBody))
+                if (!(writesOnly ? isRead || isOtherRead : isRead && isOtherRead) && machine.Conflicts(body, otherBody) && !AreApart(body, otherBody))
                 {
                     return true;
                 }
@@ -59,6 +59,23 @@ public sealed class InstanceBook(IStateMachine machine)
         }
 
         return false;
+    }
+
+    /// <summary>Commands about different objects commute, also where a cautious state machine says that they may not.</summary>
+    private bool AreApart(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
+    {
+        List<ObjectKey> ones = [], others = [];
+        try
+        {
+            (machine as IObjectStateMachine)?.ListObjects(one, ones);
+            (machine as IObjectStateMachine)?.ListObjects(other, others);
+        }
+        catch (InvalidCommandException)
+        {
+            return false;
+        }
+
+        return ones.Count > 0 && others.Count > 0 && !ones.Exists(others.Contains);
     }
 
     private IEnumerable<CommittedInstance> BeyondPrefixes(InstanceSet set)

@@ -88,13 +88,15 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         return [.. keys.Select(key => key.ToString())];
     }
 
-    public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => Objects.ListObjects(command, objects);
+    /// <summary>Protocols that can do without objects treat a command whose objects are not told as one of a machine that has none.</summary>
+    public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
+        (Inner as IObjectStateMachine ?? throw new InvalidCommandException($"{Inner.GetType().Name} has no objects")).ListObjects(command, objects);
 
     public bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Objects.TryOverwrite(command, result);
 
     public bool Removes(ReadOnlySpan<byte> command) => Objects.Removes(command);
 
-    public void OrderEachObject() => Objects.OrderEachObject();
+    public void OrderEachObject() => (Inner as IObjectStateMachine)?.OrderEachObject();
 
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state)
     {

@@ -17,6 +17,7 @@ public sealed class StoreModel
 {
     private readonly Dictionary<UInt128, Operation> _issued = [];
     private readonly HashSet<(string Key, string Value)> _values = [];
+    private readonly HashSet<UInt128> _others = [];
     private readonly HashSet<string> _deleted = [];
     private readonly Dictionary<string, Versions> _keys = [];
     private readonly Dictionary<UInt128, List<IReadOnlyList<ModelResult>>> _results = [];
@@ -41,6 +42,9 @@ public sealed class StoreModel
         }
     }
 
+    /// <summary>A client is about to issue a command that is none of the store's.</summary>
+    internal void IssueOther(UInt128 body) => _others.Add(body);
+
     /// <summary>Whether a client ever issued a write of that value to that key.</summary>
     public bool WasIssued(string key, string value) => _values.Contains((key, value));
 
@@ -52,7 +56,7 @@ public sealed class StoreModel
     {
         if (!_issued.TryGetValue(body, out var operation))
         {
-            Strangers++;
+            Strangers += _others.Contains(body) ? 0 : 1;
             return;
         }
 

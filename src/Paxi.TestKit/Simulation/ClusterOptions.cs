@@ -32,6 +32,9 @@ public sealed record ClusterOptions
     /// <summary>Makes the state machine; null takes the key-value store.</summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
+    /// <inheritdoc cref="RunOptions.Invariant"/>
+    public Func<IStateMachine, string?>? Invariant { get; init; }
+
     /// <summary>Runs what is ready on one machine in a random order.</summary>
     public bool ShufflesReadyWork { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Paxi.Actors.StateMachines;
 using Paxi.TestKit.Linearizability;
 
 namespace Paxi.TestKit.Simulation;
@@ -55,6 +56,18 @@ public sealed record RunOptions
 
     public FaultChoice Faults { get; init; } = FaultChoice.Swarm;
 
+    /// <summary>Makes an empty state machine of one's own, which needs <see cref="Commands"/>; null for the key-value store.</summary>
+    public Func<IStateMachine>? StateMachine { get; init; }
+
+    /// <summary>Draws the next command of a client for <see cref="StateMachine"/>, from that generator and nothing else.</summary>
+    public Func<Random, ReadOnlyMemory<byte>>? Commands { get; init; }
+
+    /// <summary>
+    /// What is wrong with a state, in one line; null when nothing is. Asked after each command that takes effect, with a
+    /// state machine that has executed all of them in the decided order, and must not change it.
+    /// </summary>
+    public Func<IStateMachine, string?>? Invariant { get; init; }
+
     /// <summary>Messages go through the real serializers.</summary>
     public bool Serializes { get; init; } = true;
 
@@ -93,7 +106,9 @@ public sealed record RunOptions
         Check("--zones times --nodes", Zones * Nodes, 1, 25);
         Check("--ops", Operations, 1, 1_000_000);
         Check("--clients", Clients, 1, 256);
-        return this;
+        return (StateMachine is null) == (Commands is null) && (Invariant is null || StateMachine is not null)
+            ? this
+            : throw new ArgumentException($"{nameof(StateMachine)} and {nameof(Commands)} go together, and {nameof(Invariant)} needs them");
     }
 
     private static void Check(string name, int value, int least, int most)

@@ -71,7 +71,12 @@ public sealed class SimulatedClient
                 _cluster.Order.Issue(recorded, body);
             }
         }
+        else
+        {
+            _cluster.Model.IssueOther(body);
+        }
 
+        var ended = _cluster.OwnMachine?.Begin(_body.ToArray(), isAnswerJudged: command is Invoke && mode != ReadMode.Any);
         _cluster.World.Adopt();
         Actor.Tell(command, new ReplyPort(_system, message =>
         {
@@ -82,6 +87,7 @@ public sealed class SimulatedClient
 
             var reply = (Reply)message;
             End(issued, token, mode, body, reply);
+            ended?.Invoke(reply);
             if (command is GetSiblings read && reply.Siblings is { } siblings)
             {
                 _cluster.Siblings.Read(read.Key, [.. siblings.Values.Select(HistoryCommands.Text)], siblings.Context);

@@ -59,6 +59,12 @@ public sealed class SimulatedCluster : IDisposable
         _registry = WireRegistry.Of(protocol);
         Ledger = new ExecutionLedger(_stateMachine) { Histories = protocol.Promises.MovesObjects ? new ObjectHistoryCheck() : null };
         Ledger.TookEffectFirst += Model.Apply;
+        if (_options.StateMachine is { } own && protocol.Promises is { Linearizable: true, Order: not CommandOrder.None })
+        {
+            OwnMachine = new OwnMachineCheck(own(), _options.Invariant);
+            Ledger.ExecutedFirst += OwnMachine.Apply;
+        }
+
         Ledger.TookEffectFirst += body => Order.TakeEffect(body, World.NowTicks * TimeSpan.NanosecondsPerTick);
         Checks = new CheckSuite(MakeChecks(), () => World.Now);
         Ledger.Restarted += Checks.Restarted;
@@ -117,6 +123,9 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Whether versions survive; it is told of them where the protocol promises siblings.</summary>
     public SiblingsCheck Siblings { get; }
+
+    /// <summary>Judges a state machine that the options name, where the protocol orders its commands; else null.</summary>
+    internal OwnMachineCheck? OwnMachine { get; }
 
     /// <summary>What happened so far.</summary>
     public Coverage Coverage { get; } = new();
@@ -391,6 +400,7 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         checks = Ledger.Histories is { } histories ? [.. checks, histories] : checks;
+        checks = OwnMachine is { } own ? [.. checks, own] : checks;
         return _options.MoreChecks is { } more ? [.. checks, .. more()] : checks;
     }
 

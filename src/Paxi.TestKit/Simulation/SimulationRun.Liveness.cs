@@ -35,11 +35,7 @@ public sealed partial class SimulationRun
         var patience = _options.LivenessBound + _workload.Timeout + LongWay;
         if (!Reach(AreClientsDone, patience, () => "clients still wait for the end of their operations")
             || !RemoveSomebody()
-            || !WriteEverywhere()
-            || !HoldAlike()
-            || !CopiesAgree()
-            || !ReadEverything()
-            || !ReadEverywhere()
+            || !(_workload.Own is { } own ? InvokeEverywhere(own) : StoreServes())
             || !Reach(() => !_cluster.Epochs.Newest.IsJoint, _options.LivenessBound, () => $"the members are still being changed: {_cluster.Epochs.Newest}")
             || !Reach(() => _cluster.HasConverged(_broken), _options.LivenessBound, () => "the replicas have not executed the same slots")
             || !AnswerAlike())
@@ -64,6 +60,8 @@ public sealed partial class SimulationRun
             Advance(static () => false, s_rejoined);
         }
     }
+
+    private bool StoreServes() => WriteEverywhere() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
 
     private bool RemoveSomebody()
     {

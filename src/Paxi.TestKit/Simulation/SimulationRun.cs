@@ -57,7 +57,7 @@ public sealed partial class SimulationRun : IDisposable
         var random = new SeededRandom(options.Seed);
         _plan = options.Plan ?? DrawPlan(protocol, options);
         var workload = Workload.Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, options.Zones);
-        _workload = _plan.Conditions.IsFar ? workload.OverLongLinks() : workload;
+        _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with { Own = OwnCommands(protocol, options, _plan) };
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
         _cluster = new SimulatedCluster(protocol, new ClusterOptions
         {
@@ -71,6 +71,8 @@ public sealed partial class SimulationRun : IDisposable
             Disk = new DiskOptions { WriteDelay = _plan.Conditions.DiskDelay },
             ShufflesReadyWork = _plan.Conditions.ShufflesReadyWork,
             Trace = options.Trace,
+            StateMachine = options.StateMachine,
+            Invariant = options.Invariant,
             MoreChecks = steps is null ? null : () => [steps],
         });
         steps?.Describe(_cluster, options, _workload);

@@ -63,6 +63,9 @@ public sealed record Workload
     /// <summary>After this time it asks another replica.</summary>
     public required TimeSpan Retry { get; init; }
 
+    /// <summary>Draws the commands of a state machine of one's own, in the place of those of the key-value store.</summary>
+    internal Func<Random, Invoke>? Own { get; init; }
+
     /// <summary>The same, but clients ask again no sooner than by the default: with less than a round trip each command would go to every replica.</summary>
     internal Workload OverLongLinks() => this with { Retry = TimeSpan.FromMilliseconds(500) };
 
@@ -96,9 +99,11 @@ public sealed record Workload
         };
     }
 
+    private string Mix => Own is not null ? $"of its own state machine, reads {string.Join('/', ReadModes)}" : string.Create(CultureInfo.InvariantCulture,
+        $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, {Swaps} % compare-and-sets, {Transactions} % transactions");
+
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"{Operations} operations of {Clients} clients in {Actors} sessions on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, "
-        + $"{Swaps} % compare-and-sets, {Transactions} % transactions; think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
+        $"{Operations} operations of {Clients} clients in {Actors} sessions {Mix}; think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
         + $"{(Contexts > 0 ? $"{Contexts} % with siblings and contexts, " : "")}"
         + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}");
 }
@@ -210,6 +215,11 @@ internal sealed class WorkloadClient
 
     private Command Next()
     {
+        if (_workload.Own is { } own)
+        {
+            return own(_random) with { Mode = _workload.ReadModes[_random.Next(_workload.ReadModes.Length)] };
+        }
+
         var kind = _random.Next(100);
         if ((kind -= _workload.Reads) < 0)
         {

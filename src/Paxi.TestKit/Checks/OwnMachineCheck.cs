@@ -1,0 +1,135 @@
+using System.Buffers;
+using System.Text;
+using Paxi.Actors.Clients;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.TestKit.Checks;
+
+/// <summary>
+/// Judges a state machine of the user's by one more of its kind, which executes each command when it first takes effect
+/// anywhere, and never crashes. A client's answer is one that this one gives while the command is under way; no command
+/// takes effect more often than it was sent and has not failed; the invariant holds after each.
+/// </summary>
+/// <param name="reference">Empty.</param>
+/// <param name="invariant">What is wrong with a state; null when nothing is.</param>
+internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachine, string?>? invariant) : Check
+{
+    private const string Invariant = "invariant";
+    private const int MostShownBytes = 80;
+
+    /// <summary>By the digest of a command: how often it may still take effect.</summary>
+    private readonly Dictionary<UInt128, int> _allowed = [];
+    private readonly List<Call> _open = [];
+    private readonly ArrayBufferWriter<byte> _result = new();
+
+    public override string Name => "answers of the state machine";
+
+    public override string Source => "Schneider, Implementing Fault-Tolerant Services (1990), section 2";
+
+    /// <summary>A client sends the command.</summary>
+    /// <param name="body">The command as the state machine gets it.</param>
+    /// <param name="isAnswerJudged">False where the reply has not the bytes of the result, or may be stale.</param>
+    /// <returns>To be told how it ended.</returns>
+    public Action<Reply> Begin(ReadOnlyMemory<byte> body, bool isAnswerJudged)
+    {
+        var call = new Call(body, reference.IsReadOnly(body.Span));
+        if (call.IsRead)
+        {
+            call.Results.Add(Run(body.Span));
+        }
+        else
+        {
+            _allowed[call.Digest] = _allowed.GetValueOrDefault(call.Digest) + 1;
+        }
+
+        _open.Add(call);
+        return reply => End(call, reply, isAnswerJudged);
+    }
+
+    /// <summary>The command takes effect for the first time.</summary>
+    public void Apply(UInt128 digest, byte[] body)
+    {
+        var result = Run(body);
+        if (result is null)
+        {
+            Violate($"{Show(body)} takes effect on a replica, and is refused after the same commands elsewhere: "
+                + "execution must depend on the state and the command alone");
+        }
+
+        Spend(digest, body);
+        foreach (var call in _open.Where(call => call.IsRead || call.Digest == digest))
+        {
+            call.Results.Add(call.IsRead ? Run(call.Body.Span) : result);
+        }
+
+        if (invariant?.Invoke(reference) is { } wrong)
+        {
+            Violate(Invariant, "the state machine's own", $"after {Show(body)}: {wrong}");
+        }
+    }
+
+    private void End(Call call, Reply reply, bool isAnswerJudged)
+    {
+        _open.Remove(call);
+        if (reply.Outcome == Outcome.Failed && !call.IsRead)
+        {
+            Spend(call.Digest, call.Body.Span);
+        }
+
+        var answer = reply.Value ?? default;
+        if (isAnswerJudged && reply.Outcome == Outcome.Done
+            && !call.Results.Exists(result => result?.AsSpan().SequenceEqual(answer.Span) == true))
+        {
+            Violate($"{Show(call.Body.Span)} was answered with {Show(answer.Span)}; " + call.Results switch
+            {
+                [] => "no replica has executed it",
+                [.., null] => "the decided order refuses it",
+                [.., var last] => $"the decided order gives {Show(last)}",
+            });
+        }
+    }
+
+    private void Spend(UInt128 digest, ReadOnlySpan<byte> body)
+    {
+        if ((_allowed[digest] = _allowed.GetValueOrDefault(digest) - 1) < 0)
+        {
+            Violate($"{Show(body)} takes effect more often than it was sent and has not failed");
+        }
+    }
+
+    /// <summary>Null when the command is refused.</summary>
+    private byte[]? Run(ReadOnlySpan<byte> body)
+    {
+        _result.ResetWrittenCount();
+        try
+        {
+            reference.Execute(body, _result);
+            return _result.WrittenSpan.ToArray();
+        }
+        catch (InvalidCommandException)
+        {
+            return null;
+        }
+    }
+
+    private static string Show(ReadOnlySpan<byte> bytes)
+    {
+        var shown = bytes[..Math.Min(bytes.Length, MostShownBytes)];
+        var rest = shown.Length < bytes.Length ? "…" : "";
+        return shown.ContainsAnyExceptInRange((byte)' ', (byte)'~')
+            ? $"0x{Convert.ToHexStringLower(shown)}{rest}"
+            : $"'{Encoding.ASCII.GetString(shown)}{rest}'";
+    }
+
+    private sealed class Call(ReadOnlyMemory<byte> body, bool isRead)
+    {
+        public ReadOnlyMemory<byte> Body => body;
+
+        public UInt128 Digest { get; } = BatchView.DigestOf(body.Span);
+
+        public bool IsRead => isRead;
+
+        /// <summary>What it may be answered with.</summary>
+        public List<byte[]?> Results { get; } = [];
+    }
+}

@@ -1,0 +1,50 @@
+using Akka.Configuration;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>Runs of a state machine of one's own.</summary>
+public sealed partial class SimulationRun
+{
+    /// <summary>Draws the commands; null where the run is one of the key-value store.</summary>
+    /// <exception cref="ArgumentException">The protocol cannot replicate that state machine.</exception>
+    private static Func<Random, Invoke>? OwnCommands(IProtocol protocol, RunOptions options, FaultPlan plan)
+    {
+        if (options is not { StateMachine: { } make, Commands: { } draw })
+        {
+            return null;
+        }
+
+        if (protocol.Promises is not { Linearizable: true, Order: not CommandOrder.None })
+        {
+            throw new ArgumentException(
+                $"algorithm = {protocol.Name} promises no order of commands, by which a state machine is judged; paxos does");
+        }
+
+        var settings = Reference.Section(ConfigurationFactory.ParseString(plan.Settings));
+        var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(options.Zones, options.Nodes)], settings);
+        ProtocolCheck.Run(protocol, quorums.Members[0], quorums, settings, make);
+        var machine = make();
+        return random => draw(random) is { IsEmpty: false } body
+            ? new Invoke(body, machine.IsReadOnly(body.Span))
+            : throw new ArgumentException($"{nameof(RunOptions.Commands)} drew a command of no bytes");
+    }
+
+    /// <summary>A state machine may refuse most commands by its state, so each replica gets new ones until one is done.</summary>
+    private bool InvokeEverywhere(Func<Random, Invoke> draw)
+    {
+        var random = new SeededRandom(_options.Seed).Fork("late commands");
+        var missing = Whole.ToHashSet();
+        string? refusal = null;
+        foreach (var replica in Whole)
+        {
+            SendUntilDone(LateClient([replica]), () => draw(random), () => missing.Remove(replica), why => refusal = why);
+        }
+
+        return Reach(
+            () => missing.Count == 0, _options.LivenessBound,
+            () => $"no command was done at {string.Join(", ", missing.Order())} ({refusal})");
+    }
+}
