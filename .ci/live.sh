@@ -36,34 +36,6 @@ show_if_failed() { # show_if_failed FAILED-BEFORE LOG...
   tail -n 30 "$@"
 }
 
-# The README's first C# example, in a project that lies elsewhere and names Paxi.Protocols alone: it gets the packages as a stranger's does, without the versions
-# that are pinned here.
-client_elsewhere() { # client_elsewhere FOLDER CONFIG
-  mkdir -p "$1"
-  cat >"$1/Client.csproj" <<END
-<Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup>
-    <OutputType>Exe</OutputType>
-    <TargetFramework>net10.0</TargetFramework>
-    <ImplicitUsings>enable</ImplicitUsings>
-    <Nullable>enable</Nullable>
-  </PropertyGroup>
-  <ItemGroup>
-    <ProjectReference Include="$PWD/src/Paxi.Protocols/Paxi.Protocols.csproj" />
-  </ItemGroup>
-</Project>
-END
-  {
-    echo 'using Paxi.Actors.Clients;'
-    echo 'using Paxi.Actors.Configuration;'
-    echo 'var file = args[0];'
-    awk '/^```csharp/ { inside = 1; next } /^```/ && inside { exit } inside' README.md
-    echo 'Console.WriteLine(value);'
-  } >"$1/Program.cs"
-  timeout 180 dotnet build "$1" -c Release -warnaserror -v quiet || return 1
-  [ "$(timeout 60 dotnet "$1/bin/Release/net10.0/Client.dll" "$2")" = world ]
-}
-
 live_up() {
   local run before=$failed
   run=$(readme 'dotnet run .* -- up')
@@ -80,8 +52,6 @@ live_up() {
   count "paxi consensus" $?
   timeout 30 dotnet $paxi status
   count "paxi status" $?
-  client_elsewhere "$scratch/elsewhere" cluster.hocon
-  count "a client in a project elsewhere" $?
   kill -INT -- "-$up"
   wait_for 20 ended "$up"
   count "up: ends on Ctrl-C" $?

@@ -16,13 +16,15 @@ build_released() { # build_released FOLDER [COMMIT [env SETTING...]]: builds pax
   released=$folder/src/Paxi.Node/bin/Release/net10.0/paxi.dll
 }
 
+is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
+
 free_ports() { # free_ports COUNT: below those that the kernel gives to outgoing connections
   local port
   declare -A taken=()
   while [ ${#taken[@]} -lt "$1" ]; do
     port=$((15000 + RANDOM % 17000))
     [ -n "${taken[$port]:-}" ] && continue
-    (exec 3<>"/dev/tcp/127.0.0.1/$port") 2>/dev/null || { taken[$port]=1; echo "$port"; }
+    is_free "$port" && { taken[$port]=1; echo "$port"; }
   done
 }
 

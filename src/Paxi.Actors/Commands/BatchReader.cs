@@ -5,7 +5,7 @@ namespace Paxi.Actors.Commands;
 
 /// <summary>
 /// Walks a batch: <see cref="NextBlock"/>, then <see cref="NextCommand"/> until it is false, and so on. The batch must be well formed; what
-/// comes from outside is checked once, by <see cref="TryValidate"/>.
+/// comes from outside is checked once, by <c>TryValidate</c>.
 /// </summary>
 public ref struct BatchReader(Batch batch)
 {

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Sees each step that safety rests on, at the moment when it counts (after the sync, before the answer). Called on the role's thread; must not change anything.
-/// <paramref name="log"/> names the log: "" where the protocol has one log, else the object or group.
+/// <c>log</c> names the log: "" where the protocol has one log, else the object or group.
 /// </summary>
 public interface IReplicaObserver
 {

@@ -30,7 +30,7 @@ internal sealed class Search
     private long _reportedBytes;
     private bool _begun;
 
-    /// <summary>Prepares the search of a problem; <see cref="Run"/> runs it, once.</summary>
+    /// <summary>Prepares the search of a problem; <see cref="Run()"/> runs it, once.</summary>
     public Search(Problem problem, SearchBudget budget)
     {
         _problem = problem;

@@ -1,16 +1,19 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Remote.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
+using Paxi.Protocols;
 using Paxi.TestKit;
 using Xunit;
 
 namespace Paxi.Node.Tests.Samples;
 
-/// <summary>The README's embedded replicas, as they stand there, under a first real load.</summary>
+/// <summary>Replicas that are embedded as in the README, under a first real load.</summary>
 public sealed class ReadmeLoadTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -23,7 +26,7 @@ public sealed class ReadmeLoadTests
         KeyValuePair<ReplicaId, Address>[] addresses = [.. ids.Select(
             (id, index) => KeyValuePair.Create(id, new Address("akka.tcp", "paxi", "127.0.0.1", ports[index])))];
         var settings = ConfigurationFactory.ParseString("journal = memory");
-        var hosts = ids.Select((id, index) => ReadmeSamples.Build(id, addresses, ports[index], settings)).ToArray();
+        var hosts = ids.Select((id, index) => Build(id, addresses, ports[index], settings)).ToArray();
         try
         {
             await Task.WhenAll(hosts.Select(host => host.StartAsync())).WaitAsync(Patience);
@@ -46,5 +49,14 @@ public sealed class ReadmeLoadTests
             await Task.WhenAll(hosts.Select(host => host.StopAsync())).WaitAsync(Patience);
             Array.ForEach(hosts, host => host.Dispose());
         }
+    }
+
+    private static IHost Build(ReplicaId self, IReadOnlyList<KeyValuePair<ReplicaId, Address>> addresses, int port, Config settings)
+    {
+        var builder = Host.CreateApplicationBuilder();
+        builder.Services.AddAkka("paxi", akka => akka
+            .WithRemoting("127.0.0.1", port)
+            .WithPaxi(new PaxiOptions { Self = self, Addresses = addresses, Protocol = ProtocolList.Find("paxos"), Settings = settings }));
+        return builder.Build();
     }
 }

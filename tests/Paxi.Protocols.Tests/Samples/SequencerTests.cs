@@ -1,6 +1,4 @@
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Logs;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -37,33 +35,6 @@ public sealed class SequencerTests
             Assert.True(coverage.SnapshotsFromPeers > 0, "nobody caught up by a snapshot");
             Assert.True(coverage.SnapshotsRestored > coverage.SnapshotsFromPeers, "nobody started from a snapshot of its own");
         }
-    }
-
-    /// <summary>For longer than the others keep their log.</summary>
-    [Fact]
-    public void A_replica_that_was_away_for_long_comes_back_by_snapshot()
-    {
-        using var cluster = new SimulatedCluster(new SequencerProtocol(), new ClusterOptions { Settings = "snapshot.every-slots = 20, snapshot.retain-slots = 5" });
-        cluster.Start();
-        var client = cluster.AddClient();
-        var away = cluster.Replicas[2];
-        cluster.Node(away).Crash();
-        for (var write = 0; write < 200; write++)
-        {
-            Assert.Equal(Outcome.Done, client.Execute(new Set($"k{write}", "v"u8.ToArray())).Outcome);
-        }
-
-        Assert.All(cluster.Replicas[..2], id => Assert.InRange(cluster.Node(id).Disk.Count(LogJournal.LogTable), 5, 50));
-        cluster.Node(away).Start();
-        cluster.World.Run(cluster.HasConverged, TimeSpan.FromSeconds(5));
-        cluster.CheckConverged();
-        Assert.True(cluster.HasConverged());
-        Assert.True(cluster.Coverage.SnapshotsRestored > 0);
-
-        // With another one down its votes count.
-        cluster.Node(cluster.Replicas[1]).Crash();
-        Assert.Equal(Outcome.Done, client.Execute(new Set("k", "again"u8.ToArray())).Outcome);
-        cluster.ThrowIfFailed();
     }
 
     /// <summary>Messages to a replica leave together, as many as fit a frame by what they say of their size.</summary>

@@ -1,0 +1,114 @@
+# Every way to install, as docs/dotnet.md has them, in empty folders outside of the checkout; then the samples run.
+
+installed() { # installed FOLDER [env SETTING...]
+  local folder=$1 before=$failed ports index way version
+  echo "----- packages, tools and samples elsewhere, after $SECONDS s"
+  # Packages of Paxi come from this build, never from a cache; the others are taken from the one that there is.
+  local cache=${NUGET_PACKAGES:-$HOME/.nuget/packages}
+  local elsewhere=("${@:2}" "NUGET_PACKAGES=$folder/cache" "NUGET_FALLBACK_PACKAGES=$cache" timeout 300)
+  local log=$folder/log checkout=$PWD
+  mkdir -p "$folder"
+  cp global.json "$folder"
+  echo "<configuration><packageSources><add key=\"paxi\" value=\"feed\" /></packageSources></configuration>" >"$folder/nuget.config"
+
+  timeout 300 dotnet pack -c Release --no-build -warnaserror -o "$folder/feed" >"$log" 2>&1
+  count "dotnet pack" $?
+  version=$(dotnet msbuild src/Paxi.Actors -t:MinVer -getProperty:PackageVersion)
+  (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
+  count "the tools are installed" $?
+
+  ports=($(free_ports 5))
+  for index in 1 2 3; do
+    echo "paxi.address.\"1.$index\" = \"akka.tcp://paxi@127.0.0.1:${ports[$index]}\""
+  done >"$folder/cluster.hocon"
+  start "$folder/up.log" "${brief[@]}" "$folder/tools/paxi" up --config "$folder/cluster.hocon" --data "$folder/data"
+  local up=$group
+
+  git clone -q . "$folder/clone"
+  for way in package reference; do
+    (cd "$folder" && samples "$way") >>"$log" 2>&1
+    count "the samples are built, by $way" $?
+    run_samples "$folder/$way" "${ports[4]}" >>"$log" 2>&1
+    count "the samples run, by $way" $?
+  done
+  end "$up"
+
+  (cd "$folder" && "${elsewhere[@]}" tools/paxi-bench local --clients 2 --seconds 1 --warm-up 0 --check) >>"$log" 2>&1
+  count "the tool paxi-bench starts replicas and measures" $?
+  (cd "$folder" && template) >>"$log" 2>&1
+  count "a protocol from the template passes its tests" $?
+  show_if_failed "$before" "$log" "$folder/up.log"
+}
+
+tool() { "${elsewhere[@]}" dotnet tool install "$1" --version "$version" --tool-path tools; }
+
+pinned() { sed -nE "s/.*<PackageVersion Include=\"$1\" Version=\"([0-9.]+)\".*/\1/p; s/.*<$1>(.*)<.*/\1/p" "$checkout/Directory.Packages.props"; }
+
+sample() { # sample WAY NAME SDK PAXI-LIBRARY... [PACKAGE VERSION]...
+  local way=$1 name=$2 sdk=$3; shift 3
+  mkdir -p "$way/$name"
+  find "$checkout/samples/$name" -maxdepth 1 \( -name '*.cs' -o -name '*.json' \) -exec cp -t "$way/$name" {} +
+  {
+    echo "<Project Sdk=\"$sdk\"><PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework>"
+    echo "<ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable></PropertyGroup><ItemGroup>"
+    while [ $# -gt 0 ]; do
+      case $way,$1 in
+        package,Paxi.*) echo "<PackageReference Include=\"$1\" Version=\"$version\" />" ;;
+        reference,Paxi.*) echo "<ProjectReference Include=\"../../clone/src/$1/$1.csproj\" />" ;;
+        *) echo "<PackageReference Include=\"$1\" Version=\"$2\" />"; shift ;;
+      esac
+      shift
+    done
+    echo "</ItemGroup></Project>"
+  } >"$way/$name/$name.csproj"
+  echo "<Project Path=\"$name/$name.csproj\" />"
+}
+
+samples() { # samples package|reference
+  mkdir -p "$1"
+  {
+    echo "<Solution>"
+    sample "$1" Client Microsoft.NET.Sdk Paxi.Actors
+    sample "$1" Web Microsoft.NET.Sdk.Web Paxi.Actors
+    sample "$1" Bank Microsoft.NET.Sdk Paxi.Protocols Paxi.TestKit
+    sample "$1" Replica Microsoft.NET.Sdk Paxi.Protocols \
+      Akka.Remote.Hosting "$(pinned AkkaVersion)" Microsoft.Extensions.Hosting "$(pinned Microsoft.Extensions.Hosting)"
+    echo "</Solution>"
+  } >"$1/Samples.slnx"
+  # The analyzers have seen these sources in the checkout.
+  "${elsewhere[@]}" dotnet build "$1" -p:RunAnalyzers=false -warnaserror -v quiet
+}
+
+program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net10.0/$2.dll" "${@:3}"; } # program FOLDER NAME ARGUMENT...
+
+run_samples() { # run_samples FOLDER WEB-PORT
+  local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
+  [ "$(program "$1" Client "$folder/cluster.hocon" | tee -a "$log" | grep -cxE 'True world|Done')" = 2 ] || return 1
+  [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 6 ] || return 1
+
+  start "$1/web.log" "${brief[@]}" dotnet "$1/Web/bin/Debug/net10.0/Web.dll" --urls "$web" --Paxi:File "$folder/cluster.hocon"
+  started+=("$group")
+  first=$(free_ports 1)
+  until is_free $((first + 1)) && is_free $((first + 2)); do first=$(free_ports 1); done
+  for node in 1 2 3; do
+    start "$1/$node.log" env -C "$1" "${brief[@]}" dotnet Replica/bin/Debug/net10.0/Replica.dll --node $node --first-port "$first"
+    started+=("$group")
+  done
+  wait_for 60 curl_ -f "$web/ready" &&
+    [ "$(curl_ -X POST "$web/seats/$seat/ann")" = yours ] && [ "$(curl_ -X POST "$web/seats/$seat/bob")" = "taken by ann" ] &&
+    wait_for 90 agree "$1"/[123].log
+  status=$?
+  for group in "${started[@]}"; do end "$group"; done
+  [ $status -eq 0 ] || tail -n 8 "$1"/*.log
+  return $status
+}
+
+agree() { grep -h '^the first was' "$@" | uniq -c | grep -q '^ *3 '; }
+
+template() {
+  local hive=(--debug:custom-hive "$folder/hive")
+  dotnet new install feed/Paxi.Templates.*.nupkg "${hive[@]}" &&
+    dotnet new paxi-protocol --name Mencius "${hive[@]}" &&
+    grep -q '"mencius"' Mencius/MenciusProtocol.cs &&
+    "${elsewhere[@]}" dotnet test Mencius -c Release
+}

@@ -1,0 +1,29 @@
+using System.Text;
+using Banking;
+using Paxi.Protocols;
+using Paxi.TestKit;
+using Paxi.TestKit.Simulation;
+
+await using (var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"), () => new Bank()))
+{
+    var left = await replica.Client.InvokeAsync("transfer ann bob 30"u8.ToArray());
+    Console.WriteLine($"ann has {Encoding.UTF8.GetString(left.Span)}");
+}
+
+string[] accounts = ["ann", "bob", "cy"];
+for (var seed = 1UL; seed <= 5; seed++)
+{
+    var report = SimulationRun.Run(ProtocolList.Find("wpaxos"), new RunOptions
+    {
+        Seed = seed,
+        Zones = 3,
+        Nodes = 1,
+        Operations = 200,
+        StateMachine = () => new Bank(),
+        Commands = random => Encoding.UTF8.GetBytes(random.Next(3) == 0
+            ? $"balance {accounts[random.Next(3)]}"
+            : $"transfer {accounts[random.Next(3)]} {accounts[random.Next(3)]} {random.Next(1, 80)}"),
+        Invariant = state => ((Bank)state).Surplus == 0 ? null : "money was made or lost",
+    });
+    Console.WriteLine($"seed {seed}: {(report.Passed ? "passed" : report.Violation?.ToString() ?? report.Undecided)}");
+}

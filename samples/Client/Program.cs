@@ -1,0 +1,15 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+
+var settings = PaxiSettings.Load(args.FirstOrDefault() ?? "cluster.hocon", SettingsOverrides.None);
+await using var paxi = PaxiClient.Connect(settings);
+
+await paxi.SetAsync("42", "hello");
+var swap = await paxi.CompareAndSetAsync("42", expected: "hello", "world");
+await paxi.TransactAsync([new Get("42"), new Delete("43")]);             // at one instant
+Console.WriteLine($"{swap.Swapped} {await paxi.GetStringAsync("42")}");  // True world
+
+// Underneath is an actor, for the Ask pattern.
+var reply = await paxi.Actor.Ask<Reply>(new Set("42", "again"u8.ToArray()));
+Console.WriteLine(reply.Outcome);                                        // Done, Failed or Unknown
