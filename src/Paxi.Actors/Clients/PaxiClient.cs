@@ -135,7 +135,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     {
         try
         {
-            return ClientSettings.Create(settings.Section, [first, .. settings.Ids.Where(id => id != first)]);
+            return ClientSettings.Create(settings.Section, settings.IdsFrom(first));
         }
         catch (ArgumentException fault)
         {

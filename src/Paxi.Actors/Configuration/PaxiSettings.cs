@@ -50,6 +50,13 @@ public sealed record PaxiSettings
     /// <summary>Where nodes look for the cluster, in order. Only the first may found it, so all nodes must have the same list.</summary>
     public ImmutableArray<Address> Seeds => [.. Replicas.Select(replica => replica.Remote)];
 
+    /// <summary>
+    /// Whom a client asks, in turn: that replica, the others of its zone, then the rest. Where objects have owners, the
+    /// zone that is asked is where they go.
+    /// </summary>
+    public ImmutableArray<ReplicaId> IdsFrom(ReplicaId first) =>
+        [first, .. Ids.Where(id => id != first).OrderBy(id => id.Zone != first.Zone)];
+
     /// <summary>Reads and checks all that can be checked without knowing the protocol; nothing is started or written.</summary>
     /// <param name="configPath">The file; null for <see cref="DefaultFile"/>, which need not be there when the command line gives zones and nodes.</param>
     /// <exception cref="ConfigurationException">The one line to print.</exception>

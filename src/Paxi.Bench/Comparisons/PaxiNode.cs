@@ -33,7 +33,7 @@ internal sealed class PaxiNode : IEmbeddedNode
             .ParseString($"akka.remote.dot-netty.tcp.port = {address.Port}")
             .WithFallback(QuietConfiguration.Client(settings)));
         _transport = new AkkaTransport(_system, settings);
-        _client = ClientSettings.Create(settings.Section, [self, .. settings.Ids.Where(id => id != self)]);
+        _client = ClientSettings.Create(settings.Section, settings.IdsFrom(self));
         _observer = new LeadershipObserver(self);
         ReplicaHandle.Start(_system, new ReplicaStart
         {

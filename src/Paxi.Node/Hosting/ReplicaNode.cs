@@ -220,7 +220,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;
-        var client = Client(system, transport, "client", [_self.Id, .. settings.Ids.Where(id => id != _self.Id)], own);
+        var client = Client(system, transport, "client", settings.IdsFrom(_self.Id), own);
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);

@@ -274,6 +274,11 @@ public sealed class SettingsTests : ConfigurationFiles
     }
 
     [Fact]
+    public void A_client_turns_to_its_own_zone_first() => Assert.Equal(
+        "2.2 2.1 2.3 1.1 1.2 1.3 3.1 3.2 3.3",
+        string.Join(' ', PaxiSettings.Load(null, new SettingsOverrides { Zones = 3, Nodes = 3 }).IdsFrom(new ReplicaId(2, 2))));
+
+    [Fact]
     public void Every_file_in_the_repository_is_a_good_configuration()
     {
         SetVariable("HOST_A", "a");
