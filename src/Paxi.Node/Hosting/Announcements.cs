@@ -16,9 +16,10 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
     public void Starting()
     {
+        var zones = replicas.Select(replica => replica.Id.Zone).Distinct().Count();
         var who = IsSingle
             ? $"replica {replicas[0].Id} of {deployment.Quorums.Members.Length} at {replicas[0].Remote}"
-            : $"{replicas.Count} replicas in {replicas.Select(replica => replica.Id.Zone).Distinct().Count()} zones";
+            : $"{replicas.Count} replicas in {zones} {(zones == 1 ? "zone" : "zones")}";
         var journal = _settings.Journal == JournalKind.Memory
             ? "journal in memory: NOTHING SURVIVES THIS PROCESS"
             : $"journal in {(IsSingle ? NodeStores.DirectoryOf(_settings, replicas[0]) : _settings.DataDirectory)}";
