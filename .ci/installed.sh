@@ -1,9 +1,10 @@
 # Every way to install, as docs/dotnet.md has them, in empty folders outside of the checkout; then the samples run.
 
 installed() { # installed FOLDER [env SETTING...]
-  local folder=$1 before=$failed ports index way version
+  local folder=$1 before=$failed ports index way
   echo "----- packages, tools and samples elsewhere, after $SECONDS s"
-  # Packages of Paxi come from this build, never from a cache; the others are taken from the one that there is.
+  # Packages of Paxi get a version that no cache has, and go into none that stays.
+  local version=0.2.0-ci.$EPOCHSECONDS
   local cache=${NUGET_PACKAGES:-$HOME/.nuget/packages}
   local elsewhere=("${@:2}" "NUGET_PACKAGES=$folder/cache" "NUGET_FALLBACK_PACKAGES=$cache" timeout 300)
   local log=$folder/log checkout=$PWD
@@ -11,9 +12,8 @@ installed() { # installed FOLDER [env SETTING...]
   cp global.json "$folder"
   echo "<configuration><packageSources><add key=\"paxi\" value=\"feed\" /></packageSources></configuration>" >"$folder/nuget.config"
 
-  timeout 300 dotnet pack -c Release --no-build -warnaserror -o "$folder/feed" >"$log" 2>&1
+  timeout 300 dotnet pack -c Release --no-build -warnaserror "-p:MinVerVersionOverride=$version" -o "$folder/feed" >"$log" 2>&1
   count "dotnet pack" $?
-  version=$(dotnet msbuild src/Paxi.Actors -t:MinVer -getProperty:PackageVersion)
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
   count "the tools are installed" $?
 
@@ -21,9 +21,12 @@ installed() { # installed FOLDER [env SETTING...]
   for index in 1 2 3; do
     echo "paxi.address.\"1.$index\" = \"akka.tcp://paxi@127.0.0.1:${ports[$index]}\""
   done >"$folder/cluster.hocon"
+  # A machine that is busy with so many starts is no failure.
+  echo "paxi.client.timeout = 60s" >>"$folder/cluster.hocon"
   start "$folder/up.log" "${brief[@]}" "$folder/tools/paxi" up --config "$folder/cluster.hocon" --data "$folder/data"
   local up=$group
 
+  # What is committed, as a stranger gets it.
   git clone -q . "$folder/clone"
   for way in package reference; do
     (cd "$folder" && samples "$way") >>"$log" 2>&1
@@ -84,9 +87,10 @@ program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net10.0/$2.dll" "$
 run_samples() { # run_samples FOLDER WEB-PORT
   local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
   [ "$(program "$1" Client "$folder/cluster.hocon" | tee -a "$log" | grep -cxE 'True world|Done')" = 2 ] || return 1
-  [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 6 ] || return 1
+  [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 7 ] || return 1
 
-  start "$1/web.log" "${brief[@]}" dotnet "$1/Web/bin/Debug/net10.0/Web.dll" --urls "$web" --Paxi:File "$folder/cluster.hocon"
+  start "$1/web.log" env -C "$1/Web" "${brief[@]}" dotnet bin/Debug/net10.0/Web.dll --urls "$web" \
+    $(for node in 1 2 3; do echo "--Paxi:Replicas:1.$node=127.0.0.1:${ports[$node]}"; done)
   started+=("$group")
   first=$(free_ports 1)
   until is_free $((first + 1)) && is_free $((first + 2)); do first=$(free_ports 1); done

@@ -11,9 +11,9 @@ await using (var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("p
 }
 
 string[] accounts = ["ann", "bob", "cy"];
-for (var seed = 1UL; seed <= 5; seed++)
+for (var seed = 1UL; seed <= 6; seed++)
 {
-    var report = SimulationRun.Run(ProtocolList.Find("wpaxos"), new RunOptions
+    var report = SimulationRun.Run(ProtocolList.Find(seed % 2 == 0 ? "wpaxos" : "paxos"), new RunOptions
     {
         Seed = seed,
         Zones = 3,

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Protocols;
 
@@ -22,7 +23,16 @@ builder.Services.AddAkka("shop", akka => akka
 using var host = builder.Build();
 await host.StartAsync();
 var paxi = PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>());
-await paxi.WhenReadyAsync(host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
-var swap = await paxi.Client.CompareAndSetAsync("first", expected: null, $"{self}");
-Console.WriteLine($"the first was {swap.Previous ?? $"{self}"}");
+var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+try
+{
+    await paxi.WhenReadyAsync(stopping);
+    var swap = await paxi.Client.CompareAndSetAsync("first", expected: null, $"{self}", stopping);
+    Console.WriteLine($"the first was {swap.Previous ?? $"{self}"}");
+}
+catch (Exception fault) when (fault is PaxiException or OperationCanceledException)
+{
+    Console.WriteLine(fault.Message);
+}
+
 await host.WaitForShutdownAsync();

@@ -15,6 +15,7 @@ public sealed class ApiTests
     public void Public_types_and_members_remain(string name)
     {
         var assembly = Assembly.Load(name);
+        Assert.Equal(new Version(0, 1, 0, 0), assembly.GetName().Version);
         var released = Released.Group(Released.Read($"{name}.api.txt", () => Released.Write(ApiSurface.Of(assembly))));
         Assert.NotEmpty(released);
         Released.AssertKept($"{name}.api.txt", ApiComparison.Compare(released, assembly));

@@ -33,6 +33,18 @@ public sealed class OwnMachineTests
     public void A_right_one_without_objects_passes(string algorithm) => AssertPasses(algorithm, () => new Whole());
 
     [Fact]
+    public void One_that_comes_to_refuse_everything_passes()
+    {
+        var options = Options(() => new Bank()) with { Commands = _ => "transfer ann shop 10"u8.ToArray() };
+        Assert.Null(SimulationRun.Run(ProtocolList.Find("paxos"), options).Violation);
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("epaxos")]
+    public void One_that_is_told_of_an_order_for_each_object_passes(string algorithm) => AssertPasses(algorithm, () => new Told());
+
+    [Fact]
     public void A_broken_invariant_is_named_with_its_command()
     {
         var options = Options(() => new Bank()) with { Invariant = state => Balance(state, "ann") > 20 ? null : "ann is poor" };
@@ -152,17 +164,34 @@ public sealed class OwnMachineTests
     /// <summary>The bank, without its objects.</summary>
     private class Whole : IStateMachine
     {
-        private readonly Bank _bank = new();
+        protected Bank Bank { get; } = new();
 
-        public virtual void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => _bank.Execute(command, result);
+        public virtual void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Bank.Execute(command, result);
 
-        public bool IsReadOnly(ReadOnlySpan<byte> command) => _bank.IsReadOnly(command);
+        public bool IsReadOnly(ReadOnlySpan<byte> command) => Bank.IsReadOnly(command);
 
-        public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => _bank.Conflicts(left, right);
+        public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => Bank.Conflicts(left, right);
 
-        public virtual void WriteSnapshot(IBufferWriter<byte> snapshot) => _bank.WriteSnapshot(snapshot);
+        public virtual void WriteSnapshot(IBufferWriter<byte> snapshot) => Bank.WriteSnapshot(snapshot);
 
-        public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => _bank.ReadSnapshot(snapshot);
+        public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => Bank.ReadSnapshot(snapshot);
+    }
+
+    /// <summary>Takes no command unless it was told.</summary>
+    private sealed class Told : Whole, IObjectStateMachine
+    {
+        private bool _isTold;
+
+        public void OrderEachObject() => _isTold = true;
+
+        public override void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+            base.Execute(_isTold ? command : default, result);
+
+        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => Bank.ListObjects(command, objects);
+
+        public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => Bank.WriteObject(key, state);
+
+        public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state) => Bank.ReadObject(key, state);
     }
 
     private sealed class Signing(int number) : Whole

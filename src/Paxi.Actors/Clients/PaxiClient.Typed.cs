@@ -101,7 +101,9 @@ public sealed partial class PaxiClient
         }
 
         PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply) : new PaxiUnknownOutcomeException(reply);
-        var changesNothing = reply.Outcome == Outcome.Failed || KeyValueCodec.IsReadOnly(command);
+
+        // A command of the user's own state machine only says of itself that it reads.
+        var changesNothing = reply.Outcome == Outcome.Failed || (command is not Invoke && KeyValueCodec.IsReadOnly(command));
         throw cancellation.IsCancellationRequested && changesNothing
             ? new OperationCanceledException(reply.Error, fault, cancellation)
             : fault;

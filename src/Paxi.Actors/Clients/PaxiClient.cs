@@ -90,7 +90,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         ArgumentNullException.ThrowIfNull(settings);
         var nearest = settings.Find(first ?? settings.Ids[0]);
         var own = SettingsOf(settings, nearest.Id);
-        var config = SystemConfiguration.Client(settings, host ?? LocalHost.Towards(nearest));
+        var config = SystemConfiguration.Client(settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
         var system = loggers is null
             ? ActorSystem.Create(SystemName, config)
             : ActorSystem.Create(SystemName, BootstrapSetup.Create()

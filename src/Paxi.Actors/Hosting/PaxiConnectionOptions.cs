@@ -21,7 +21,8 @@ public sealed class PaxiConnectionOptions
 
     /// <summary>
     /// Each replica's id, as <c>1.1</c> or <c>1_1</c>, and where its actor system listens: <c>HOST:PORT</c>, or
-    /// <c>akka.tcp://NAME@HOST:PORT</c> for a system that is not called <c>paxi</c>.
+    /// <c>akka.tcp://NAME@HOST:PORT</c> for a system that is not called <c>paxi</c>. An empty address drops a
+    /// replica that an earlier source of configuration lists.
     /// </summary>
     public IDictionary<string, string> Replicas { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
@@ -37,10 +38,17 @@ public sealed class PaxiConnectionOptions
     /// <summary>How a read is answered that does not say; null for <c>read</c>, by the log.</summary>
     public ReadMode? Read { get; set; }
 
+    private IEnumerable<KeyValuePair<string, string>> Listed => Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
+
     /// <exception cref="ConfigurationException">One line that names the option.</exception>
     internal (PaxiSettings Settings, ReplicaId First) Resolve()
     {
-        var settings = (File, Replicas.Count) switch
+        if (Host is not null && !LocalHost.IsOwn(Host))
+        {
+            throw Wrong($"Host = {Host}: it must be an address of this machine");
+        }
+
+        var settings = (File, Listed.Count()) switch
         {
             (null, > 0) => SettingsLoader.Of(Source, ConfigurationFactory.ParseString(Addresses())),
             (not null, 0) => PaxiSettings.Load(File, SettingsOverrides.None),
@@ -81,7 +89,7 @@ public sealed class PaxiConnectionOptions
     private string Addresses()
     {
         var text = new StringBuilder();
-        foreach (var (id, address) in Replicas)
+        foreach (var (id, address) in Listed)
         {
             var whole = address.Contains("://", StringComparison.Ordinal)
                 ? address

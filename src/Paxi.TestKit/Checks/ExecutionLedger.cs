@@ -58,6 +58,9 @@ public sealed class ExecutionLedger
     /// <summary>The same with the command's bytes.</summary>
     internal event Action<UInt128, byte[]>? ExecutedFirst;
 
+    /// <summary>Called once, when the first replica's state machine is told <see cref="IObjectStateMachine.OrderEachObject"/>.</summary>
+    internal event Action? OrdersEachObject;
+
     /// <summary>Called when a replica starts anew: it makes a state machine.</summary>
     public event Action<ReplicaId>? Restarted;
 
@@ -119,6 +122,12 @@ public sealed class ExecutionLedger
         var buffer = new ArrayBufferWriter<byte>();
         machine.WriteSnapshot(buffer);
         return buffer.WrittenMemory;
+    }
+
+    internal void OrderEachObject()
+    {
+        OrdersEachObject?.Invoke();
+        OrdersEachObject = null;
     }
 
     /// <summary>The replica has executed the slot.</summary>

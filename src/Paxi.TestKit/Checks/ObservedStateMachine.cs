@@ -96,7 +96,11 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
 
     public bool Removes(ReadOnlySpan<byte> command) => Objects.Removes(command);
 
-    public void OrderEachObject() => (Inner as IObjectStateMachine)?.OrderEachObject();
+    public void OrderEachObject()
+    {
+        (Inner as IObjectStateMachine)?.OrderEachObject();
+        ledger.OrderEachObject();
+    }
 
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state)
     {

@@ -61,7 +61,13 @@ public sealed class SimulatedCluster : IDisposable
         Ledger.TookEffectFirst += Model.Apply;
         if (_options.StateMachine is { } own && protocol.Promises is { Linearizable: true, Order: not CommandOrder.None })
         {
-            OwnMachine = new OwnMachineCheck(own(), _options.Invariant);
+            var reference = own();
+            OwnMachine = new OwnMachineCheck(reference, _options.Invariant);
+            Ledger.OrdersEachObject += () =>
+            {
+                (reference as IObjectStateMachine)?.OrderEachObject();
+                (Ledger.Reference as IObjectStateMachine)?.OrderEachObject();
+            };
             Ledger.ExecutedFirst += OwnMachine.Apply;
         }
 

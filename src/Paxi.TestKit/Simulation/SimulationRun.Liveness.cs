@@ -126,16 +126,18 @@ public sealed partial class SimulationRun
     }
 
     /// <summary>Sends what it is given, again after a pause, until it is done; why it was not goes to <paramref name="refused"/>.</summary>
-    private void SendUntilDone(SimulatedClient client, Func<Command> command, Action done, Action<string> refused) => client.Send(command(), reply =>
+    /// <param name="suffices">Which other replies count as done.</param>
+    private void SendUntilDone(
+        SimulatedClient client, Func<Command> command, Action done, Action<string> refused, Func<Reply, bool>? suffices = null) => client.Send(command(), reply =>
     {
-        if (reply.Outcome == Outcome.Done)
+        if (reply.Outcome == Outcome.Done || suffices?.Invoke(reply) == true)
         {
             done();
             return;
         }
 
         refused($"{reply.Outcome}: {reply.Error}");
-        World.ScheduleOnce(s_pause, () => SendUntilDone(client, command, done, refused));
+        World.ScheduleOnce(s_pause, () => SendUntilDone(client, command, done, refused, suffices));
     });
 
     /// <summary>A client of the liveness phase.</summary>

@@ -8,6 +8,9 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Runs of a state machine of one's own.</summary>
 public sealed partial class SimulationRun
 {
+    /// <summary>In search of a write.</summary>
+    private const int MostDraws = 100;
+
     /// <summary>Draws the commands; null where the run is one of the key-value store.</summary>
     /// <exception cref="ArgumentException">The protocol cannot replicate that state machine.</exception>
     private static Func<Random, Invoke>? OwnCommands(IProtocol protocol, RunOptions options, FaultPlan plan)
@@ -32,7 +35,7 @@ public sealed partial class SimulationRun
             : throw new ArgumentException($"{nameof(RunOptions.Commands)} drew a command of no bytes");
     }
 
-    /// <summary>A state machine may refuse most commands by its state, so each replica gets new ones until one is done.</summary>
+    /// <summary>Each replica gets a write, if there are any. A refusal is an answer too: the state may allow no more.</summary>
     private bool InvokeEverywhere(Func<Random, Invoke> draw)
     {
         var random = new SeededRandom(_options.Seed).Fork("late commands");
@@ -40,11 +43,17 @@ public sealed partial class SimulationRun
         string? refusal = null;
         foreach (var replica in Whole)
         {
-            SendUntilDone(LateClient([replica]), () => draw(random), () => missing.Remove(replica), why => refusal = why);
+            SendUntilDone(LateClient([replica]), Write, () => missing.Remove(replica), why => refusal = why, IsRefused);
         }
 
         return Reach(
             () => missing.Count == 0, _options.LivenessBound,
-            () => $"no command was done at {string.Join(", ", missing.Order())} ({refusal})");
+            () => $"no command was answered at {string.Join(", ", missing.Order())} ({refusal})");
+
+        Invoke Write() =>
+            Enumerable.Range(0, MostDraws).Select(_ => draw(random)).FirstOrDefault(command => !command.IsReadOnly) ?? draw(random);
+
+        static bool IsRefused(Reply reply) =>
+            reply.Outcome == Outcome.Failed && reply.Error!.StartsWith("invalid:", StringComparison.Ordinal);
     }
 }

@@ -116,6 +116,7 @@ public sealed class PaxiClientTests : ClientSpec
         var client = new PaxiClient(Client);
         using var cancellation = new CancellationTokenSource();
         Task read = client.GetAsync("k", cancellation.Token), write = client.SetAsync("k", "v", cancellation.Token);
+        var own = client.InvokeAsync(Bytes("x"), isReadOnly: true, cancellation.Token);
         Next();
         cancellation.Cancel();
         World.Settle();
@@ -124,6 +125,7 @@ public sealed class PaxiClientTests : ClientSpec
         Assert.Equal(cancellation.Token, Assert.IsAssignableFrom<OperationCanceledException>(Fault(read)).CancellationToken);
         Assert.IsAssignableFrom<OperationCanceledException>(Fault(unsent));
         Assert.IsType<PaxiUnknownOutcomeException>(Fault(write));
+        Assert.IsType<PaxiUnknownOutcomeException>(Fault(own));
     }
 
     [Fact]

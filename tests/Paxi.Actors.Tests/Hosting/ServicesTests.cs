@@ -31,7 +31,7 @@ public sealed class ServicesTests
         var log = new FirstLine();
 
         // Not by DisposeAsync, which many applications do not call.
-        using var services = Services(("Replicas:1_1", replica.Address.Split('@')[1]), ("Timeout", "00:00:30"), ("Read", "quorum"))
+        using var services = Services(("Replicas:1_1", replica.Address.Split('@')[1]), ("Replicas:1.2", ""), ("Timeout", "00:00:30"), ("Read", "quorum"))
             .AddLogging(logging => logging.AddProvider(log))
             .AddHealthChecks().AddPaxi().Services
             .BuildServiceProvider();
@@ -56,6 +56,7 @@ public sealed class ServicesTests
 
     [Theory]
     [InlineData("First", "2.1", "First = 2.1: no such replica; it may be 1.1")]
+    [InlineData("Host", "0.0.0.0", "Host = 0.0.0.0: it must be an address of this machine")]
     [InlineData("Timeout", "5", "5 s are 00:00:05")]
     [InlineData("Timout", "00:00:05", "'Timout'")]
     [InlineData("Read", "fast", "Read")]
