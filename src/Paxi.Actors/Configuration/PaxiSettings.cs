@@ -41,6 +41,9 @@ public sealed record PaxiSettings
     /// <summary>The file's own section <c>akka</c>, as <c>akka { … }</c>; goes in front of what a node or client sets. Empty when there is none.</summary>
     public required Config Akka { get; init; }
 
+    /// <summary>The files of the section <c>paxi.tls</c>; null when TLS is off.</summary>
+    public Security.TlsFiles? Tls { get; init; }
+
     /// <summary>What the command line said, so that a message about a value can name where it came from.</summary>
     public required SettingsOverrides Overrides { get; init; }
 

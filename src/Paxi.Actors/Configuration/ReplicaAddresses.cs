@@ -2,14 +2,22 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
 /// <summary>The sections <c>address</c> and <c>http-address</c>: who the replicas are and where.</summary>
 internal static class ReplicaAddresses
 {
-    private const string Form = $"akka.tcp://{PaxiSettings.SystemName}@HOST:PORT";
+    /// <summary>Akka's name for its protocol over TCP.</summary>
+    public const string Plain = "akka.tcp";
+
+    /// <summary>And over TLS.</summary>
+    public const string Secure = "akka.ssl.tcp";
+
+    private const string Form = $"{Plain}://{PaxiSettings.SystemName}@HOST:PORT";
 
     /// <summary>In the order of <c>address</c>.</summary>
     /// <param name="anySystem">Whether the actor systems may be called otherwise than a node's.</param>
@@ -60,9 +68,23 @@ internal static class ReplicaAddresses
                    from node in Enumerable.Range(1, nodes)
                    select new ReplicaAddress(
                        new ReplicaId((ushort)zone, (ushort)node),
-                       new Address("akka.tcp", PaxiSettings.SystemName, "127.0.0.1", 4100 + (10 * zone) + node),
+                       new Address(Plain, PaxiSettings.SystemName, "127.0.0.1", 4100 + (10 * zone) + node),
                        new Uri(string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{8080 + ((zone - 1) * nodes) + node - 1}")))];
     }
+
+    /// <summary>The same places under the schemes that the sections <c>paxi</c> and <c>akka</c> of a file ask for.</summary>
+    public static ImmutableArray<ReplicaAddress> Secured(ImmutableArray<ReplicaAddress> replicas, Config section, Config akka)
+    {
+        var tls = TlsPaths.Of(section);
+        return [.. replicas.Select(replica => replica with
+        {
+            Remote = tls is not null || HasAkkasTls(akka) ? replica.Remote.WithProtocol(Secure) : replica.Remote,
+            Rest = tls?.Certificate is not null && replica.Rest is { } rest ? new UriBuilder(rest) { Scheme = "https" }.Uri : replica.Rest,
+        })];
+    }
+
+    /// <summary>Whether a configuration turns on the TLS of Akka's own transport.</summary>
+    public static bool HasAkkasTls(Config config) => !config.IsEmpty && config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
 
     /// <summary>An address of a node's actor system, as in the configuration or behind <c>--join</c>.</summary>
     /// <param name="key">Key and value as written, for the message.</param>
@@ -80,7 +102,7 @@ internal static class ReplicaAddresses
             throw Wrong(key, $"it must be {Form}", where);
         }
 
-        if (address.Protocol != "akka.tcp" || string.IsNullOrEmpty(address.Host) || address.Port is null or < 1 or > 65535 || !text.EndsWith($":{address.Port}", StringComparison.Ordinal))
+        if (address.Protocol is not (Plain or Secure) || string.IsNullOrEmpty(address.Host) || address.Port is null or < 1 or > 65535 || !text.EndsWith($":{address.Port}", StringComparison.Ordinal))
         {
             throw Wrong(key, $"it must be {Form}", where);
         }
@@ -100,7 +122,7 @@ internal static class ReplicaAddresses
 
     private static Uri ParseRest(string key, string text, string where)
     {
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme != Uri.UriSchemeHttp || uri.Host.Length == 0 || uri.Port is < 1 or > 65535
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Host.Length == 0 || uri.Port is < 1 or > 65535
             || uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Fragment.Length > 0)
         {
             throw Wrong(key, "it must be http://HOST:PORT", where);

@@ -35,6 +35,12 @@ internal sealed partial class SettingKind
             return OneOf(words, StringComparer.Ordinal);
         }
 
+        if (path.StartsWith("tls.", StringComparison.Ordinal))
+        {
+            // Every text is right, so no password is ever shown as a wrong one.
+            return new SettingKind("a text", static _ => true);
+        }
+
         if (standard is "on" or "off")
         {
             return new SettingKind("on or off", text => text is "on" or "off" or "true" or "false");

@@ -26,8 +26,8 @@ internal static class SettingsLoader
         }
 
         var file = Read(path);
-        var listed = local ?? ReplicaAddresses.Read(file);
         var (section, akka) = Sections(file);
+        var listed = local is null ? ReplicaAddresses.Read(file) : ReplicaAddresses.Secured(local.Value, section, akka);
         return CreateFromFile(path, listed, section, akka, overrides);
     }
 
@@ -134,6 +134,7 @@ internal static class SettingsLoader
             ReadMode = Enum.Parse<ReadMode>(section.GetString("read"), ignoreCase: true),
             Section = section,
             Akka = akka,
+            Tls = Security.TlsFiles.Of(section),
         };
 
     /// <summary>What goes in front of the file's section.</summary>

@@ -227,7 +227,7 @@ public sealed class SettingsTests : ConfigurationFiles
 
     [Theory]
     [InlineData("\"1.4\" = \"http://h:1\"", "paxi.http-address.\"1.4\" = http://h:1: no such replica in paxi.address; it may be 1.1, 1.2, 1.3 (test.hocon:7)")]
-    [InlineData("\"1.1\" = \"https://h:1\"", "paxi.http-address.\"1.1\" = https://h:1: it must be http://HOST:PORT (test.hocon:7)")]
+    [InlineData("\"1.1\" = \"ftp://h:1\"", "paxi.http-address.\"1.1\" = ftp://h:1: it must be http://HOST:PORT (test.hocon:7)")]
     [InlineData("\"1.1\" = \"http://h:1/x\"", "paxi.http-address.\"1.1\" = http://h:1/x: it must be http://HOST:PORT (test.hocon:7)")]
     [InlineData("\"1.1\" = \"http://127.0.0.1:4212\"", "paxi.http-address.\"1.1\" = http://127.0.0.1:4212: 127.0.0.1:4212 is taken by paxi.address.\"1.2\" (test.hocon:2)")]
     [InlineData("\"1.1\" = \"http://h:1\"\n\"1.2\" = \"http://h:1\"", "paxi.http-address.\"1.2\" = http://h:1: h:1 is taken by paxi.http-address.\"1.1\" (test.hocon:2)")]
