@@ -26,6 +26,9 @@ public sealed record PaxiSettings
     /// <summary>Whether faults may be injected.</summary>
     public required bool Admin { get; init; }
 
+    /// <summary>Who may do what here, and the token that this process shows. Never handed out.</summary>
+    public Security.AccessRules Access { get; init; } = Security.AccessRules.Off;
+
     /// <summary>Whether the journals survive the process.</summary>
     public required JournalKind Journal { get; init; }
 

@@ -6,8 +6,8 @@ namespace Paxi.Actors.Configuration;
 /// <summary>Compares a file's section <c>paxi</c> with the reference configuration: every key must be known there, and its value of the kind and range.</summary>
 internal static class SettingsCheck
 {
-    /// <summary>Sections whose keys are ids of replicas, Akka's own, or a protocol's, which that protocol checks when it is to run.</summary>
-    private static readonly string[] OpenSections = ["address", "http-address", "dispatcher", "client.dispatcher", "protocol"];
+    /// <summary>Sections whose keys are ids of replicas, Akka's own, or checked by who reads them: a protocol, the rules of access.</summary>
+    private static readonly string[] OpenSections = ["address", "http-address", "dispatcher", "client.dispatcher", "protocol", "access"];
 
     /// <summary>Those that null empties; the others have defaults, and need them.</summary>
     private static readonly string[] ReplicaSections = ["address", "http-address"];

@@ -129,6 +129,8 @@ internal static class SettingsLoader
             Algorithm = section.GetString("algorithm"),
             Replicas = replicas,
             Admin = section.GetBoolean("admin"),
+            Access = new Security.AccessSection(section, source)
+                .Read(overrides.TokenFile, Environment.GetEnvironmentVariable(Security.AccessRules.TokenVariable)),
             Journal = section.GetString("journal") == "disk" ? JournalKind.Disk : JournalKind.Memory,
             DataDirectory = Path.GetFullPath(section.GetString("data")),
             ReadMode = Enum.Parse<ReadMode>(section.GetString("read"), ignoreCase: true),

@@ -15,6 +15,9 @@ public sealed record SettingsOverrides
     /// <summary><c>--data DIR</c></summary>
     public string? Data { get; init; }
 
+    /// <summary><c>--token-file FILE</c>: holds the token that this process shows.</summary>
+    public string? TokenFile { get; init; }
+
     /// <summary><c>--zones Z</c>: with <see cref="Nodes"/>, Z zones of N replicas on this machine instead of the file's addresses.</summary>
     public int? Zones { get; init; }
 

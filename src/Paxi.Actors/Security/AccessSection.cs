@@ -1,0 +1,197 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.RegularExpressions;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Paxi.Actors.Configuration;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
+
+namespace Paxi.Actors.Security;
+
+/// <summary>Reads and checks <c>paxi.access</c>. No message repeats a value but a file's name: any may be a token.</summary>
+internal sealed partial class AccessSection(Config section, string source)
+{
+    private const string Root = "paxi.access";
+    private const int MaxUsers = 1024;
+
+    private static readonly string[] Keys = ["anonymous", "token", "token-file", "users"];
+    private static readonly string[] UserKeys = ["token", "token-sha256", "token-file", "certificate", "may"];
+
+    private static readonly Dictionary<string, Rights> Words = new(StringComparer.Ordinal)
+    {
+        ["read"] = Rights.Read,
+        ["write"] = Rights.Write,
+        ["members"] = Rights.Members,
+        ["faults"] = Rights.Faults,
+        ["replicate"] = Rights.All,
+    };
+
+    private static readonly string TokenForm = $"a token has 1 to {AccessRules.MaxTokenLength} visible ASCII characters";
+
+    /// <param name="tokenFile">Of the command line; it goes in front of the variable.</param>
+    /// <param name="variable">The value of <see cref="AccessRules.TokenVariable"/>.</param>
+    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    public AccessRules Read(string? tokenFile, string? variable)
+    {
+        var access = Entries(Root, section.HasPath("access") ? section.GetValue("access") : null, Keys);
+        var anonymous = RightsOf(Root, access, "anonymous");
+        var named = Entries($"{Root}.users", access.GetValueOrDefault("users"), null);
+        if (named.Count == 0 && anonymous != Rights.None)
+        {
+            throw Wrong($"{Root}.anonymous has no effect without users: everybody may do everything; name one in {Root}.users");
+        }
+
+        if (named.Count > MaxUsers)
+        {
+            throw Wrong($"{Root}.users has {named.Count} users; it may have {MaxUsers}");
+        }
+
+        ImmutableArray<AccessUser> users = [.. named.Select(user => User(user.Key, user.Value, anonymous))];
+        RequireDistinct(users, "token", static user => user.Digest is { } digest ? [Convert.ToHexString(digest)] : []);
+        RequireDistinct(users, "certificate", static user => user.Certificates);
+        return new AccessRules(users, anonymous, OwnToken(access, tokenFile, variable));
+    }
+
+    private string? OwnToken(Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
+    {
+        var (token, file) = (Text(Root, access, "token"), Text(Root, access, "token-file"));
+        if (token is not null && file is not null)
+        {
+            throw Wrong($"{Root} has token and token-file; it may have one of them");
+        }
+
+        return tokenFile is not null ? FromFile("--token-file", tokenFile, "")
+            : !string.IsNullOrWhiteSpace(variable) ? Token(AccessRules.TokenVariable, variable.Trim(), "")
+            : token is not null ? Token($"{Root}.token", token, $" ({source})")
+            : file is not null ? FromFile($"{Root}.token-file", file, $" ({source})")
+            : null;
+    }
+
+    private AccessUser User(string name, HoconValue value, Rights anonymous)
+    {
+        if (!NameForm().IsMatch(name) || name == Caller.AnonymousName)
+        {
+            throw Wrong($"{Root}.users: a name has 1 to 64 letters, digits, - and _, and is not {Caller.AnonymousName}");
+        }
+
+        var path = $"{Root}.users.{name}";
+        var user = Entries(path, value, UserKeys);
+        var (token, hex, file) = (Text(path, user, "token"), Text(path, user, "token-sha256"), Text(path, user, "token-file"));
+        var certificates = List(path, user, "certificate");
+        var tokens = new[] { token, hex, file }.Count(static given => given is not null);
+        if (tokens > 1 || tokens + certificates.Length == 0)
+        {
+            throw Wrong($"{path} needs one of token, token-sha256 and token-file, or a certificate, or both");
+        }
+
+        if (!user.ContainsKey("may"))
+        {
+            throw Wrong($"{path}.may is missing; write may = [read, write]");
+        }
+
+        if (hex is not null && (hex.Length != 64 || !hex.All(char.IsAsciiHexDigit)))
+        {
+            throw Wrong($"{path}.token-sha256: it may be 64 hexadecimal digits, as from printf %s TOKEN | sha256sum");
+        }
+
+        var digest = hex is not null ? Convert.FromHexString(hex)
+            : token is not null ? AccessRules.Digest(Token($"{path}.token", token, $" ({source})"))
+            : null;
+        var made = new AccessUser(new Caller(name, RightsOf(path, user, "may") | anonymous), digest, certificates, null);
+        try
+        {
+            return file is null ? made : made with { Digest = AccessRules.Digest(FromFile($"{path}.token-file", file, $" ({source})")) };
+        }
+        catch (ConfigurationException fault)
+        {
+            return made with { Fault = fault.Message };
+        }
+    }
+
+    private void RequireDistinct(ImmutableArray<AccessUser> users, string what, Func<AccessUser, IEnumerable<string>> marks)
+    {
+        var owners = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        foreach (var user in users)
+        {
+            foreach (var mark in marks(user))
+            {
+                if (!owners.TryAdd(mark, user.Caller.Name) && owners[mark] != user.Caller.Name)
+                {
+                    throw Wrong($"{Root}.users: {owners[mark]} and {user.Caller.Name} have the same {what}; each needs its own");
+                }
+            }
+        }
+    }
+
+    private static string Token(string what, string text, string where) =>
+        text.Length is > 0 and <= AccessRules.MaxTokenLength && !text.AsSpan().ContainsAnyExceptInRange('!', '~')
+            ? text
+            : throw new ConfigurationException($"{what} holds no token: {TokenForm}{where}");
+
+    private static string FromFile(string what, string path, string where)
+    {
+        try
+        {
+            using var file = File.OpenRead(path);
+            var bytes = new byte[2 * AccessRules.MaxTokenLength];
+            var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+            return Token($"{what} {path}", Encoding.UTF8.GetString(bytes, 0, length).Trim().TrimStart('\uFEFF'), where);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            // Who mistakes the key has written the token for the name.
+            throw new ConfigurationException(File.Exists(path) ? $"{what} {path} cannot be read{where}" : $"{what} names no file{where}");
+        }
+    }
+
+    /// <summary>Without those that are null.</summary>
+    /// <param name="known">Null where any key may be.</param>
+    private Dictionary<string, HoconValue> Entries(string path, HoconValue? value, string[]? known)
+    {
+        if (value is null || value.Values.Count == 0 || SettingKind.IsNull(value))
+        {
+            return [];
+        }
+
+        var items = value.IsObject() ? value.GetObject().Items : throw Wrong($"{path} is a section: write {path} {{ … }}");
+        if (known is not null && items.Keys.FirstOrDefault(key => !known.Contains(key)) is { } unknown)
+        {
+            throw Wrong(NearMiss.Find(unknown, known) is { } near
+                ? $"{path}.{unknown} is no known key; did you mean {near}?"
+                : $"{path} has a key that is not known; it may have {string.Join(", ", known)}");
+        }
+
+        return items.Where(static item => !SettingKind.IsNull(item.Value)).ToDictionary(StringComparer.Ordinal);
+    }
+
+    /// <summary>Null when it is missing or empty.</summary>
+    private string? Text(string path, Dictionary<string, HoconValue> entries, string key) =>
+        !entries.TryGetValue(key, out var value) ? null
+        : !value.IsString() ? throw Wrong($"{path}.{key} is a section or list: it may be a text")
+        : value.GetString() is { Length: > 0 } text ? text
+        : null;
+
+    /// <summary>A text is a list of one.</summary>
+    private ImmutableArray<string> List(string path, Dictionary<string, HoconValue> entries, string key)
+    {
+        if (!entries.TryGetValue(key, out var value))
+        {
+            return [];
+        }
+
+        IList<HoconValue>? items = value.IsString() ? [value] : value.IsObject() ? null : value.GetArray();
+        return items is not null && items.All(static item => item.IsString() && item.GetString() is { Length: > 0 })
+            ? [.. items.Select(static item => item.GetString().Trim())]
+            : throw Wrong($"{path}.{key}: it may be a text or a list of texts");
+    }
+
+    private Rights RightsOf(string path, Dictionary<string, HoconValue> entries, string key) =>
+        List(path, entries, key).Aggregate(Rights.None, (rights, word) => Words.TryGetValue(word, out var right)
+            ? rights | right
+            : throw Wrong($"{path}.{key}: it may be a list of {string.Join(", ", Words.Keys)}"));
+
+    private ConfigurationException Wrong(string message) => new($"{message} ({source})");
+
+    [GeneratedRegex(@"^[A-Za-z0-9_-]{1,64}\z", RegexOptions.CultureInvariant)]
+    private static partial Regex NameForm();
+}
