@@ -34,7 +34,7 @@ internal sealed partial class AcceptorActor
 
         if (learned.Count > 0)
         {
-            _context.Role(WPaxosRoles.Learner).Tell(new Learn(learned, IsOwn: false), Self);
+            _context.Role(WPaxosRoles.Learner).Tell(new ExecuteDecided(learned, IsOwn: false), Self);
         }
 
         if (missing is not null)
@@ -78,7 +78,7 @@ internal sealed partial class AcceptorActor
 
         if (learned.Count > 0)
         {
-            _context.Role(WPaxosRoles.Learner).Tell(new Learn(learned, IsOwn: false), Self);
+            _context.Role(WPaxosRoles.Learner).Tell(new ExecuteDecided(learned, IsOwn: false), Self);
         }
     }
 

@@ -119,8 +119,8 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
             case DecidedHere decided:
                 OnDecidedHere(decided.Places);
                 break;
-            case Commits commits when IsMember(commits.From):
-                Advance(commits.From, commits.Places);
+            case DecidedUpTo upTo when IsMember(upTo.From):
+                Advance(upTo.From, upTo.Places);
                 break;
             case Decided decided when IsMember(decided.From):
                 OnDecided(decided);
@@ -158,7 +158,7 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
                 break;
             case RolesStarted:
                 break;
-            case Commits or Decided or Confirm:
+            case DecidedUpTo or Decided or Confirm:
                 _refused++;
                 break;
             default:

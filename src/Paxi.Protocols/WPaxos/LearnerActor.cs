@@ -79,8 +79,8 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Learn learn:
-                OnLearn(learn);
+            case ExecuteDecided execute:
+                OnExecute(execute);
                 break;
             case ReadsConfirmed reads:
                 OnReadsConfirmed(reads);
@@ -173,17 +173,17 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
 
     // Execution.
 
-    private void OnLearn(Learn learn)
+    private void OnExecute(ExecuteDecided execute)
     {
         _expectedResults = 0;
-        for (var index = 0; learn.IsOwn && index < learn.Proposals.Count; index++)
+        for (var index = 0; execute.IsOwn && index < execute.Proposals.Count; index++)
         {
-            _expectedResults += learn.Proposals[index].Batch.Count;
+            _expectedResults += execute.Proposals[index].Batch.Count;
         }
 
-        for (var index = 0; index < learn.Proposals.Count; index++)
+        for (var index = 0; index < execute.Proposals.Count; index++)
         {
-            Take(learn.Proposals[index], learn.IsOwn);
+            Take(execute.Proposals[index], execute.IsOwn);
         }
 
         Finish();

@@ -48,7 +48,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     }
 
     /// <summary>The next decided slot in order; takes it out.</summary>
-    public Chosen? TakeDecided()
+    public DecidedInOrder? TakeDecided()
     {
         var slot = Decided + 1;
         if (!_open.Contains(slot) || !_open[slot].IsDecided)
@@ -60,7 +60,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
         _open.DropTo(slot);
         Decided = slot;
         Bytes -= entry.Proposal!.Size;
-        return new Chosen(entry.Proposal, entry.IsOwn, entry.Told);
+        return new DecidedInOrder(entry.Proposal, entry.IsOwn, entry.Told);
     }
 
     /// <summary>The requests in proposals that are open: decided or not, a second copy of them is harmless, and somebody waits for its results.</summary>

@@ -116,11 +116,11 @@ internal sealed partial class OwnerActor
         }
 
         _slots.Decide(decided.Slot, decided.Told);
-        while (_slots.TakeDecided() is { } chosen)
+        while (_slots.TakeDecided() is { } next)
         {
             _losses = Math.Max(0, _losses - 1);
-            Context.Parent.Tell(chosen, Self);
-            OnPutDecided(chosen.Proposal.Place.Slot);
+            Context.Parent.Tell(next, Self);
+            OnPutDecided(next.Proposal.Place.Slot);
         }
 
         Fill();

@@ -14,7 +14,7 @@ internal sealed record OwnerStart(
     ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool IsPlaced, Ballot Owned, long Decided, Func<IStealPolicy>? Policy);
 
 /// <summary>
-/// Gets one object's commands decided: phase 1 when this replica does not own the object, then phase 2. A child of <see cref="OwnersActor"/>, through which it talks to the
+/// Gets one object's commands decided: phase 1 when this replica does not own the object, then phase 2. A child of <see cref="RouterActor"/>, through which it talks to the
 /// replicas. In one of the states idle (not the owner), asking the acceptor, preparing (phase 1), backing off before another phase 1, owning (phase 2), gone.
 /// </summary>
 internal sealed partial class OwnerActor : UntypedActor, IWithTimers

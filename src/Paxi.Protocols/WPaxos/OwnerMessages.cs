@@ -6,16 +6,16 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-// Between the owners role and its children, the owner actors. A child handles one object; its parent knows them all, talks to the replicas, and decides who serves a request.
+// Between the router and its children, the owner actors. A child handles one object; its parent knows them all, talks to the replicas, and decides who serves a request.
 //
-//   Owners (parent)        Owner (child)
+//   Router (parent)        Owner (child)
 //     | Serve -------------> |
 //     | <------------ Solicit |    phase 1: the parent sends the Prepare, and hands on Promise and Reject
 //     | <---------------- Won |
 //     | <-------------- Offer |    phase 2: the parent puts it into a round
 //     | <---------- OfferRead |    reads: the parent has them confirmed and answered
 //     | SlotDecided --------> |
-//     | <------------- Chosen |    decided, in the order of the slots
+//     | <----- DecidedInOrder |    decided, in the order of the slots
 //     | <--------------- Lost |    another replica has a higher ballot: what waits comes back
 //     | Rest ---------------> |
 //     | <------------- Retire |    nothing to do: the parent keeps a row and ends the child; what reaches the child meanwhile comes back by Returned
@@ -72,7 +72,7 @@ internal sealed record OfferRead(Place Place, OwnedRequest Request) : INoSeriali
 internal sealed record SlotDecided(Ballot Ballot, long Slot, VoteSet Told) : INoSerializationVerificationNeeded;
 
 /// <summary>Child → parent: decided, and so is every slot before.</summary>
-internal sealed record Chosen(Proposal Proposal, bool IsOwn, VoteSet Told) : INoSerializationVerificationNeeded;
+internal sealed record DecidedInOrder(Proposal Proposal, bool IsOwn, VoteSet Told) : INoSerializationVerificationNeeded;
 
 /// <summary>Child → parent: this replica does not own the object. What waited comes back, to be served by whoever owns it.</summary>
 /// <param name="Highest">The highest ballot that the child knows of.</param>
@@ -98,28 +98,3 @@ internal sealed record Rest : INoSerializationVerificationNeeded
 /// <param name="Ballot">Zero when it does not own the object.</param>
 /// <param name="Decided">The last decided slot.</param>
 internal sealed record Retire(ObjectKey Object, Ballot Ballot, long Decided) : INoSerializationVerificationNeeded;
-
-// Transactions.
-
-/// <summary>Parent → child: own the object, and once everything proposed there is decided propose nothing but what is <see cref="Put"/>. Answered with <see cref="Reserved"/>.</summary>
-/// <param name="Number">Of the transaction; the answers have it.</param>
-/// <param name="IsFirst">Nothing is reserved for it yet, so it may wait after lost ballots. Who waited with objects in hand would lose them meanwhile, and rivals would do nothing else to each other.</param>
-internal sealed record Reserve(long Number, bool IsFirst) : INoSerializationVerificationNeeded;
-
-/// <summary>Child → parent: nothing is under way.</summary>
-/// <param name="Decided">The last slot.</param>
-/// <param name="Tie">The transaction that the last slot ties the object to, or null.</param>
-internal sealed record Reserved(ObjectKey Object, long Number, Ballot Ballot, long Decided, Share? Tie) : INoSerializationVerificationNeeded;
-
-/// <summary>Parent → child: get this decided in the next slot of the reserved object.</summary>
-internal sealed record Put(long Number, Batch Batch, Share? Share) : INoSerializationVerificationNeeded;
-
-/// <summary>Child → parent: it is decided.</summary>
-internal sealed record PutDone(ObjectKey Object, long Number, long Slot) : INoSerializationVerificationNeeded;
-
-/// <summary>Parent → child: go on with what waits.</summary>
-/// <param name="IsStale">What the child knows of the object is too old: give it up, so that the next request runs phase 1.</param>
-internal sealed record Unreserve(long Number, bool IsStale) : INoSerializationVerificationNeeded;
-
-/// <summary>Child → parent: the object is tied to a transaction that must be brought to its end before anything else is proposed there.</summary>
-internal sealed record Tied(ObjectKey Object, Share Share) : INoSerializationVerificationNeeded;

@@ -24,24 +24,24 @@ internal static class WPaxosRoles
     public const string Sync = "sync";
 }
 
-/// <summary>Owners → acceptor: what do you know of this object? Asked before phase 1, to choose a ballot.</summary>
+/// <summary>Router → acceptor: what do you know of this object? Asked before phase 1, to choose a ballot.</summary>
 internal sealed record ObjectQuery(ObjectKey Object) : INoSerializationVerificationNeeded;
 
 /// <summary>The highest ballot that the acceptor has promised or seen, and the last slot up to which everything is decided.</summary>
 internal sealed record ObjectKnown(ObjectKey Object, Ballot Ballot, long Decided) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor → owners: somebody acts in this object with a ballot higher than any before, so its owner may be another now.</summary>
+/// <summary>Acceptor → router: somebody acts in this object with a ballot higher than any before, so its owner may be another now.</summary>
 internal sealed record BallotSeen(ObjectKey Object, Ballot Ballot) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor or owners → learner: these proposals are decided, in every place. Those of one object come in the order of their slots, but some may be missing.</summary>
+/// <summary>Acceptor or router → learner: these proposals are decided, in every place. Those of one object come in the order of their slots, but some may be missing.</summary>
 /// <param name="IsOwn">This replica proposed them and its clients wait for the results.</param>
-internal sealed record Learn(IReadOnlyList<Proposal> Proposals, bool IsOwn) : INoSerializationVerificationNeeded;
+internal sealed record ExecuteDecided(IReadOnlyList<Proposal> Proposals, bool IsOwn) : INoSerializationVerificationNeeded;
 
-/// <summary>Owners → learner: the acceptors have confirmed that what is executed here up to these places is the newest. Answer the reads.</summary>
+/// <summary>Router → learner: the acceptors have confirmed that what is executed here up to these places is the newest. Answer the reads.</summary>
 /// <param name="Places">Of the reads' objects: everything before the slot is decided, and was told before this.</param>
 internal sealed record ReadsConfirmed(IReadOnlyList<Place> Places, Batch Reads) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor or owners → learner: slots up to these places are decided, but not known here; that replica knows them.</summary>
+/// <summary>Acceptor or router → learner: slots up to these places are decided, but not known here; that replica knows them.</summary>
 /// <param name="IsWaitedFor">An owner waits for them, and nobody sends them unasked; else they may be on their way.</param>
 internal sealed record Missing(ReplicaId Peer, IReadOnlyList<Place> Places, bool IsWaitedFor) : INoSerializationVerificationNeeded;
 
@@ -54,11 +54,11 @@ internal sealed record Restored(IReadOnlyList<Place> Places) : INoSerializationV
 /// <summary>Learner → acceptor: the objects' states after these places are durable; votes up to there are not needed any more.</summary>
 internal sealed record Checkpointed(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
-/// <summary>Peers → owners: whether a replica is suspected to be down. Its objects are taken over when a request for them comes.</summary>
+/// <summary>Peers → router: whether a replica is suspected to be down. Its objects are taken over when a request for them comes.</summary>
 internal sealed record PeerSuspected(ReplicaId Peer, bool IsSuspected) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Peers → owners: whether a replica has been silent for so long that nobody should count on its promise. Told before it is suspected: where an owner and a whole zone fall silent together, the zone is late
+/// Peers → router: whether a replica has been silent for so long that nobody should count on its promise. Told before it is suspected: where an owner and a whole zone fall silent together, the zone is late
 /// when the owner's objects could be taken, and they are left to an owner that may only be slow.
 /// </summary>
 internal sealed record PeerLate(ReplicaId Peer, bool IsLate) : INoSerializationVerificationNeeded;
@@ -71,17 +71,17 @@ internal sealed record CheckpointWanted : INoSerializationVerificationNeeded
     public static readonly CheckpointWanted Instance = new();
 }
 
-/// <summary>Owners → acceptor: what this replica proposed is decided up to these places; the learner knows it already.</summary>
+/// <summary>Router → acceptor: what this replica proposed is decided up to these places; the learner knows it already.</summary>
 internal sealed record DecidedHere(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Acceptor → owners: it has voted in these logs above what it knows to be decided, and for long nobody has told how that ended: who proposed it may be gone. What was decided there and answered to a client
+/// Acceptor → router: it has voted in these logs above what it knows to be decided, and for long nobody has told how that ended: who proposed it may be gone. What was decided there and answered to a client
 /// is then in votes alone, so whoever is told takes the object over with nothing of its own to propose: phase 1 finds the votes and gets them decided. Told again while nothing changes.
-/// Learner → owners: the objects have been tied to transactions for long.
+/// Learner → router: the objects have been tied to transactions for long.
 /// </summary>
 internal sealed record Unsettled(IReadOnlyList<ObjectKey> Objects) : INoSerializationVerificationNeeded;
 
-/// <summary>Owners → acceptor: which objects, from the one at this index on, had an owner that is no voter any more? Answered at once with <see cref="OrphansKnown"/>.</summary>
+/// <summary>Router → acceptor: which objects, from the one at this index on, had an owner that is no voter any more? Answered at once with <see cref="OrphansKnown"/>.</summary>
 internal sealed record OrphansQuery(int Index) : INoSerializationVerificationNeeded;
 
 /// <param name="Next">The index to go on with; null when that was all.</param>
@@ -98,18 +98,3 @@ internal sealed record TableKnown(long Objects, ulong Digest) : INoSerialization
 
 /// <summary>Peers → learner: that replica's table is not equal to ours, and has not been for a while. Find out where it is ahead.</summary>
 internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
-
-/// <summary>
-/// Owners → learner: is the object tied to a transaction? Answered with <see cref="TieKnown"/> as soon as this slot is executed. Of several that wait for one object only the last one is answered.
-/// </summary>
-internal sealed record TieQuery(ObjectKey Object, long Slot) : INoSerializationVerificationNeeded;
-
-/// <param name="Executed">The last slot executed.</param>
-/// <param name="Tie">The hold or commit that is in that slot, or null.</param>
-internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie) : INoSerializationVerificationNeeded;
-
-/// <summary>Owners → learner: the states of the objects after these slots, for a transaction. Answered at once with <see cref="StatesKnown"/>.</summary>
-internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
-
-/// <param name="States">In the order of the places; null when some object is not at that slot.</param>
-internal sealed record StatesKnown(long Number, IReadOnlyList<ReadOnlyMemory<byte>>? States) : INoSerializationVerificationNeeded;

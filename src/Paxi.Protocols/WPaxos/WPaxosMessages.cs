@@ -19,20 +19,20 @@ namespace Paxi.Protocols.WPaxos;
 //     | <------ Promise (votes, decided)   |  or Reject (a higher ballot): back off, and pass the commands on to whom that ballot belongs
 //
 //   phase 2, for many objects at once    replicas of Q2
-//   Owner      Owners (parent)         Acceptors ...            Learner
+//   Owner      Router (parent)         Acceptors ...            Learner
 //     | ------->   |                       |                       |
 //     | ------->   | Accepts (round) ----> |                       |
 //     |            |                     (sync)                    |
 //     |            | <--- Accepted (round) |                       |
-//     | <--------  | a quorum: Learn ---------------------------> |  executes, object by object
-//     |            | Commits (to those who have voted) ----------> |
+//     | <--------  | a quorum: ExecuteDecided ------------------> |  executes, object by object
+//     |            | DecidedUpTo (to those who have voted) ------> |
 //     |            | Decided (to all others, with the commands) -> |
 //
 // The proposals that wait at a replica for the same acceptors share a message, a round: one sync, one answer for all of them. An acceptor refuses the proposals in it, of which it has
 // promised a higher ballot, by their index; the others have its vote.
 //
 //   reads, for many objects at once      replicas of Q2
-//   Owner      Owners (parent)         Acceptors ...            Learner
+//   Owner      Router (parent)         Acceptors ...            Learner
 //     | ------->   | Confirm (round) ----> |                       |
 //     |            | <-- Confirmed (round) |   nothing is written  |
 //     |            | a quorum: the reads -----------------------> |  answers from its state
@@ -57,7 +57,7 @@ namespace Paxi.Protocols.WPaxos;
 // With a Hold or a Commit nothing else is under way in that log, and every proposal says up to where all was decided when it was made. So who finds votes around one knows which of them
 // are dead: a vote behind it that does not know it to be decided is of an owner that had something else in its slot. Of two such votes the one with the lower ballot is not proposed again.
 //
-// What is decided reaches every replica by Commits and Decided, at best effort. Replicas compare digests of their tables with each beat and fetch the state of
+// What is decided reaches every replica by DecidedUpTo and Decided, at best effort. Replicas compare digests of their tables with each beat and fetch the state of
 // objects that they are behind in: an object's state replaces any number of missing slots.
 //
 // [1] Ailijiang, Charapko, Demirbas, Kosar: WPaxos: Wide Area Network Flexible Consensus. IEEE TPDS 31(1), 2020.
@@ -122,7 +122,7 @@ public sealed record Reject(ReplicaId From, ObjectKey Object, Ballot Ballot, Bal
 /// <param name="Round">The proposer's number for this message; never used again by this start of the replica.</param>
 /// <param name="Start">The start of the proposer's roles, so that an answer to an earlier start is not taken for one to this.</param>
 /// <param name="Proposals">At least one.</param>
-/// <param name="Decided">Rides along: as in <see cref="Commits"/>.</param>
+/// <param name="Decided">Rides along: as in <see cref="DecidedUpTo"/>.</param>
 public sealed record Accepts(ReplicaId From, ulong Start, long Round, IReadOnlyList<Proposal> Proposals, IReadOnlyList<Place> Decided) : IWireMessage
 {
     public int SizeHint => 48 + WPaxosWire.SizeOf(Proposals) + WPaxosWire.SizeOf(Decided);
@@ -157,7 +157,7 @@ public sealed record Confirmed(ReplicaId From, ulong Start, long Round, IReadOnl
 /// In each of these logs every slot up to that place's is decided. An acceptor may take its own vote for the decided command only if that vote was in the place's ballot; else
 /// the learner asks for the object's state.
 /// </summary>
-public sealed record Commits(ReplicaId From, IReadOnlyList<Place> Places) : IWireMessage
+public sealed record DecidedUpTo(ReplicaId From, IReadOnlyList<Place> Places) : IWireMessage
 {
     public int SizeHint => 24 + WPaxosWire.SizeOf(Places);
 }

@@ -67,7 +67,7 @@ public sealed class WPaxosProtocol : IProtocol
     private Akka.Actor.Props Owners(ReplicaContext context)
     {
         var options = WPaxosOptions.Create(context.Settings);
-        return OwnersActor.Props(context, options, Map(context, options));
+        return RouterActor.Props(context, options, Map(context, options));
     }
 
     private static Akka.Actor.Props Learner(ReplicaContext context)

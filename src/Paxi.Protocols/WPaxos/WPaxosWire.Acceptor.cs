@@ -37,12 +37,12 @@ internal static partial class WPaxosWire
 
     private static Confirm ReadConfirm(ref WireReader reader, ReplicaId from) => new(from, reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader));
 
-    private static void WriteCommits(Commits message, WireWriter writer)
+    private static void WriteDecidedUpTo(DecidedUpTo message, WireWriter writer)
     {
         WritePlaces(message.Places, writer);
     }
 
-    private static Commits ReadCommits(ref WireReader reader, ReplicaId from) => new(from, ReadPlaces(ref reader));
+    private static DecidedUpTo ReadDecidedUpTo(ref WireReader reader, ReplicaId from) => new(from, ReadPlaces(ref reader));
 
     private static void WriteDecided(Decided message, WireWriter writer)
     {

@@ -30,7 +30,7 @@ internal static partial class WPaxosWire
         registry.Register(FirstTag + 2, WPaxosRoles.Owners, WriteReject, ReadReject);
         registry.Register(FirstTag + 3, WPaxosRoles.Acceptor, WriteAccepts, ReadAccepts);
         registry.Register(FirstTag + 4, WPaxosRoles.Owners, WriteAccepted, ReadAccepted);
-        registry.Register(FirstTag + 5, WPaxosRoles.Acceptor, WriteCommits, ReadCommits);
+        registry.Register(FirstTag + 5, WPaxosRoles.Acceptor, WriteDecidedUpTo, ReadDecidedUpTo);
         registry.Register(FirstTag + 6, WPaxosRoles.Acceptor, WriteDecided, ReadDecided);
         registry.Register(FirstTag + 7, WPaxosRoles.Learner, WriteStateRequest, ReadStateRequest);
         registry.Register(FirstTag + 8, WPaxosRoles.Learner, WriteObjectState, ReadObjectState);

@@ -228,7 +228,7 @@ internal static class WPaxosBugs
     /// <summary>A release is taken for the end of a transaction that was not committed.</summary>
     private sealed class HalfHearted(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
     {
-        protected override void OnReceive(object message) => Pass(message is Learn learn ? learn with { Proposals = [.. learn.Proposals.Select(Forget)] } : message);
+        protected override void OnReceive(object message) => Pass(message is ExecuteDecided learn ? learn with { Proposals = [.. learn.Proposals.Select(Forget)] } : message);
 
         private static Proposal Forget(Proposal proposal) => proposal.Share is { Kind: ShareKind.Release } share
             ? proposal with { Share = share.Of(ShareKind.Abandon) }

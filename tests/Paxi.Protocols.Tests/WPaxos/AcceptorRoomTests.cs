@@ -52,7 +52,7 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
         }
 
         Assert.Empty(Told<CheckpointWanted>());
-        Receive(new Commits(Second, [new Place(s_key, s_ballot, 8)]));
+        Receive(new DecidedUpTo(Second, [new Place(s_key, s_ballot, 8)]));
         Assert.Single(Told<CheckpointWanted>());
     }
 

@@ -75,7 +75,7 @@ public sealed class HoldingsTests() : RoleSpec("acceptor", protocol: WPaxosProto
     public void A_ballot_that_was_only_seen_is_promised()
     {
         var key = new ObjectKey("x");
-        Receive(new Commits(Third, [new Place(key, Ballot(9, Third), 1)]));
+        Receive(new DecidedUpTo(Third, [new Place(key, Ballot(9, Third), 1)]));
         Tell(new Adopt(5, [new Holding(key, Ballot(6, Second), 0, [])]));
         Advance(5);
         CrashAndStart();

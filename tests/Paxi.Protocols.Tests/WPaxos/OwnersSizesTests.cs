@@ -60,7 +60,7 @@ public sealed class OwnersSizesTests() : OwnersSpec("retransmit-interval = 50ms,
         PromisedByAll("x", Ballot(1, "1.1"));
         Assert.Empty(Sent<Accepts>()[0].Message.Decided);
         Advance(25);
-        var commits = Sent<Commits>().Where(static sent => sent.To == Replica("1.2")).Select(static sent => sent.Message).ToList();
+        var commits = Sent<DecidedUpTo>().Where(static sent => sent.To == Replica("1.2")).Select(static sent => sent.Message).ToList();
         Assert.Equal(2, commits.Count);
         Assert.All(commits, static message => Assert.InRange(message.SizeHint, 0, (1 << 20) + 100));
         Assert.Equal(keys, commits.SelectMany(static message => message.Places).Select(static place => place.Object.ToString()));

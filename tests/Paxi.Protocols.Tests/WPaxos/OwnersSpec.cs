@@ -158,7 +158,7 @@ public abstract class OwnersSpec : ReplicaSpec
             case StatesQuery query:
                 sender.Tell(new StatesKnown(query.Number, [.. query.Places.Select(place => StateOf(place.Object))]));
                 break;
-            case Learn learn:
+            case ExecuteDecided learn:
                 foreach (var proposal in learn.Proposals)
                 {
                     Execute(proposal.Place.Object, proposal.Place.Slot, proposal.Share is { Ties: true } ? proposal.Share : null);

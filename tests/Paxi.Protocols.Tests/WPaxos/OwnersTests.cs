@@ -53,14 +53,14 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Assert.Equal(["1.1", "1.2", "1.3"], accepts.Select(static sent => sent.To.ToString()));
         Accepted("1.1", accepts[0].Message);
         Accepted("1.1", accepts[0].Message);
-        Assert.Empty(Told<Learn>());
+        Assert.Empty(Told<ExecuteDecided>());
         Accepted("1.3", accepts[0].Message);
-        var learn = Assert.Single(Told<Learn>());
+        var learn = Assert.Single(Told<ExecuteDecided>());
         Assert.True(learn.IsOwn);
         Assert.Equal(2, Assert.Single(Told<DecidedHere>()).Places.Single().Slot);
 
         Advance(21);
-        Assert.Equal(["1.2", "1.3"], Sent<Commits>().Select(static sent => sent.To.ToString()));
+        Assert.Equal(["1.2", "1.3"], Sent<DecidedUpTo>().Select(static sent => sent.To.ToString()));
         Assert.Equal(6, Sent<Decided>().Count(static sent => sent.To.Zone != 1));
     }
 
@@ -77,7 +77,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
             Tell(new Accepted(Replica("9.9"), accepts.Start, accepts.Round, []));
         }
 
-        Assert.Empty(Told<Learn>());
+        Assert.Empty(Told<ExecuteDecided>());
     }
 
     /// <summary>Paxos Made Simple 2.2, P2c: the vote of the highest ballot is proposed again, gaps get no-ops, and own commands come after.</summary>
@@ -104,10 +104,10 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         var first = Vote().Single();
         Assert.Equal(["4:x=kept", "5:x=high"], first.Proposals.Select(static proposal => $"{proposal.Place.Slot}:{Text(proposal.Batch)}"));
         Assert.All(first.Proposals, proposal => Assert.Equal(ballot, proposal.Place.Ballot));
-        var learned = Told<Learn>().Single();
+        var learned = Told<ExecuteDecided>().Single();
         Assert.False(learned.IsOwn);
         Assert.Equal("6:x=new", Vote().SelectMany(static round => round.Proposals).Select(static proposal => $"{proposal.Place.Slot}:{Text(proposal.Batch)}").Single());
-        Assert.True(Told<Learn>().Single().IsOwn);
+        Assert.True(Told<ExecuteDecided>().Single().IsOwn);
     }
 
     /// <summary>
@@ -176,10 +176,10 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Assert.Equal(2, rounds.Count);
         Accepted("1.1", rounds[1]);
         Accepted("1.2", rounds[1]);
-        Assert.Empty(Told<Learn>());
+        Assert.Empty(Told<ExecuteDecided>());
         Accepted("1.1", rounds[0]);
         Accepted("1.2", rounds[0]);
-        Assert.Equal([2L, 3L], Told<Learn>().SelectMany(static learn => learn.Proposals).Select(static proposal => proposal.Place.Slot));
+        Assert.Equal([2L, 3L], Told<ExecuteDecided>().SelectMany(static learn => learn.Proposals).Select(static proposal => proposal.Place.Slot));
     }
 
     /// <summary>What waits for room in the pipeline goes together when there is some.</summary>
@@ -207,7 +207,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Assert.Equal(["x=2 x=3", "y=2"], round.Proposals.Select(static proposal => Text(proposal.Batch)));
         Accepted("1.1", round, new Refused(0, Key("x"), Ballot(2, "2.1")));
         Accepted("1.2", round);
-        Assert.Equal("y=2", Told<Learn>().Single().Proposals.Select(static proposal => Text(proposal.Batch)).Single());
+        Assert.Equal("y=2", Told<ExecuteDecided>().Single().Proposals.Select(static proposal => Text(proposal.Batch)).Single());
     }
 
     /// <summary>An owner that loses its object passes on what waits and what is under way: nothing is lost, and the sessions see to it that nothing is done twice.</summary>
@@ -230,7 +230,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Accepted("1.3", round);
         Propose("x=4", sequence: 4);
         Assert.Equal("x=4", Text(Assert.Single(Told<PassOn>()).Batch));
-        Assert.Empty(Told<Learn>());
+        Assert.Empty(Told<ExecuteDecided>());
         Assert.Equal("0", Status("waiting"));
     }
 
@@ -311,7 +311,7 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Assert.Equal(8, again.Count);
         Accepted("2.1", again[0].Message);
         Accepted("2.2", again[0].Message);
-        Assert.Single(Told<Learn>());
+        Assert.Single(Told<ExecuteDecided>());
     }
 
     /// <summary>Passivation: the actor goes, what it knew stays; the next request needs no phase 1.</summary>

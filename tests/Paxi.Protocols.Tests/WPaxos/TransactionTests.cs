@@ -19,9 +19,9 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
         Assert.Equal("y", Asked());
         PromisedByAll("y", Ballot(1, "1.1"));
         Assert.Equal("y 1 Hold", Steps());
-        Assert.DoesNotContain(Told<Learn>(), static learn => learn.IsOwn);
+        Assert.DoesNotContain(Told<ExecuteDecided>(), static learn => learn.IsOwn);
         Assert.Equal("x 1 Commit", Steps());
-        Assert.Contains(Told<Learn>(), static learn => learn.IsOwn);
+        Assert.Contains(Told<ExecuteDecided>(), static learn => learn.IsOwn);
         Assert.Equal("y 2 Release", Steps());
         Assert.Equal("x 2", Steps());
         Assert.Equal("", Steps());
@@ -115,7 +115,7 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
         Tell(new BallotSeen(Key("x"), Ballot(5, "2.1")));
         Advance(1000);
         Assert.Empty(Told<Executed>());
-        Assert.DoesNotContain(Told<Learn>(), static learn => learn.IsOwn);
+        Assert.DoesNotContain(Told<ExecuteDecided>(), static learn => learn.IsOwn);
         Assert.Equal("0", Status("waiting"));
     }
 

@@ -109,7 +109,7 @@ public sealed class WPaxosWireTests : IDisposable
             new Accepted(s_from, ulong.MaxValue, 12, [new Refused(1, key, low), new Refused(2, other, high)]),
             new Confirm(s_from, ulong.MaxValue, 13, places),
             new Confirmed(s_from, ulong.MaxValue, 13, [new Refused(1, other, high)]),
-            new Commits(s_from, places),
+            new DecidedUpTo(s_from, places),
             new Decided(s_from, proposals),
             new Handover(s_from, other, low),
             new StateRequest(s_from, places),

@@ -1,14 +1,13 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <content>Transactions: their objects are gathered in ascending order, and given back. <see cref="Accepts"/>'s file has the protocol.</content>
-internal sealed partial class OwnersActor
+/// <summary>Does transactions, and ends those that others have left: their objects are gathered in ascending order, and given back. <see cref="Accepts"/>'s file has the protocol.</summary>
+internal sealed partial class Coordinator(RouterContext router, OwnerPool owners, Routes routes)
 {
     /// <summary>At a time, waiting for objects or under way.</summary>
     private const int MaxTransactions = 1024;
@@ -38,33 +37,76 @@ internal sealed partial class OwnersActor
     private readonly Dictionary<ObjectKey, Queue<long>> _queues = [];
     private long _lastTransaction;
     private int _retries;
-    private long _committed;
-    private long _settled;
-    private long _failed;
+
+    /// <summary>Transactions under way.</summary>
+    public int Count => _transactions.Count;
+
+    public long Committed { get; private set; }
+
+    public long Settled { get; private set; }
+
+    public long Failed { get; private set; }
+
+    /// <summary>False when the message is none of a transaction.</summary>
+    public bool Receive(object message)
+    {
+        switch (message)
+        {
+            case Reserved reserved:
+                OnReserved(reserved);
+                return true;
+            case PutDone done:
+                OnPutDone(done);
+                return true;
+            case StatesKnown known:
+                OnStates(known);
+                return true;
+            case TieKnown known:
+                OnTieKnown(known);
+                return true;
+            case Tied tied:
+                OnTied(tied);
+                return true;
+            case Retry retry:
+                OnRetry(retry);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    /// <param name="objects">Of the request's one command, ascending.</param>
+    public void Take(ObjectKey[] objects, OwnedRequest request)
+    {
+        if (!_begun.Contains(CommandOf(request)))
+        {
+            RouteTransaction(objects, request);
+        }
+    }
 
     /// <summary>Served where the first object is, or is to be.</summary>
     private void RouteTransaction(ObjectKey[] objects, OwnedRequest request, int failures = 0, TimeSpan? since = null)
     {
-        var ballot = _table[objects[0]].Ballot;
-        var owner = Successor(objects[0])
-            ?? (_map is not null ? _map.Home(objects[0], _neighbours.IsGone) : MayServe(ballot, _options.IsAdaptive) ? ballot.Owner : _self);
-        if (owner != _self && request.Hops < GatewayActor.MaxHops && (!_neighbours.IsGone(owner) || !_neighbours.CanPrepare))
+        var ballot = owners.Table[objects[0]].Ballot;
+        var owner = routes.Successor(objects[0])
+            ?? routes.Home(objects[0]) ?? (routes.MayServe(ballot, router.Options.IsAdaptive) ? ballot.Owner : router.Self);
+        if (owner != router.Self && request.Hops < GatewayActor.MaxHops && (!router.Neighbours.IsGone(owner) || !router.Neighbours.CanPrepare))
         {
-            PassOn(owner, request);
+            routes.PassOn(owner, request);
         }
-        else if (_transactions.Count >= MaxTransactions || (!_neighbours.CanPrepare && Array.Exists(objects, IsOfAnother)))
+        else if (_transactions.Count >= MaxTransactions || (!router.Neighbours.CanPrepare && Array.Exists(objects, IsOfAnother)))
         {
             // Phase 1 without a quorum would take objects from owners that still commit.
-            _dropped.Add(request.Batch.Count);
+            router.Counts.Dropped.Add(request.Batch.Count);
         }
         else
         {
-            _waiting += request.Batch.Count;
-            Begin(new Transaction(++_lastTransaction, objects) { Request = request, Failures = failures, Since = since ?? Now });
+            owners.Waiting += request.Batch.Count;
+            Begin(new Transaction(++_lastTransaction, objects) { Request = request, Failures = failures, Since = since ?? router.Now });
         }
     }
 
-    private bool IsOfAnother(ObjectKey key) => _table[key] is { IsOwned: false } row && !row.Ballot.IsZero && row.Ballot.Owner != _self;
+    private bool IsOfAnother(ObjectKey key) => owners.Table[key] is { IsOwned: false } row && !row.Ballot.IsZero && row.Ballot.Owner != router.Self;
 
     private void Begin(Transaction transaction)
     {
@@ -85,7 +127,7 @@ internal sealed partial class OwnersActor
         return (reader.Session, reader.Sequence);
     }
 
-    private void Touch(Transaction transaction) => transaction.Until = Now + (TransactionPatience * _options.ElectionTimeout);
+    private void Touch(Transaction transaction) => transaction.Until = router.Now + (TransactionPatience * router.Options.ElectionTimeout);
 
     /// <summary>In ascending order, so that those of this replica never wait for each other in a circle.</summary>
     private void Gather(Transaction transaction)
@@ -99,9 +141,7 @@ internal sealed partial class OwnersActor
             return;
         }
 
-        var owner = Activate(key);
-        owner.IsPreparing |= !_table[key].IsOwned;
-        owner.Actor.Tell(new Reserve(transaction.Number, IsFirst: transaction.Gathered == 0), Self);
+        owners.Claim(key).Tell(new Reserve(transaction.Number, IsFirst: transaction.Gathered == 0), router.Actor);
     }
 
     private void OnReserved(Reserved reserved)
@@ -140,7 +180,7 @@ internal sealed partial class OwnersActor
     /// <summary>An object is tied: whatever that transaction was, it is brought to its end.</summary>
     private void OnTied(Tied tied)
     {
-        if (FindSender(tied.Object) is not null)
+        if (owners.FindSender(tied.Object) is not null)
         {
             Settle(tied.Object, tied.Share);
         }
@@ -163,10 +203,10 @@ internal sealed partial class OwnersActor
             }
         }
 
-        var own = new Transaction(++_lastTransaction, [.. share.Places.Select(static place => place.Object)]) { Share = share, Met = met, Failures = failures, Since = Now };
-        if (failures == 0 && _retries < MaxTransactions && Settler(share.Home.Object, share.Home.Ballot) is var settler && settler != _self)
+        var own = new Transaction(++_lastTransaction, [.. share.Places.Select(static place => place.Object)]) { Share = share, Met = met, Failures = failures, Since = router.Now };
+        if (failures == 0 && _retries < MaxTransactions && routes.Settler(share.Home.Object, share.Home.Ballot) is var settler && settler != router.Self)
         {
-            _context.Links.Send(settler, new Handover(_self, share.Home.Object, _table[share.Home.Object].Ballot));
+            router.Replica.Links.Send(settler, new Handover(router.Self, share.Home.Object, owners.Table[share.Home.Object].Ballot));
             RetryLater(own);
         }
         else
@@ -185,7 +225,7 @@ internal sealed partial class OwnersActor
         }
 
         _holders.Remove(key);
-        _table.Find(key)?.Actor.Tell(new Unreserve(transaction.Number, isStale), Self);
+        owners.Tell(key, new Unreserve(transaction.Number, isStale));
         while (_queues.TryGetValue(key, out var queue))
         {
             if (!queue.TryDequeue(out var number))
@@ -205,7 +245,7 @@ internal sealed partial class OwnersActor
         _transactions.Remove(transaction.Number);
         if (transaction.Request is { } request)
         {
-            _waiting -= request.Batch.Count;
+            owners.Waiting -= request.Batch.Count;
             _begun.Remove(CommandOf(request));
         }
 
@@ -218,13 +258,13 @@ internal sealed partial class OwnersActor
     /// <summary>It is tried again after a while, some times; then the client asks again, and objects that are still tied are told of by the learner.</summary>
     private void Fail(Transaction transaction)
     {
-        _failed++;
+        Failed++;
         End(transaction);
-        var mayRetry = transaction.Failures + 1 < MaxAttempts && Now - transaction.Since < _options.MaxWait && _retries < MaxTransactions;
+        var mayRetry = transaction.Failures + 1 < MaxAttempts && router.Now - transaction.Since < router.Options.MaxWait && _retries < MaxTransactions;
         if (!mayRetry || (transaction.Request is not null && transaction.Step > TransactionStep.Holding))
         {
             // Its commit may be decided yet; that is found out like that of any other.
-            _dropped.Add(transaction.Request?.Batch.Count ?? 0);
+            router.Counts.Dropped.Add(transaction.Request?.Batch.Count ?? 0);
             return;
         }
 
@@ -245,10 +285,10 @@ internal sealed partial class OwnersActor
         }
 
         var failures = transaction.Failures + 1;
-        var meanwhile = RoundTrips * _neighbours.LongestRoundTrip;
-        var longest = (1 << Math.Min(failures, LargestTransactionBackOff)) * (meanwhile > _options.HeartbeatInterval ? meanwhile : _options.HeartbeatInterval);
+        var meanwhile = RoundTrips * router.Neighbours.LongestRoundTrip;
+        var longest = (1 << Math.Min(failures, LargestTransactionBackOff)) * (meanwhile > router.Options.HeartbeatInterval ? meanwhile : router.Options.HeartbeatInterval);
         var retry = new Retry(transaction, failures);
-        Timers.StartSingleTimer(retry, retry, meanwhile + TimeSpan.FromTicks(_random.NextInt64(TimeSpan.TicksPerMillisecond, longest.Ticks + TimeSpan.TicksPerMillisecond)));
+        router.Timers.StartSingleTimer(retry, retry, meanwhile + TimeSpan.FromTicks(router.Random.NextInt64(TimeSpan.TicksPerMillisecond, longest.Ticks + TimeSpan.TicksPerMillisecond)));
     }
 
     private void OnRetry(Retry retry)
@@ -263,7 +303,7 @@ internal sealed partial class OwnersActor
         {
             _settlingLater.Remove(retry.Transaction.Share!.Id);
             _lookedAt[retry.Transaction.Met] = retry;
-            _context.Role(WPaxosRoles.Learner).Tell(new TieQuery(retry.Transaction.Met, 0), Self);
+            router.Tell(WPaxosRoles.Learner, new TieQuery(retry.Transaction.Met, 0));
         }
     }
 
@@ -281,12 +321,12 @@ internal sealed partial class OwnersActor
         }
         else
         {
-            _table.Find(known.Object)?.Actor.Tell(known, Self);
+            owners.Tell(known.Object, known);
         }
     }
 
     /// <summary>A transaction that has lost an object has lost them all.</summary>
-    private void LoseReserved(ObjectKey key)
+    public void LoseReserved(ObjectKey key)
     {
         if (_holders.TryGetValue(key, out var transaction))
         {
@@ -294,9 +334,9 @@ internal sealed partial class OwnersActor
         }
     }
 
-    private void FailOverdue()
+    public void FailOverdue()
     {
-        var now = Now;
+        var now = router.Now;
         List<Transaction>? overdue = null;
         foreach (var (_, transaction) in _transactions)
         {

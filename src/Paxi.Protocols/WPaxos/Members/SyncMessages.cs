@@ -27,16 +27,16 @@ namespace Paxi.Protocols.WPaxos;
 // ever added to the end, promises and covered slots only rise, and a vote gives way only to one of a higher ballot or to a state that covers it.
 // The epochs end the joint step when every phase-1 quorum of the new voters has a synced member, and those old voters that know n + 1 have a member in every old quorum.
 //
-// The argument, for one object. Let (b, v) be chosen in slot s in epoch n, and let c be a ballot whose owner wins phase 1 in epoch n + 2 or later; it must propose v in s, or nothing.
-//   1. The phase-2 quorum that chose (b, v) has a member p in P, by (a), and p had voted before it entered n + 1, since it votes for nothing of epoch n after. So every synced voter holds durably a state
+// The argument, for one object. Let (b, v) be decided in slot s in epoch n, and let c be a ballot whose owner wins phase 1 in epoch n + 2 or later; it must propose v in s, or nothing.
+//   1. The phase-2 quorum that decided (b, v) has a member p in P, by (a), and p had voted before it entered n + 1, since it votes for nothing of epoch n after. So every synced voter holds durably a state
 //      that covers s, or a vote in s of a ballot not below b: p told it one of them, and Adopt keeps the vote of the higher ballot.
 //   2. Which vote is the highest decides what is proposed. That rule needs that ballots of the new epoch are above those that were won in the old one: were c < b possible, a vote of ballot c could be
-//      chosen in n + 2 by voters that had never heard of b, and a still later phase 1 would find (b, v') of a lost old proposal above it. Within an epoch the two phases' quorums see to it; across epochs
+//      decided in n + 2 by voters that had never heard of b, and a still later phase 1 would find (b, v') of a lost old proposal above it. Within an epoch the two phases' quorums see to it; across epochs
 //      they need not meet. But a ballot that won phase 1 in epoch n was promised by a member of P, by (b). It told its promise, Adopt keeps it durably, and every phase-1 quorum of the new voters has a
 //      synced member: so c > b for every b that was ever won in epoch n, and, since such a P has a synced voter of the change before, in any epoch before that.
-//   3. What is adopted is never counted: no Accepted is sent for it, so nothing gets chosen by it. It is a real proposal of a real ballot, so a phase 1 that finds it as the highest vote proposes what the
+//   3. What is adopted is never counted: no Accepted is sent for it, so nothing gets decided by it. It is a real proposal of a real ballot, so a phase 1 that finds it as the highest vote proposes what the
 //      induction over ballots (Paxos Made Simple, section 2.2) asks for.
-//   4. What is chosen in n + 1 has phase-2 quorums of the old and of the new voters, and what is won there has phase-1 quorums of both; n + 1 to n + 2 is as within one epoch.
+//   4. What is decided in n + 1 has phase-2 quorums of the old and of the new voters, and what is won there has phase-1 quorums of both; n + 1 to n + 2 is as within one epoch.
 //
 // A replica that is no voter yet does the same with the present voters, only to have caught up before the change begins; of that nothing depends but how long the joint epoch lasts.
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -7,54 +6,29 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <content>Requests: served here or passed on.</content>
-internal sealed partial class OwnersActor
+/// <summary>Who serves a request: an owner actor here, or another replica, to which it is passed on.</summary>
+/// <param name="map">Who owns what, where that is fixed; null where it is stolen.</param>
+internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMap? map)
 {
     /// <summary>From the first message that shows a new owner to its first answer: phase 1, phase 2 of what it found, and a round for what it was asked.</summary>
     private const int FirstRoundTrips = 4;
 
     private readonly List<Passing> _passing = [];
 
-    private void OnPropose(Propose propose)
-    {
-        if (_waiting + propose.Batch.Count > _options.MaxWaiting && _waiting > 0)
-        {
-            _refused += propose.Batch.Count;
-            _context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(propose.Batch, RefusalReason.Overloaded, Leader: null), Self);
-            return;
-        }
-
-        _commands += propose.Batch.Count;
-        _splitter.Split(propose);
-    }
-
-    private void Take(OwnedPart part, OwnedRequest request)
-    {
-        if (part.Transaction is not { } objects)
-        {
-            Route(part.Object, request, hasLost: false);
-        }
-        else if (!_begun.Contains(CommandOf(request)))
-        {
-            RouteTransaction(objects, request);
-        }
-    }
-
     /// <summary>Finds who serves the request.</summary>
     /// <param name="hasLost">This replica has just lost the object: then whoever won is to serve it.</param>
-    private void Route(ObjectKey key, OwnedRequest request, bool hasLost)
+    public void Route(ObjectKey key, OwnedRequest request, bool hasLost)
     {
         var mayPass = request.Hops < GatewayActor.MaxHops;
-        if (_map is not null)
+        if (Home(key) is { } home)
         {
-            var home = _map.Home(key, _neighbours.IsGone);
-            if (mayPass && home != _self)
+            if (mayPass && home != router.Self)
             {
                 PassOn(home, request);
             }
             else
             {
-                Give(key, request, ServeMode.Steal);
+                owners.Give(key, request, ServeMode.Steal);
             }
 
             return;
@@ -66,83 +40,81 @@ internal sealed partial class OwnersActor
             return;
         }
 
-        var row = _table[key];
-        var active = _table.Find(key);
-        hasLost |= active is not null && Now < active.CalmUntil;
-        if (mayPass && active?.MovingTo is { } to && Now < active.MovingUntil && !_neighbours.IsGone(to))
+        var row = owners.Table[key];
+        var active = owners.Table.Find(key);
+        hasLost |= active is not null && router.Now < active.CalmUntil;
+        if (mayPass && active?.MovingTo is { } to && router.Now < active.MovingUntil && !router.Neighbours.IsGone(to))
         {
             PassOn(to, request);
         }
         else if (row.IsOwned)
         {
-            Give(key, request, ServeMode.IfOwned);
+            owners.Give(key, request, ServeMode.IfOwned);
         }
-        else if (active is not { IsPreparing: true } && mayPass && MayServe(row.Ballot, hasLost || _options.IsAdaptive || IsNew(row)))
+        else if (active is not { IsPreparing: true } && mayPass && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || IsNew(row)))
         {
             PassOn(row.Ballot.Owner, request);
         }
         else if (!mayPass && MayServe(row.Ballot, isPreferred: false))
         {
             // It has been everywhere, and taking the object would leave it without an owner.
-            _dropped.Add(request.Batch.Count);
+            router.Counts.Dropped.Add(request.Batch.Count);
         }
         else
         {
-            Give(key, request, row.Ballot.IsZero && _options.IsAdaptive && mayPass ? ServeMode.IfUnknown : ServeMode.Steal);
+            owners.Give(key, request, row.Ballot.IsZero && router.Options.IsAdaptive && mayPass ? ServeMode.IfUnknown : ServeMode.Steal);
         }
     }
 
     /// <summary>Whether the owner has had no time yet to get something decided: who takes the object from it then gets as little done.</summary>
-    private bool IsNew(OwnerRow row) => Now - row.SeenAt < FirstRoundTrips * _neighbours.LongestRoundTrip;
+    private bool IsNew(OwnerRow row) => router.Now - row.SeenAt < FirstRoundTrips * router.Neighbours.LongestRoundTrip;
 
     /// <summary>
     /// Whether a request is better off with the replica that the ballot is of. That one may live although it is suspected, and while phase 1 has no quorum only an owner that
     /// stays one can commit: a higher ballot would take the object from it and give it to nobody.
     /// </summary>
     /// <param name="isPreferred">Whether it is also while this replica could take the object.</param>
-    private bool MayServe(Ballot ballot, bool isPreferred) =>
-        !ballot.IsZero && ballot.Owner != _self
-        && (_neighbours.CanPrepare ? isPreferred && !_neighbours.IsGone(ballot.Owner) : _context.Quorums.IndexOf(ballot.Owner) >= 0);
+    public bool MayServe(Ballot ballot, bool isPreferred) =>
+        !ballot.IsZero && ballot.Owner != router.Self
+        && (router.Neighbours.CanPrepare ? isPreferred && !router.Neighbours.IsGone(ballot.Owner) : router.Quorums.IndexOf(ballot.Owner) >= 0);
 
     /// <summary>
     /// A replica that leaves takes no object any more, and what it owned it hands over by passing on the first request to one that stays, who takes the object because its owner
-    /// goes. What nobody asks for follows when it has left (<see cref="BeginInheriting"/>). Null at a replica that stays.
+    /// goes. What nobody asks for follows when it has left (<see cref="Inheritance"/>). Null at a replica that stays.
     /// </summary>
-    private ReplicaId? Successor(ObjectKey key)
+    public ReplicaId? Successor(ObjectKey key)
     {
-        if (!_neighbours.IsLeaving)
+        if (!router.Neighbours.IsLeaving)
         {
             return null;
         }
 
-        if (_table[key].Ballot.Owner is var owner && !_neighbours.IsGone(owner))
+        if (owners.Table[key].Ballot.Owner is var owner && !router.Neighbours.IsGone(owner))
         {
             return owner;
         }
 
-        return _neighbours.Heir(key);
+        return router.Neighbours.Heir(key);
     }
 
-    private OwnerAnswer OwnerOf(ObjectKey key)
+    /// <summary>Null where owners are not fixed.</summary>
+    public ReplicaId? Home(ObjectKey key) => map?.Home(key, router.Neighbours.IsGone);
+
+    public OwnerAnswer OwnerOf(ObjectKey key)
     {
-        var ballot = _table[key].Ballot;
-        return _map is not null ? new OwnerAnswer(_map.Home(key, _neighbours.IsGone), ballot) : new OwnerAnswer(ballot.IsZero ? null : ballot.Owner, ballot);
+        var ballot = owners.Table[key].Ballot;
+        return new OwnerAnswer(Home(key) ?? (ballot.IsZero ? null : ballot.Owner), ballot);
     }
 
-    private void Give(ObjectKey key, OwnedRequest request, ServeMode mode)
-    {
-        var owner = Activate(key);
-        owner.IsPreparing |= mode != ServeMode.IfOwned && !_table[key].IsOwned;
-        owner.Waiting += request.Batch.Count;
-        _waiting += request.Batch.Count;
-        owner.Actor.Tell(new Serve(request, mode, _neighbours.LongestRoundTrip), Self);
-    }
+    /// <summary>Who is to bring what is open in the object to its end: its owner with that ballot, or a replica in his place.</summary>
+    public ReplicaId Settler(ObjectKey key, Ballot ballot) =>
+        Home(key) ?? (ballot.IsZero || router.Neighbours.IsGone(ballot.Owner) ? router.Neighbours.Heir(key) ?? router.Self : ballot.Owner);
 
     /// <summary>Collected until the end of the burst: what goes to the same replica for the same gateway goes together.</summary>
-    private void PassOn(ReplicaId to, OwnedRequest request)
+    public void PassOn(ReplicaId to, OwnedRequest request)
     {
-        _passedOn.Add(request.Batch.Count);
-        QueueFlush();
+        router.Counts.PassedOn.Add(request.Batch.Count);
+        router.QueueFlush();
         foreach (var passing in _passing)
         {
             if (passing.To == to && passing.Asked == request.Asked && passing.Hops == request.Hops && passing.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxPassedBytes)
@@ -157,11 +129,11 @@ internal sealed partial class OwnersActor
         _passing.Add(added);
     }
 
-    private void SendPassedOn()
+    public void SendPassedOn()
     {
         foreach (var passing in _passing)
         {
-            _context.Role(KernelRoles.Gateway).Tell(new PassOn(passing.To, passing.Asked, passing.Hops, BatchWriter.Join(passing.Batches)), Self);
+            router.Tell(KernelRoles.Gateway, new PassOn(passing.To, passing.Asked, passing.Hops, BatchWriter.Join(passing.Batches)));
         }
 
         _passing.Clear();

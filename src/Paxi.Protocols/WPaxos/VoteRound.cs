@@ -4,7 +4,7 @@ using Paxi.Actors.Quorums;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Proposals that are voted for together: one message to each acceptor, one answer.</summary>
-internal sealed class Round(Accepts accepts, IActorRef[] owners, VoteSet targets, TimeSpan sentAt)
+internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet targets, TimeSpan sentAt)
 {
     /// <summary>A round with more bytes is sent again after a pause that doubles, so that copies do not pile up.</summary>
     private const int LargeBytes = 64 << 10;
@@ -60,7 +60,7 @@ internal sealed class Round(Accepts accepts, IActorRef[] owners, VoteSet targets
     }
 
     /// <summary>Calls <paramref name="decide"/> with the index of each proposal that a quorum has voted for now.</summary>
-    public void Decide(QuorumSystem quorums, Action<Round, int> decide)
+    public void Decide(QuorumSystem quorums, Action<VoteRound, int> decide)
     {
         if (!quorums.IsPhase2Quorum(Votes))
         {

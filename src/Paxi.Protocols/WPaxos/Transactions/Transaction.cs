@@ -2,7 +2,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>What the owners role is about with a transaction over several objects: to do it, or to bring one to its end that somebody has left.</summary>
+/// <summary>What the coordinator is about with a transaction over several objects: to do it, or to bring one to its end that somebody has left.</summary>
 /// <param name="number">Never used again by this start of the roles.</param>
 /// <param name="objects">Ascending.</param>
 internal sealed class Transaction(long number, ObjectKey[] objects)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
@@ -9,7 +8,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.WPaxos;
 
 /// <content>Transactions whose objects are all reserved: done, or brought to their end.</content>
-internal sealed partial class OwnersActor
+internal sealed partial class Coordinator
 {
     /// <summary>The states of a transaction's objects, together; they go to the acceptors with it.</summary>
     private const int MaxTransactionBytes = 2 << 20;
@@ -27,11 +26,11 @@ internal sealed partial class OwnersActor
     private void AskStates(Transaction transaction)
     {
         _toAsk.Add(transaction);
-        QueueFlush();
+        router.QueueFlush();
     }
 
     /// <summary>Behind what the learner is told of what is decided.</summary>
-    private void AskLearner()
+    public void AskLearner()
     {
         foreach (var transaction in _toAsk)
         {
@@ -41,9 +40,9 @@ internal sealed partial class OwnersActor
         _toAsk.Clear();
     }
 
-    private void AskLearner(Transaction transaction) => _context.Role(WPaxosRoles.Learner).Tell(transaction.Step == TransactionStep.Reading
+    private void AskLearner(Transaction transaction) => router.Tell(WPaxosRoles.Learner, transaction.Step == TransactionStep.Reading
         ? new StatesQuery(transaction.Number, [.. transaction.Reserved.Select(static reserved => PlaceOf(reserved, 0))])
-        : new TieQuery(transaction.Objects[0], 0), Self);
+        : new TieQuery(transaction.Objects[0], 0));
 
     private void OnStates(StatesKnown known)
     {
@@ -59,7 +58,7 @@ internal sealed partial class OwnersActor
         }
 
         var places = Array.ConvertAll(transaction.Reserved, static reserved => PlaceOf(reserved, 1));
-        var share = new Share(ShareKind.Commit, new TransactionId(_start, transaction.Number), places, Batch.NoOp, states);
+        var share = new Share(ShareKind.Commit, new TransactionId(router.Start, transaction.Number), places, Batch.NoOp, states);
         var size = share.Size + transaction.Request!.Value.Batch.Payload.Length + (2 * places.Max(static place => place.Object.Length));
         if (size > LargestShare)
         {
@@ -97,14 +96,14 @@ internal sealed partial class OwnersActor
         }
 
         End(transaction);
-        _context.Role(KernelRoles.Gateway).Tell(new Executed(0, Ballot.Zero, 0, results.ToBlocks()), Self);
+        router.Tell(KernelRoles.Gateway, new Executed(0, Ballot.Zero, 0, results.ToBlocks()));
     }
 
     private void Put(Transaction transaction, int index, Batch batch, Share? share)
     {
         var key = transaction.Objects[index];
         transaction.Open.Add(key);
-        _table.Find(key)?.Actor.Tell(new Put(transaction.Number, batch, share), Self);
+        owners.Tell(key, new Put(transaction.Number, batch, share));
     }
 
     private void OnPutDone(PutDone done)
@@ -137,7 +136,7 @@ internal sealed partial class OwnersActor
                 Put(transaction, 0, transaction.Request!.Value.Batch, Without(transaction.Share!, 0, ShareKind.Commit, Batch.NoOp));
                 break;
             case TransactionStep.Committing:
-                _committed++;
+                Committed++;
                 (transaction.Step, transaction.IsCommitted) = (TransactionStep.Executing, true);
                 AskStates(transaction);
                 break;
@@ -220,7 +219,7 @@ internal sealed partial class OwnersActor
             }
         }
 
-        _settled++;
+        Settled++;
         Fence(transaction, home.Decided);
     }
 

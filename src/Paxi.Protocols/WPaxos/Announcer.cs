@@ -1,0 +1,175 @@
+using Akka.Actor;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>Tells what the owner actors have got decided: the own roles at the end of the burst, the peers with the next round or a moment later.</summary>
+internal sealed class Announcer(RouterContext router)
+{
+    /// <summary>That wait for the same members; more go at once.</summary>
+    private const int MaxBytes = 256 << 10;
+
+    private readonly List<(Proposal Proposal, bool IsOwn)> _decided = [];
+    private readonly List<Announcements> _announcements = [];
+
+    public void OnDecided(DecidedInOrder decided)
+    {
+        _decided.Add((decided.Proposal, decided.IsOwn));
+        router.QueueFlush();
+        var announcements = Find(decided.Told) ?? Add(decided.Told);
+        announcements.Add(decided.Proposal, toOthers: decided.Told != router.Neighbours.All);
+        if (announcements.Bytes >= MaxBytes)
+        {
+            Announce(announcements);
+        }
+        else if (!router.Timers.IsTimerActive(AnnounceDue.Instance))
+        {
+            router.Timers.StartSingleTimer(AnnounceDue.Instance, AnnounceDue.Instance, router.Options.AnnounceDelay);
+        }
+    }
+
+    /// <summary>The own acceptor before the own learner, so that whatever the learner makes of it finds an acceptor that knows.</summary>
+    public void TellOwnRoles()
+    {
+        if (_decided.Count == 0)
+        {
+            return;
+        }
+
+        router.Tell(WPaxosRoles.Acceptor, new DecidedHere(_decided.ConvertAll(static decided => decided.Proposal.Place)));
+        for (var from = 0; from < _decided.Count;)
+        {
+            var isOwn = _decided[from].IsOwn;
+            var run = new List<Proposal>();
+            for (; from < _decided.Count && _decided[from].IsOwn == isOwn; from++)
+            {
+                run.Add(_decided[from].Proposal);
+            }
+
+            router.Tell(WPaxosRoles.Learner, new ExecuteDecided(run, isOwn));
+        }
+
+        _decided.Clear();
+    }
+
+    /// <summary>The places that ride on a round to these members. What does not fit into so many bytes is announced by itself.</summary>
+    public IReadOnlyList<Place> TakeRiding(VoteSet targets, int room) =>
+        Find(targets) is { } announcements && announcements.PlaceBytes <= Math.Min(MaxBytes, room) ? announcements.TakePlaces() : [];
+
+    private Announcements? Find(VoteSet told)
+    {
+        foreach (var announcements in _announcements)
+        {
+            if (announcements.Told == told)
+            {
+                return announcements;
+            }
+        }
+
+        return null;
+    }
+
+    private Announcements Add(VoteSet told)
+    {
+        var added = new Announcements(told);
+        _announcements.Add(added);
+        return added;
+    }
+
+    public void AnnounceAll()
+    {
+        foreach (var announcements in _announcements)
+        {
+            Announce(announcements);
+        }
+
+        _announcements.Clear();
+    }
+
+    private void Announce(Announcements announcements)
+    {
+        var places = announcements.TakePlaces();
+        var proposals = announcements.TakeProposals();
+        var self = router.Quorums.IndexOf(router.Self);
+        for (var (from, count) = (0, 0); from < places.Count; from += count)
+        {
+            count = WPaxosWire.CountFitting(places, from, places.Count, VoteRounds.MaxBytes, WPaxosWire.SizeOf);
+            router.Send(announcements.Told.Without(self), new DecidedUpTo(router.Self, places.GetRange(from, count)));
+        }
+
+        for (var (from, count) = (0, 0); from < proposals.Count; from += count)
+        {
+            count = WPaxosWire.CountFitting(proposals, from, proposals.Count, VoteRounds.MaxBytes, static proposal => proposal.Size);
+            router.Send(router.Neighbours.All.Except(announcements.Told).Without(self), new Decided(router.Self, proposals.GetRange(from, count)));
+        }
+    }
+
+    public sealed record AnnounceDue : INoSerializationVerificationNeeded
+    {
+        public static readonly AnnounceDue Instance = new();
+    }
+}
+
+/// <summary>
+/// What is decided and not announced to the peers: to those that were asked for a vote the places, which ride on the next round to them; to the others the proposals.
+/// </summary>
+/// <param name="told">Who was asked.</param>
+internal sealed class Announcements(VoteSet told)
+{
+    private readonly Dictionary<ObjectKey, int> _indexes = [];
+
+    public VoteSet Told { get; } = told;
+
+    public List<Place> Places { get; private set; } = [];
+
+    /// <summary>Of the places.</summary>
+    public int PlaceBytes { get; private set; }
+
+    public List<Proposal> Proposals { get; private set; } = [];
+
+    /// <summary>Of the proposals.</summary>
+    public int Bytes { get; private set; }
+
+    /// <param name="proposal">Decided, and so is everything before it.</param>
+    /// <param name="toOthers">Whether there are members that were not asked.</param>
+    public void Add(Proposal proposal, bool toOthers)
+    {
+        Add(proposal.Place);
+        if (toOthers)
+        {
+            Proposals.Add(proposal);
+            Bytes += proposal.Size;
+        }
+    }
+
+    public List<Place> TakePlaces()
+    {
+        var places = Places;
+        (Places, PlaceBytes) = ([], 0);
+        _indexes.Clear();
+        return places;
+    }
+
+    public List<Proposal> TakeProposals()
+    {
+        var proposals = Proposals;
+        (Proposals, Bytes) = ([], 0);
+        return proposals;
+    }
+
+    /// <summary>Only the last place of an object counts.</summary>
+    private void Add(Place place)
+    {
+        if (_indexes.TryGetValue(place.Object, out var index))
+        {
+            Places[index] = place;
+        }
+        else
+        {
+            _indexes.Add(place.Object, Places.Count);
+            Places.Add(place);
+            PlaceBytes += WPaxosWire.SizeOf(place);
+        }
+    }
+}

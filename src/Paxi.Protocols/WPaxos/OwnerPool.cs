@@ -1,0 +1,145 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Policies;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>The owner actors of a router: started, given work, told who acts in their objects, passivated.</summary>
+/// <param name="isPlaced">The owners are fixed by a <see cref="PartitionMap"/>.</param>
+internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool isPlaced)
+{
+    private const int MaxNameLength = 120;
+
+    private readonly Func<IStealPolicy>? _policy =
+        !isPlaced && router.Options.IsAdaptive ? StealPolicies.Find(router.Options.Policy, router.Options.Threshold) : null;
+
+    private long _names;
+
+    public OwnerTable Table { get; } = new();
+
+    /// <summary>Commands that wait at this replica: in owner actors, in rounds of reads, in transactions.</summary>
+    public int Waiting { get; set; }
+
+    private ActiveOwner Activate(ObjectKey key)
+    {
+        var now = router.Now;
+        if (Table.Find(key) is { } found)
+        {
+            Table.Use(found, now);
+            return found;
+        }
+
+        var row = Table[key];
+        var start = new OwnerStart(key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided, _policy);
+        var actor = parent.ActorOf(OwnerActor.Props(start).WithDispatcher(Dispatchers.Roles), NameOf(key));
+        var added = new ActiveOwner(key, actor) { UsedAt = now };
+        Table.Add(added);
+        if (Table.TooMany(router.Options.MaxOwners) is { } oldest)
+        {
+            Ask(oldest, now);
+        }
+
+        return added;
+    }
+
+    /// <summary>The object's name; with a number behind it while an actor before this one goes.</summary>
+    private string NameOf(ObjectKey key)
+    {
+        var name = Uri.EscapeDataString(key.ToString());
+        if (name.Length is > 0 and <= MaxNameLength && parent.Child(name).IsNobody())
+        {
+            return name;
+        }
+
+        _names++;
+        return string.Create(CultureInfo.InvariantCulture, $"{name[..Math.Min(name.Length, MaxNameLength)].TrimEnd('%')}~{_names}");
+    }
+
+    /// <summary>Null when the message at hand is from an actor that has been passivated since.</summary>
+    public ActiveOwner? FindSender(ObjectKey key) => Table.Find(key) is { } owner && owner.Actor.Equals(parent.Sender) ? owner : null;
+
+    /// <summary>So many commands have come back from the owner actor that sends.</summary>
+    public void Unload(ObjectKey key, int commands)
+    {
+        if (FindSender(key) is { } owner)
+        {
+            owner.Waiting -= commands;
+            Waiting -= commands;
+        }
+    }
+
+    public void Give(ObjectKey key, OwnedRequest request, ServeMode mode)
+    {
+        var owner = Activate(key);
+        owner.IsPreparing |= mode != ServeMode.IfOwned && !Table[key].IsOwned;
+        owner.Waiting += request.Batch.Count;
+        Waiting += request.Batch.Count;
+        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.LongestRoundTrip), router.Actor);
+    }
+
+    /// <summary>The owner actor, which runs phase 1 for what it is told next unless the object is owned here.</summary>
+    public IActorRef Claim(ObjectKey key)
+    {
+        var owner = Activate(key);
+        owner.IsPreparing |= !Table[key].IsOwned;
+        return owner.Actor;
+    }
+
+    /// <summary>An object that is owned here already may be tied to a transaction that was given up; its owner actor tells.</summary>
+    public void Take(ObjectKey key) => Claim(key).Tell(TakeOver.Instance, router.Actor);
+
+    /// <summary>To the object's owner actor, if there is one.</summary>
+    public void Tell(ObjectKey key, object message) => Table.Find(key)?.Actor.Tell(message, router.Actor);
+
+    public void SeeBallot(ObjectKey key, Ballot ballot)
+    {
+        // Its owner may have left since.
+        if (ballot.Counter >= Ballot.LargestCounter)
+        {
+            router.Counts.Refused++;
+            return;
+        }
+
+        if (ballot.Owner == router.Self)
+        {
+            return;
+        }
+
+        Table.See(key, ballot, router.Now);
+        Tell(key, new BallotSeen(key, ballot));
+    }
+
+    // Passivation.
+
+    public void RestIdle()
+    {
+        var now = router.Now;
+        for (var left = Table.Active; left > 0 && Table.LongestUnused is { } owner && now - owner.UsedAt >= router.Options.OwnerIdle; left--)
+        {
+            Ask(owner, now);
+        }
+    }
+
+    private void Ask(ActiveOwner owner, TimeSpan now)
+    {
+        Table.Postpone(owner, now);
+        if (now >= owner.RememberedUntil)
+        {
+            owner.Actor.Tell(Rest.Instance, router.Actor);
+        }
+    }
+
+    public void Retire(ActiveOwner owner, Retire retire)
+    {
+        var row = Table[retire.Object];
+        Table[retire.Object] = row.IsOwned && row.Ballot == retire.Ballot ? OwnerRow.Owned(row.Ballot, retire.Decided) : OwnerRow.Seen(row.Ballot, row.SeenAt);
+        Waiting -= owner.Waiting;
+        Table.Remove(owner);
+
+        // What is in its mailbox comes back first.
+        owner.Actor.Tell(PoisonPill.Instance, router.Actor);
+    }
+}

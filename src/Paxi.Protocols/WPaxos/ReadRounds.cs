@@ -1,0 +1,151 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Rounds;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>Reads without a slot: a quorum of phase 2 confirms that this replica still owns their objects.</summary>
+internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes routes)
+{
+    /// <summary>In election timeouts: a read that nobody confirms for so long is given up, and its client asks again.</summary>
+    private const int ReadPatience = 4;
+
+    private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
+    private readonly List<(Place Place, OwnedRequest Request)> _reads = [];
+    private readonly List<(Place Place, Batch Reads)> _confirmed = [];
+
+    public long Answered { get; private set; }
+
+    public void OnOfferRead(OfferRead offer)
+    {
+        var commands = offer.Request.Batch.Count;
+        owners.Unload(offer.Place.Object, commands);
+        owners.Waiting += commands;
+        _reads.Add((offer.Place, offer.Request));
+        router.QueueFlush();
+    }
+
+    public void Send()
+    {
+        for (var (from, count) = (0, 0); from < _reads.Count; from += count)
+        {
+            count = WPaxosWire.CountFitting(_reads, from, VoteRounds.MaxItems, VoteRounds.MaxBytes, static read => WPaxosWire.SizeOf(read.Place));
+            var places = new Place[count];
+            var requests = new OwnedRequest?[count];
+            for (var index = 0; index < count; index++)
+            {
+                (places[index], requests[index]) = _reads[from + index];
+            }
+
+            var round = new ReadRound(new Confirm(router.Self, router.Start, router.NextRound(), places), requests, router.Now) { SentAt = router.Now };
+            _rounds.Add(round);
+            _rounds.Ask(round, router.Neighbours.Targets);
+        }
+
+        _reads.Clear();
+    }
+
+    public void OnConfirmed(Confirmed confirmed)
+    {
+        if (!router.IsFromMember(confirmed.From) || confirmed.Start != router.Start || !_rounds.TryCount(confirmed.Round, confirmed.From, out ReadRound? round, out _))
+        {
+            return;
+        }
+
+        foreach (var refused in confirmed.Refused)
+        {
+            owners.SeeBallot(refused.Object, refused.Promised);
+            if (refused.Index >= 0 && refused.Index < round.Count)
+            {
+                GiveBack(round, refused.Index);
+            }
+        }
+
+        if (router.Quorums.IsPhase2Quorum(round.Answered))
+        {
+            End(round);
+            router.QueueFlush();
+        }
+    }
+
+    private void End(ReadRound round)
+    {
+        _rounds.End(round);
+        for (var index = 0; index < round.Count; index++)
+        {
+            if (round.Take(index) is { } request)
+            {
+                owners.Waiting -= request.Batch.Count;
+                _confirmed.Add((round.Confirm.Places[index], request.Batch));
+            }
+        }
+    }
+
+    /// <summary>Another replica has the object, or wants it.</summary>
+    private void GiveBack(ReadRound round, int index)
+    {
+        if (round.Take(index) is { } request)
+        {
+            owners.Waiting -= request.Batch.Count;
+            routes.Route(round.Confirm.Places[index].Object, request, hasLost: true);
+        }
+    }
+
+    /// <summary>Behind what the learner is told of what is decided.</summary>
+    public void TellLearner()
+    {
+        if (_confirmed.Count > 0)
+        {
+            Answered += _confirmed.Count;
+            var reads = new ReadsConfirmed(_confirmed.ConvertAll(static read => read.Place), BatchWriter.Join(_confirmed.ConvertAll(static read => read.Reads)));
+            router.Tell(WPaxosRoles.Learner, reads);
+            _confirmed.Clear();
+        }
+    }
+
+    /// <summary>Everybody, as long as somebody waits for it.</summary>
+    public void AskAgain()
+    {
+        var now = router.Now;
+        foreach (var round in _rounds.GiveUp(round => now - round.Began > ReadPatience * router.Options.ElectionTimeout))
+        {
+            Drop(round);
+        }
+
+        router.Counts.Resent += _rounds.AskAgain(now, router.Options.RetransmitInterval).Rounds;
+    }
+
+    private void Drop(ReadRound round)
+    {
+        for (var index = 0; index < round.Count; index++)
+        {
+            if (round.Take(index) is { } request)
+            {
+                owners.Waiting -= request.Batch.Count;
+                router.Counts.Dropped.Add(request.Batch.Count);
+            }
+        }
+    }
+}
+
+/// <summary>Reads that are confirmed together. Whoever refuses a read ends it, so those that are left have the word of all who have answered.</summary>
+/// <param name="confirm">What the acceptors are asked.</param>
+/// <param name="requests">The reads, one for each place; null where the object was lost meanwhile.</param>
+internal sealed class ReadRound(Confirm confirm, OwnedRequest?[] requests, TimeSpan began) : Round(confirm.Round, confirm)
+{
+    public Confirm Confirm => confirm;
+
+    /// <summary>When the acceptors were asked first.</summary>
+    public TimeSpan Began => began;
+
+    public int Count => requests.Length;
+
+    public OwnedRequest? this[int index] => requests[index];
+
+    /// <summary>Takes a read out.</summary>
+    public OwnedRequest? Take(int index)
+    {
+        var request = requests[index];
+        requests[index] = null;
+        return request;
+    }
+}

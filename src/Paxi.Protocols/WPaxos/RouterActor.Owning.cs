@@ -1,0 +1,183 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <content>Objects change hands: phase 1 of the owner actors, won or lost, and handing over.</content>
+internal sealed partial class RouterActor
+{
+    private const int MovePatience = 4;
+
+    /// <summary>One in so many times a replica takes an unsettled object that another one should settle: that one may be unable to.</summary>
+    private const int OthersShare = 16;
+
+    private void OnSolicit(Solicit solicit)
+    {
+        if (_owners.FindSender(solicit.Prepare.Object) is { } owner)
+        {
+            owner.PreparedAt = solicit.IsFirst ? _router.Now : null;
+        }
+
+        _router.Send(solicit.Members, solicit.Prepare);
+    }
+
+    private void OnPromise(Promise promise)
+    {
+        if (!_router.IsFromMember(promise.From) || _owners.Table.Find(promise.Object) is not { } owner)
+        {
+            return;
+        }
+
+        if (owner.PreparedAt is { } sent)
+        {
+            _neighbours.Measure(promise.From, _router.Now - sent);
+        }
+
+        owner.Actor.Tell(promise, Self);
+    }
+
+    private void OnReject(Reject reject)
+    {
+        if (_router.IsFromMember(reject.From))
+        {
+            _owners.SeeBallot(reject.Object, reject.Promised);
+        }
+    }
+
+    private void OnWon(Won won)
+    {
+        if (_owners.FindSender(won.Object) is not { } owner)
+        {
+            return;
+        }
+
+        _router.Counts.CountWon(won.Before, _router.Now);
+        (owner.IsPreparing, owner.PreparedAt, owner.MovingTo) = (false, null, null);
+        if (_owners.Table[won.Object].Ballot <= won.Ballot)
+        {
+            _owners.Table[won.Object] = OwnerRow.Owned(won.Ballot, won.Decided);
+        }
+
+        if (_context.Observer.Watches)
+        {
+            _context.Observer.Led(_self, _context.Observer.LogOf(won.Object), won.Ballot);
+        }
+
+        if (won.Knows is { } peer && peer != _self)
+        {
+            _context.Role(WPaxosRoles.Learner).Tell(new Missing(peer, [new Place(won.Object, won.Ballot, won.Decided)], IsWaitedFor: true), Self);
+        }
+
+        _inheritance?.End(won.Object, isOurs: true);
+    }
+
+    private void OnLost(Lost lost)
+    {
+        if (_owners.FindSender(lost.Object) is { } owner)
+        {
+            _router.Counts.Losses.Add();
+            _owners.Unload(lost.Object, lost.Waited);
+            Calm(owner);
+            (owner.IsPreparing, owner.MovingTo) = (false, null);
+            var row = _owners.Table[lost.Object];
+            if (row.IsOwned || row.Ballot < lost.Highest)
+            {
+                _owners.Table[lost.Object] = OwnerRow.Seen(row.Ballot > lost.Highest ? row.Ballot : lost.Highest, _router.Now);
+            }
+        }
+
+        Reroute(lost.Object, lost.Requests);
+        _coordinator.LoseReserved(lost.Object);
+        _inheritance?.End(lost.Object, isOurs: false);
+    }
+
+    /// <summary>Where every replica steals at once, the one that has just lost gives the winner time, the more the oftener it lost: else rivals would get nothing done but phase 1.</summary>
+    private void Calm(ActiveOwner owner)
+    {
+        var now = _router.Now;
+        owner.Losses = now > owner.RememberedUntil ? 1 : owner.Losses + 1;
+        var longest = Neighbours.LongestPause(owner.Losses, TimeSpan.FromTicks(Math.Max(_options.HeartbeatInterval.Ticks, _options.RetransmitInterval.Ticks / 2)), _neighbours.LongestRoundTrip);
+        owner.CalmUntil = now + TimeSpan.FromTicks(_router.Random.NextInt64(longest.Ticks));
+
+        // Not passivated before: the next loss must find this one.
+        owner.RememberedUntil = owner.CalmUntil + longest;
+    }
+
+    private void OnReturned(Returned returned)
+    {
+        _owners.Unload(returned.Object, returned.Requests.Sum(static request => request.Batch.Count));
+        Reroute(returned.Object, returned.Requests);
+    }
+
+    private void Reroute(ObjectKey key, IReadOnlyList<OwnedRequest> requests)
+    {
+        foreach (var request in requests)
+        {
+            _routes.Route(key, request, hasLost: true);
+        }
+    }
+
+    private void OnDropped(Dropped dropped)
+    {
+        _router.Counts.Dropped.Add(dropped.Commands);
+        _owners.Unload(dropped.Object, dropped.Commands);
+    }
+
+    private void OnRetire(Retire retire)
+    {
+        if (_owners.FindSender(retire.Object) is { } owner)
+        {
+            _owners.Retire(owner, retire);
+            _inheritance?.End(retire.Object, isOurs: false);
+        }
+    }
+
+    // Handing over.
+
+    private void OnMove(Move move)
+    {
+        if (_owners.FindSender(move.Object) is not { } owner || _owners.Table[move.Object] is not { IsOwned: true } row
+            || (owner.MovingTo is not null && _router.Now < owner.MovingUntil) || _neighbours.IsGone(move.To) || !_neighbours.CanPrepare
+            || _context.Quorums.IndexOf(move.To) < 0)
+        {
+            return;
+        }
+
+        _router.Counts.Handovers.Add();
+        (owner.MovingTo, owner.MovingUntil) = (move.To, _router.Now + (MovePatience * _options.RetransmitInterval));
+        _context.Links.Send(move.To, new Handover(_self, move.Object, row.Ballot));
+    }
+
+    private void OnHandover(Handover handover)
+    {
+        var row = _owners.Table[handover.Object];
+        if (_router.IsFromMember(handover.From) && (row.IsOwned || _neighbours.CanPrepare) && (row.IsOwned || (row.Ballot <= handover.Ballot && !_neighbours.IsLeaving && (_routes.Home(handover.Object) ?? _self) == _self)))
+        {
+            _owners.Take(handover.Object);
+        }
+    }
+
+    /// <summary>Nobody tells how votes here ended. An owner, or a thief, here is about to find out; else this replica takes the object to settle it.</summary>
+    private void OnUnsettled(Unsettled unsettled)
+    {
+        if (_neighbours.IsGone(_self) || !_neighbours.CanPrepare)
+        {
+            // No member yet, or not for long: others have the votes too. Without a quorum nobody settles anything, and an owner that still commits would lose the object.
+            return;
+        }
+
+        foreach (var key in unsettled.Objects)
+        {
+            // Every acceptor finds this out. If each took the object, they would take it from each other for ever over long links.
+            if (_routes.Settler(key, _owners.Table[key].Ballot) is var settler && (settler == _self || _router.Random.Next(OthersShare) == 0))
+            {
+                _owners.Take(key);
+            }
+            else
+            {
+                _context.Links.Send(settler, new Handover(_self, key, _owners.Table[key].Ballot));
+            }
+        }
+    }
+}

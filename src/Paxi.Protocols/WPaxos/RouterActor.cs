@@ -1,0 +1,248 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// The role <c>owners</c>. Takes what clients want, splits it by object and finds who serves each: an owner actor here, or another
+/// replica. Parent of the owner actors: sends what they want sent, their proposals together in rounds, and counts the votes.
+/// </summary>
+internal sealed partial class RouterActor : UntypedActor, IWithTimers
+{
+    private readonly ReplicaContext _context;
+    private readonly WPaxosOptions _options;
+    private readonly ReplicaId _self;
+    private readonly RouterContext _router;
+    private readonly Neighbours _neighbours;
+    private readonly ObjectSplitter _splitter;
+    private readonly OwnerPool _owners;
+    private readonly Routes _routes;
+    private readonly Announcer _announcer;
+    private readonly VoteRounds _votes;
+    private readonly ReadRounds _reads;
+    private readonly Coordinator _coordinator;
+
+    /// <summary>Null where the owners are fixed.</summary>
+    private readonly Inheritance? _inheritance;
+    private long _commands;
+
+    /// <param name="map">Who owns what, where that is fixed; null where it is stolen.</param>
+    public RouterActor(ReplicaContext context, WPaxosOptions options, PartitionMap? map)
+    {
+        (_context, _options, _self) = (context, options, context.Self);
+        _router = new RouterContext(context, options, Context, this);
+        _neighbours = _router.Neighbours;
+        _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Take);
+        _owners = new OwnerPool(_router, Context, isPlaced: map is not null);
+        _routes = new Routes(_router, _owners, map);
+        _announcer = new Announcer(_router);
+        _votes = new VoteRounds(_router, _owners, _announcer);
+        _reads = new ReadRounds(_router, _owners, _routes);
+        _coordinator = new Coordinator(_router, _owners, _routes);
+        _inheritance = map is null ? new Inheritance(_router, _owners) : null;
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    public static Props Props(ReplicaContext context, WPaxosOptions options, PartitionMap? map) =>
+        Akka.Actor.Props.Create(() => new RouterActor(context, options, map));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Accepted accepted:
+                _votes.OnAccepted(accepted);
+                break;
+            case Propose propose:
+                OnPropose(propose);
+                break;
+            case Offer offer:
+                _votes.OnOffer(offer, Sender);
+                break;
+            case OfferRead offer:
+                _reads.OnOfferRead(offer);
+                break;
+            case Confirmed confirmed:
+                _reads.OnConfirmed(confirmed);
+                break;
+            case DecidedInOrder decided:
+                _announcer.OnDecided(decided);
+                break;
+            case RouterContext.Flush:
+                OnFlush();
+                break;
+            case Solicit solicit:
+                OnSolicit(solicit);
+                break;
+            case Promise promise:
+                OnPromise(promise);
+                break;
+            case Won won:
+                OnWon(won);
+                break;
+            case Lost lost:
+                OnLost(lost);
+                break;
+            case Returned returned:
+                OnReturned(returned);
+                break;
+            case BallotSeen seen:
+                _owners.SeeBallot(seen.Object, seen.Ballot);
+                break;
+            default:
+                OnEvent(message);
+                break;
+        }
+    }
+
+    private void OnEvent(object message)
+    {
+        switch (message)
+        {
+            case Reject reject:
+                OnReject(reject);
+                break;
+            case Dropped dropped:
+                OnDropped(dropped);
+                break;
+            case Retire retire:
+                OnRetire(retire);
+                break;
+            case Move move:
+                OnMove(move);
+                break;
+            case Handover handover:
+                OnHandover(handover);
+                break;
+            case Unsettled unsettled:
+                OnUnsettled(unsettled);
+                break;
+            case OrphansKnown known:
+                _inheritance?.OnOrphans(known);
+                break;
+            case OwnerQuery query:
+                Sender.Tell(_routes.OwnerOf(query.Object), Self);
+                break;
+            case PeerSuspected suspected:
+                _neighbours.Suspect(suspected.Peer, suspected.IsSuspected);
+                break;
+            case PeerLate late:
+                _neighbours.SetLate(late.Peer, late.IsLate);
+                break;
+            case Announcer.AnnounceDue:
+                _announcer.AnnounceAll();
+                break;
+            case Tick:
+                OnTick();
+                break;
+            case StatusQuery:
+                Sender.Tell(Status());
+                break;
+            case RolesStarted:
+                Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
+                _inheritance?.Begin();
+                break;
+            default:
+                if (!_coordinator.Receive(message))
+                {
+                    Unhandled(message);
+                }
+
+                break;
+        }
+    }
+
+    /// <summary>A child's failure is the replica's: its roles start anew.</summary>
+    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
+
+    /// <summary>Roles that end own nothing: those that start anew have to win phase 1 again.</summary>
+    protected override void PostStop() => _router.Counts.ShowOwned(0);
+
+    private void OnPropose(Propose propose)
+    {
+        if (_owners.Waiting + propose.Batch.Count > _options.MaxWaiting && _owners.Waiting > 0)
+        {
+            _router.Counts.Refused += propose.Batch.Count;
+            _context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(propose.Batch, RefusalReason.Overloaded, Leader: null), Self);
+            return;
+        }
+
+        _commands += propose.Batch.Count;
+        _splitter.Split(propose);
+    }
+
+    private void Take(OwnedPart part, OwnedRequest request)
+    {
+        if (part.Transaction is { } objects)
+        {
+            _coordinator.Take(objects, request);
+        }
+        else
+        {
+            _routes.Route(part.Object, request, hasLost: false);
+        }
+    }
+
+    /// <summary>Votes come of what is decided, and room in the pipelines: so what is decided is told last.</summary>
+    private void OnFlush()
+    {
+        _router.IsFlushQueued = false;
+        _votes.Send();
+        _reads.Send();
+        _announcer.TellOwnRoles();
+        _reads.TellLearner();
+        _coordinator.AskLearner();
+        _routes.SendPassedOn();
+    }
+
+    private void OnTick()
+    {
+        _neighbours.ChooseTargets();
+        _votes.SendAgain();
+        _reads.AskAgain();
+        _coordinator.FailOverdue();
+        _owners.RestIdle();
+        _inheritance?.Inherit();
+        _router.Counts.ShowOwned(_owners.Table.Owned);
+    }
+
+    private RoleStatus Status() => new(WPaxosRoles.Owners,
+    [
+        Fact("owned", _owners.Table.Owned),
+        Fact("steals-per-minute", _router.Counts.RecentSteals.Count(_router.Now)),
+        Fact("owners", _owners.Table.Owners),
+        Fact("objects", _owners.Table.Objects),
+        Fact("active", _owners.Table.Active),
+        Fact("waiting", _owners.Waiting),
+        Fact("rounds", _votes.Count),
+        Fact("targets", _context.Quorums.Show(_neighbours.Targets)),
+        Fact("proposed", _votes.Proposed),
+        Fact("reads", _reads.Answered),
+        Fact("commands", _commands),
+        Fact("first-touches", _router.Counts.FirstTouches),
+        Fact("steals", _router.Counts.Steals),
+        Fact("losses", _router.Counts.Losses),
+        Fact("handovers", _router.Counts.Handovers),
+        Fact("inherited", _router.Counts.Inherited),
+        Fact("transactions", _coordinator.Count),
+        Fact("committed", _coordinator.Committed),
+        Fact("settled", _coordinator.Settled),
+        Fact("failed", _coordinator.Failed),
+        Fact("passed-on", _router.Counts.PassedOn),
+        Fact("dropped", _router.Counts.Dropped),
+        Fact("resent", _router.Counts.Resent),
+        Fact("refused", _router.Counts.Refused),
+    ]);
+
+    private static KeyValuePair<string, string> Fact(string name, object value) => new(name, Convert.ToString(value, CultureInfo.InvariantCulture)!);
+
+    private sealed record Tick : INoSerializationVerificationNeeded
+    {
+        public static readonly Tick Instance = new();
+    }
+}

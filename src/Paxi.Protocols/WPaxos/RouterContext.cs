@@ -1,0 +1,86 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>What the parts of a <see cref="RouterActor"/> have in common: the actor in whose turns they run, and the other replicas.</summary>
+internal sealed class RouterContext
+{
+    private readonly IScheduler _clock;
+    private readonly IWithTimers _timers;
+    private long _lastRound;
+
+    public RouterContext(ReplicaContext replica, WPaxosOptions options, IActorContext actor, IWithTimers timers)
+    {
+        (Replica, Options, Actor) = (replica, options, actor.Self);
+        (_clock, _timers) = (actor.System.Scheduler, timers);
+        Neighbours = new Neighbours(replica.Self, replica.Quorums, replica.Epoch.Before.Except(replica.Epoch.Voters));
+        Counts = new RouterCounts(replica.Self);
+        Random = replica.Random(WPaxosRoles.Owners);
+        Start = unchecked((ulong)Random.NextInt64());
+    }
+
+    public ReplicaContext Replica { get; }
+
+    public WPaxosOptions Options { get; }
+
+    public IActorRef Actor { get; }
+
+    public Neighbours Neighbours { get; }
+
+    public RouterCounts Counts { get; }
+
+    public Random Random { get; }
+
+    /// <summary>Tells this start of the roles from every other one.</summary>
+    public ulong Start { get; }
+
+    public bool IsFlushQueued { get; set; }
+
+    public ReplicaId Self => Replica.Self;
+
+    public QuorumSystem Quorums => Replica.Quorums;
+
+    public TimeSpan Now => _clock.MonotonicClock;
+
+    public ITimerScheduler Timers => _timers.Timers;
+
+    /// <summary>Rounds of votes and of reads are numbered together.</summary>
+    public long NextRound() => ++_lastRound;
+
+    public void Tell(string role, object message) => Replica.Role(role).Tell(message, Actor);
+
+    public void Send(VoteSet members, IWireMessage message)
+    {
+        foreach (var member in members)
+        {
+            Replica.Links.Send(Replica.Members[member], message);
+        }
+    }
+
+    /// <summary>What is not is counted as refused.</summary>
+    public bool IsFromMember(ReplicaId from)
+    {
+        var isMember = Quorums.IndexOf(from) >= 0;
+        Counts.Refused += isMember ? 0 : 1;
+        return isMember;
+    }
+
+    /// <summary>Behind everything that is in the mailbox now, so that what came together goes together.</summary>
+    public void QueueFlush()
+    {
+        if (!IsFlushQueued)
+        {
+            IsFlushQueued = true;
+            Actor.Tell(Flush.Instance, Actor);
+        }
+    }
+
+    public sealed record Flush : INoSerializationVerificationNeeded
+    {
+        public static readonly Flush Instance = new();
+    }
+}
