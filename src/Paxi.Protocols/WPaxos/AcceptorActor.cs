@@ -23,6 +23,12 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
     /// <summary>Votes of all objects that no durable state covers, in multiples of what makes a checkpoint due. Past it there are no new ones.</summary>
     private const int LargestBacklog = 8;
 
+    /// <summary>
+    /// Room for votes of unknown end, however soon a checkpoint is due. None ends them: acceptors that are full of different ones
+    /// would never vote again.
+    /// </summary>
+    private const long LeastRoom = 64 << 20;
+
     /// <summary>Objects that the owners are told to settle at a time.</summary>
     private const int MaxUnsettled = 64;
 
@@ -267,14 +273,14 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
         }
 
         var most = LargestBacklog * _options.SnapshotEveryBytes;
-        if (_table.Bytes < most || slot < row.Last)
+        if ((_table.SettledBytes < most && _table.Bytes < Math.Max(most, LeastRoom)) || slot < row.Last)
         {
             return true;
         }
 
         if (_noRoom++ == 0)
         {
-            _log.Warning("no room for new votes: those that no checkpoint covers have {0} bytes, at most {1} are kept; writes wait for a checkpoint", _table.Bytes, most);
+            _log.Warning("no room for new votes: those that no checkpoint covers have {0} bytes; writes wait for a checkpoint", _table.Bytes);
         }
 
         return false;

@@ -65,6 +65,7 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
             Vote(slot);
         }
 
+        Tell(new Restored([new Place(s_key, s_ballot, 32)]));
         Assert.Equal("0", Status("no_room"));
         var system = Node.System.ActorSystem;
         system.EventStream.Subscribe(system.ActorOf(Listener()), typeof(Warning));
@@ -78,12 +79,27 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
         Vote(7);
     }
 
-    private void Vote(long slot)
+    /// <summary>No checkpoint makes room for them: three acceptors, each full of the votes of another object, would decide nothing any more.</summary>
+    [Fact]
+    public void Votes_of_unknown_end_have_64_MiB_however_soon_a_checkpoint_is_due()
     {
-        Receive(Accepts(slot));
+        for (var slot = 1; slot <= 64; slot++)
+        {
+            Vote(slot, 1 << 20);
+        }
+
+        Receive(Accepts(65));
+        Advance(5);
+        Assert.Empty(Sent<Accepted>());
+    }
+
+    private void Vote(long slot, int bytes = 1000)
+    {
+        Receive(Accepts(slot, bytes));
         Advance(5);
         Assert.Empty(Assert.Single(Sent<Accepted>()).Refused);
     }
 
-    private static Accepts Accepts(long slot) => new(Second, 1, slot, [new Proposal(new Place(s_key, s_ballot, slot), Batch(new string('v', 1000), sequence: slot))], []);
+    private static Accepts Accepts(long slot, int bytes = 1000) =>
+        new(Second, 1, slot, [new Proposal(new Place(s_key, s_ballot, slot), Batch(new string('v', bytes), sequence: slot))], []);
 }
