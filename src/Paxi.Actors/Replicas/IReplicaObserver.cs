@@ -62,6 +62,18 @@ public interface IReplicaObserver
     /// <summary>A replica's state machine now is that of a snapshot which covers everything up to and with <paramref name="slot"/>.</summary>
     void Restored(ReplicaId replica, string log, long slot);
 
+    // Of a slot that has a share of a transaction over several logs: its batch alone may be a no-op.
+
+    /// <inheritdoc cref="Accepted(ReplicaId, string, long, Ballot, Batch)"/>
+    void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch, SlotShare? share) =>
+        Accepted(replica, log, slot, ballot, batch);
+
+    /// <inheritdoc cref="Decided(ReplicaId, string, long, Batch)"/>
+    void Decided(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share) => Decided(replica, log, slot, batch);
+
+    /// <inheritdoc cref="Executed(ReplicaId, string, long, Batch)"/>
+    void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share) => Executed(replica, log, slot, batch);
+
     // Of a protocol without a log (CommandOrder.None).
 
     /// <summary>This version of the register is durable at the replica; told before anybody hears so, and at a start for each register that the disk has.</summary>
@@ -104,6 +116,31 @@ public interface IReplicaObserver
     /// <summary>A replica's state machine now is that of a snapshot in which exactly these instances were executed.</summary>
     void Restored(ReplicaId replica, IReadOnlyCollection<InstanceRange> executed) { }
 }
+
+/// <summary>What a transaction over several logs does in a slot of one of them.</summary>
+public enum SlotShareKind : byte
+{
+    /// <summary>Nothing happens in this log until it is known how the transaction ended.</summary>
+    Hold = 1,
+
+    /// <summary>With this slot the transaction has happened.</summary>
+    Commit,
+
+    /// <summary>After a hold: the transaction takes effect in this log.</summary>
+    Release,
+
+    /// <summary>After a hold: the transaction never will.</summary>
+    Abandon,
+
+    /// <summary>By itself: the transaction ends here, without effect.</summary>
+    Refusal,
+}
+
+/// <summary>The share of a transaction in a slot, as an observer is told of it.</summary>
+/// <param name="Kind">What it does there.</param>
+/// <param name="Attempt">The same in all shares of one attempt at a transaction, and in no others.</param>
+/// <param name="Bytes">About how many the slot takes on the wire, with its batch.</param>
+public readonly record struct SlotShare(SlotShareKind Kind, UInt128 Attempt, int Bytes);
 
 /// <summary>Looks away.</summary>
 public sealed class NullObserver : IReplicaObserver

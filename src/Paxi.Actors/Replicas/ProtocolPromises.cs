@@ -65,7 +65,7 @@ public enum SessionGuarantees
 /// <summary>What the replicas of a protocol agree on, and so what its roles tell the <see cref="IReplicaObserver"/>.</summary>
 public enum CommandOrder
 {
-    /// <summary>The command in each slot of a log, or of the log of each object: <see cref="IReplicaObserver.Decided"/> and the calls around it.</summary>
+    /// <summary>The command in each slot of a log, or of the log of each object: <see cref="IReplicaObserver.Decided(ReplicaId, string, long, Batch)"/> and the calls around it.</summary>
     Slots,
 
     /// <summary>

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
@@ -23,7 +24,8 @@ internal static class SimulateVerb
         var algorithm = RunVerbs.Algorithm("the protocol");
         algorithm.Required = true;
         var zones = Inputs.Number("--zones", "Z", "zones (default: 3)", 1, MaxZones);
-        var nodes = Inputs.Number("--nodes", "N", "replicas in each zone (default: 3)", 1, MaxNodes);
+        var nodes = Inputs.Word("--nodes", "N", "replicas in each zone, or zone by zone as in 3,1,2 (default: 3)");
+        var set = Inputs.Word("--set", "HOCON", "settings of the section paxi that hold whatever is drawn, as in 'grid.fz = 1'");
         var (seed, seeds) = (Inputs.Seed(), Inputs.Seeds());
         var operations = Inputs.Number("--ops", "N", "operations of a run (default: 1000)", 1, MaxOperations);
         var clients = Inputs.Number("--clients", "N", "clients (default: 16)", 1, MaxClients);
@@ -39,7 +41,7 @@ internal static class SimulateVerb
                 "Exit status: 0 all passed, 1 a property was broken, 2 wrong usage, 3 undecided.",
             ],
         };
-        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, steps, json])
+        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, set, steps, json])
         {
             verb.Add(option);
         }
@@ -52,10 +54,13 @@ internal static class SimulateVerb
             }
 
             var defaults = new SimulateOptions { Algorithm = parsed.GetValue(algorithm)! };
+            var sizes = ReadSizes(parsed.GetValue(nodes), parsed.GetValue(zones));
             var options = defaults with
             {
                 Zones = parsed.GetValue(zones) ?? defaults.Zones,
-                Nodes = parsed.GetValue(nodes) ?? defaults.Nodes,
+                Nodes = sizes is [var each] ? each : defaults.Nodes,
+                ZoneSizes = sizes.Length > 1 ? sizes : [],
+                Settings = parsed.GetValue(set) ?? "",
                 Seeds = parsed.GetValue(seeds) ?? (parsed.GetValue(seed) is { } one ? (one, one) : defaults.Seeds),
                 Operations = parsed.GetValue(operations) ?? defaults.Operations,
                 Clients = parsed.GetValue(clients) ?? defaults.Clients,
@@ -66,6 +71,22 @@ internal static class SimulateVerb
             return Task.Run(() => Run(context, options, cancellation), CancellationToken.None);
         });
         return verb;
+    }
+
+    /// <summary>What <c>--nodes</c> says; empty when it is not given.</summary>
+    private static ImmutableArray<int> ReadSizes(string? text, int? zones)
+    {
+        ImmutableArray<int> sizes = text is null ? [] : [.. text.Split(',').Select(static word =>
+            int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var size) ? size : 0)];
+        if (sizes.Length > MaxZones || sizes.Any(static size => size is < 1 or > MaxNodes))
+        {
+            throw new UsageException(
+                $"--nodes must be a whole number, 1 to {MaxNodes}, or one for each of up to {MaxZones} zones, as in 3,1,2; got {Inputs.Quote(text!)}");
+        }
+
+        return sizes.Length > 1 && zones is { } count && count != sizes.Length
+            ? throw new UsageException($"--nodes {text} are {sizes.Length} zones, and --zones is {count}; leave --zones out")
+            : sizes;
     }
 
     private static int Run(CliContext context, SimulateOptions options, CancellationToken cancellation)

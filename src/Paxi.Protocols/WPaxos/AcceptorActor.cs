@@ -372,8 +372,8 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
                 continue;
             }
 
-            var (place, batch) = (accepts.Proposals[index].Place, accepts.Proposals[index].Batch);
-            _context.Observer.Accepted(_self, _context.Observer.LogOf(place.Object), place.Slot, place.Ballot, batch);
+            var (proposal, place) = (accepts.Proposals[index], accepts.Proposals[index].Place);
+            _context.Observer.Accepted(_self, _context.Observer.LogOf(place.Object), place.Slot, place.Ballot, proposal.Batch, proposal.Observed);
         }
     }
 

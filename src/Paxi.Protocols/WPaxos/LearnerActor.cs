@@ -208,7 +208,7 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
         var batch = proposal.Batch;
         if (_isObserved)
         {
-            _context.Observer.Decided(_self, _context.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot, batch);
+            _context.Observer.Decided(_self, _context.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot, batch, proposal.Observed);
         }
 
         if (isOwn && !batch.IsNoOp)
@@ -235,7 +235,7 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
         Advance(proposal.Place, proposal.Size);
         if (_isObserved)
         {
-            _context.Observer.Executed(_self, _context.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot, proposal.Batch);
+            _context.Observer.Executed(_self, _context.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot, proposal.Batch, proposal.Observed);
         }
     }
 

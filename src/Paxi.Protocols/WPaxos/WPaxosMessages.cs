@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -84,6 +85,11 @@ public sealed record Proposal(Place Place, Batch Batch, Share? Share = null, lon
 
     /// <summary>About how many bytes it takes on the wire.</summary>
     public int Size => 48 + Place.Object.Length + Batch.Payload.Length + (Share?.Size ?? 0);
+
+    /// <summary>Its share as an observer is told of it; the kinds have the same numbers.</summary>
+    internal SlotShare? Observed => Share is { } share
+        ? new((SlotShareKind)share.Kind, new UInt128(share.Id.Start, (ulong)share.Id.Number), Size)
+        : null;
 
     /// <summary>Whether the same is to be decided by both, in whatever ballot. What a transaction has in a place follows from the attempt and the kind of the share.</summary>
     public bool HasContentOf(Proposal other) =>

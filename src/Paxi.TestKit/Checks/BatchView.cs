@@ -1,4 +1,5 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Checks;
@@ -8,10 +9,32 @@ namespace Paxi.TestKit.Checks;
 /// same digest with a probability below 2^-80.
 /// </summary>
 /// <param name="Count">How many commands.</param>
-/// <param name="Digest">Of the payload.</param>
+/// <param name="Digest">Of the payload, and of the kind and the attempt of a share.</param>
 public readonly record struct BatchView(int Count, UInt128 Digest)
 {
+    /// <summary>What a transaction over several logs does in the slot; null when none does.</summary>
+    public SlotShareKind? Share { get; init; }
+
+    /// <summary>Whether the slot has neither a command nor a share.</summary>
+    public bool IsNoOp => Count == 0 && Share is null;
+
     public static BatchView Of(Batch batch) => new(batch.Count, DigestOf(batch.Payload.Span));
+
+    /// <summary>A batch with the share that its slot has beside it, if any.</summary>
+    public static BatchView Of(Batch batch, SlotShare? share)
+    {
+        if (share is not { } known)
+        {
+            return Of(batch);
+        }
+
+        var hash = default(TraceHash);
+        hash.Add(batch.Payload.Span);
+        hash.Add((ulong)known.Kind);
+        hash.Add((ulong)(known.Attempt >> 64));
+        hash.Add((ulong)known.Attempt);
+        return new BatchView(batch.Count, hash.Value) { Share = known.Kind };
+    }
 
     internal static UInt128 DigestOf(ReadOnlySpan<byte> bytes)
     {
@@ -20,7 +43,7 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
         return hash.Value;
     }
 
-    /// <summary>As messages show it: how many commands and a part of the digest.</summary>
-    public override string ToString() =>
-        Count == 0 ? "no-op" : $"{Count} command{(Count == 1 ? "" : "s")} #{(uint)Digest:x8}";
+    /// <summary>As messages show it: the kind of the share or how many commands, and a part of the digest.</summary>
+    public override string ToString() => Share is { } share ? $"{share.ToString().ToLowerInvariant()} #{(uint)Digest:x8}"
+        : Count == 0 ? "no-op" : $"{Count} command{(Count == 1 ? "" : "s")} #{(uint)Digest:x8}";
 }

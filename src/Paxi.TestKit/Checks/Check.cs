@@ -60,6 +60,9 @@ public abstract class Check
     /// <summary>A replica knows the slot's command.</summary>
     public virtual void Decided(ReplicaId replica, string log, long slot, BatchView batch) { }
 
+    /// <summary>The slot has a share of a transaction; called after <see cref="Decided"/>.</summary>
+    public virtual void DecidedShare(ReplicaId replica, string log, long slot, SlotShare share) { }
+
     /// <summary>A replica has applied the slot to its state machine.</summary>
     public virtual void Executed(ReplicaId replica, string log, long slot, BatchView batch) { }
 

@@ -121,10 +121,14 @@ public sealed partial class CheckSuite
     }
 
     /// <inheritdoc cref="Check.Accepted(ReplicaId, string, long, Ballot, BatchView)"/>
-    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch)
+    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch) =>
+        Accepted(replica, log, slot, ballot, batch, null);
+
+    /// <inheritdoc cref="Check.Accepted(ReplicaId, string, long, Ballot, BatchView)"/>
+    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch, SlotShare? share)
     {
         CountStep();
-        var view = BatchView.Of(batch);
+        var view = BatchView.Of(batch, share);
         foreach (var check in _checks)
         {
             check.Accepted(replica, log, slot, ballot, view);
@@ -163,21 +167,31 @@ public sealed partial class CheckSuite
     }
 
     /// <inheritdoc cref="Check.Decided"/>
-    public void Decided(ReplicaId replica, string log, long slot, Batch batch)
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch) => Decided(replica, log, slot, batch, null);
+
+    /// <inheritdoc cref="Check.Decided"/>
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
     {
         CountStep();
-        var view = BatchView.Of(batch);
+        var view = BatchView.Of(batch, share);
         foreach (var check in _checks)
         {
             check.Decided(replica, log, slot, view);
+            if (share is { } known)
+            {
+                check.DecidedShare(replica, log, slot, known);
+            }
         }
     }
 
     /// <inheritdoc cref="Check.Executed(ReplicaId, string, long, BatchView)"/>
-    public void Executed(ReplicaId replica, string log, long slot, Batch batch)
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch) => Executed(replica, log, slot, batch, null);
+
+    /// <inheritdoc cref="Check.Executed(ReplicaId, string, long, BatchView)"/>
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
     {
         CountStep();
-        var view = BatchView.Of(batch);
+        var view = BatchView.Of(batch, share);
         foreach (var check in _checks)
         {
             check.Executed(replica, log, slot, view);

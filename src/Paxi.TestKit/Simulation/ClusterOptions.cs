@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.TestKit.World;
@@ -16,7 +17,10 @@ public sealed record ClusterOptions
     /// <summary>How many replicas each zone has.</summary>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>Zones of as many replicas that are there but are no voters at first, named behind the others.</summary>
+    /// <summary>How many replicas zone 1 has, zone 2, ...; unless it is empty, in the place of <see cref="Zones"/> and <see cref="Nodes"/>.</summary>
+    public ImmutableArray<int> ZoneSizes { get; init; } = [];
+
+    /// <summary>Zones of as many replicas as the last one has that are there but are no voters at first, named behind the others.</summary>
     public int SpareZones { get; init; }
 
     /// <summary>Whether the replicas start for the first time and found their deployment; else their disks know it already.</summary>

@@ -405,9 +405,9 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         return from == to ? null : new ClogEvent(at, span, from, to);
     }
 
-    private static FaultPlan With(FaultPlan plan, IEnumerable<FaultEvent> more) => plan with { Events = [.. plan.Events.Concat(more).OrderBy(fault => fault.At)] };
+    internal static FaultPlan With(FaultPlan plan, IEnumerable<FaultEvent> more) => plan with { Events = [.. plan.Events.Concat(more).OrderBy(fault => fault.At)] };
 
-    private static string With(string settings, string key, string value) =>
+    internal static string With(string settings, string key, string value) =>
         $"{string.Concat(settings.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => !line.StartsWith($"{key} =", StringComparison.Ordinal)).Select(line => $"{line}\n"))}{key} = {value}\n";
 
     private static TimeSpan Milliseconds(double milliseconds) => TimeSpan.FromMilliseconds(milliseconds);

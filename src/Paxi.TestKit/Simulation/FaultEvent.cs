@@ -24,6 +24,9 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
         Moment.Lead => " when it has won phase 1",
         Moment.Decide => " when it next decides",
         Moment.Execute => " when it next executes",
+        Moment.Held => " when a transaction holds an object",
+        Moment.Committed => " when a transaction is committed",
+        Moment.Released => " when a transaction has released an object",
         _ => " when it has taken in a snapshot",
     };
 
@@ -49,6 +52,17 @@ public sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<Rep
 
     protected override string What => string.Create(CultureInfo.InvariantCulture,
         $"{Show(Replicas)} lose power and come back {Stagger.TotalMilliseconds:0} ms apart");
+}
+
+/// <summary>One replica after another restarts, again and again, as in one deployment after another with little work between.</summary>
+/// <param name="Every">From one replica's end to that of the next.</param>
+/// <param name="Away">How long each is down.</param>
+public sealed record RestartsEvent(TimeSpan At, TimeSpan For, TimeSpan Every, TimeSpan Away) : FaultEvent(At, For)
+{
+    public override string Kind => "crash";
+
+    protected override string What => string.Create(CultureInfo.InvariantCulture,
+        $"every {Every.TotalMilliseconds:0} ms the next replica restarts, which takes {Away.TotalMilliseconds:0} ms");
 }
 
 /// <summary>The replica stands still (a long collection, a stopped process) and goes on as if nothing had been; its clock has gone on.</summary>

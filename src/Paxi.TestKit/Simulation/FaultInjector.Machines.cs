@@ -40,6 +40,20 @@ public sealed partial class FaultInjector
         }
     }
 
+    private void RestartInTurn(RestartsEvent fault)
+    {
+        Count(fault);
+        for (var turn = 0; turn < fault.For / fault.Every; turn++)
+        {
+            var replica = _cluster.Replicas[turn % _cluster.Replicas.Length];
+            After(fault.Every * turn, () =>
+            {
+                _cluster.Coverage["restarts in turn"]++;
+                Crash(replica, fault.Away, tears: false);
+            });
+        }
+    }
+
     /// <summary>Of several that overlap the last one's end lets the machine and its clock go on.</summary>
     private void Pause(ReplicaId replica, TimeSpan span, Action<SimulatedNode> stop)
     {

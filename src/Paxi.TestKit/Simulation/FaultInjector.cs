@@ -76,6 +76,9 @@ public sealed partial class FaultInjector
             case PowerCutEvent cut:
                 PowerCut(cut);
                 break;
+            case RestartsEvent restarts:
+                RestartInTurn(restarts);
+                break;
             case PauseEvent pause:
                 WhenDone(pause, pause.Target, pause.After, replica => Pause(replica, pause.For, static node => node.Pause()));
                 break;
@@ -152,6 +155,7 @@ public sealed partial class FaultInjector
     /// <returns>Whom it meets: they need not serve.</returns>
     internal ImmutableArray<ReplicaId> Begin(LastingFault fault)
     {
+        fault = fault.MeetsLeader && AnyLeader() is { } leader ? fault.Against(leader) : fault;
         var victims = fault.Victims(_cluster.Epochs.InForce);
         if (victims.IsEmpty)
         {
@@ -159,12 +163,20 @@ public sealed partial class FaultInjector
         }
 
         Begun[FaultPlan.LastingFaults] = 1;
+        _cluster.Coverage[$"to the end: {fault.Kind.ToString().ToLowerInvariant()}"]++;
         switch (fault.Kind)
         {
             case LastingKind.Down:
                 foreach (var victim in victims)
                 {
                     _cluster.Node(victim).Crash();
+                }
+
+                break;
+            case LastingKind.Disk:
+                foreach (var victim in victims)
+                {
+                    _cluster.Node(victim).Disk.IsFailing = true;
                 }
 
                 break;
@@ -214,10 +226,18 @@ public sealed partial class FaultInjector
 
     private void WhenDone(FaultEvent fault, FaultTarget target, Moment moment, Action<ReplicaId> begin)
     {
-        if (moment != Moment.AtOnce)
+        var patience = fault.For > Patience ? fault.For : Patience;
+        if (moment >= Moment.Held)
         {
-            var patience = fault.For > Patience ? fault.For : Patience;
-
+            // These are told of the replica that does the transaction alone: it is the leader that is meant.
+            _armed.Add(new Armed(replica => replica == (target.Replica ?? replica), moment, replica =>
+            {
+                _cluster.Coverage[$"{fault.Kind} when {moment.ToString().ToLowerInvariant()}"]++;
+                Begin(replica);
+            }, World.Now + patience));
+        }
+        else if (moment != Moment.AtOnce)
+        {
             // Of one object, whoever leads it when the moment comes; before any has a leader, of whichever was led last.
             var log = target.Replica is null && _cluster.LedLogs.Count > 0 ? AnyLog() : null;
             _armed.Add(new Armed(replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who ? who == replica : IsLeaderless, moment, Begin, World.Now + patience));

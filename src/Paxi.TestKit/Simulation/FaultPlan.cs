@@ -4,6 +4,21 @@ using System.Text;
 
 namespace Paxi.TestKit.Simulation;
 
+/// <summary>What a run has far more of than others; it shapes the workload, the faults and the settings together.</summary>
+public enum RunFocus : byte
+{
+    None,
+
+    /// <summary>Two of five operations are transactions, of up to ten keys, and whoever does them dies between their steps.</summary>
+    Transactions,
+
+    /// <summary>Replicas restart again and again, with little work between.</summary>
+    Restarts,
+
+    /// <summary>Some values have up to 1 MiB.</summary>
+    LargeValues,
+}
+
 /// <summary>
 /// Everything that a run varies besides its workload, drawn from its seed: the links, the faults, and the settings of the protocol.
 /// </summary>
@@ -21,7 +36,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The family in which a disk is lost with all that it held.</summary>
     public const string LostDisks = "lostdisk";
 
-    /// <summary>The family of faults that stay to the end; not in the swarm unless it is named: <c>--faults swarm,lasting</c>.</summary>
+    /// <summary>The family of faults that stay to the end; in the swarm where each object has a log, and else when it is named: <c>--faults swarm,lasting</c>.</summary>
     public const string LastingFaults = "lasting";
 
     /// <summary>Every family of faults that <c>--faults</c> may name.</summary>
@@ -37,6 +52,12 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>What does not heal; null when everything does.</summary>
     public LastingFault? Lasting { get; init; }
 
+    /// <summary>What the run has far more of than others.</summary>
+    public RunFocus Focus { get; init; }
+
+    /// <summary>The replicas of each zone; empty when they are as the options of the run say.</summary>
+    public ImmutableArray<int> ZoneSizes { get; init; } = [];
+
     /// <summary>Whether replicas join that are no voters at first.</summary>
     public bool HasSpares => Events.Any(static fault => fault is MembersEvent { Change: MembersChange.ZoneJoins });
 
@@ -47,6 +68,11 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     public string Banner()
     {
         var text = new StringBuilder();
+        if (!ZoneSizes.IsEmpty)
+        {
+            text.Append("zones: of ").AppendJoin(", ", ZoneSizes).Append(" replicas\n");
+        }
+
         text.Append("links: ").Append(Conditions).Append('\n');
         if (Settings.Length > 0)
         {

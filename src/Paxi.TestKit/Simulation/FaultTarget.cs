@@ -33,4 +33,13 @@ public enum Moment : byte
 
     /// <summary>A snapshot was taken in.</summary>
     Restore,
+
+    /// <summary>An object is held for a transaction, which is not committed yet.</summary>
+    Held,
+
+    /// <summary>A transaction is committed, and none of its other objects is released yet.</summary>
+    Committed,
+
+    /// <summary>An object of a committed transaction is released; others may be held still.</summary>
+    Released,
 }

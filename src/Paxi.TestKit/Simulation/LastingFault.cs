@@ -18,6 +18,15 @@ public enum LastingKind : byte
 
     /// <summary>One replica does not hear one other.</summary>
     Link,
+
+    /// <summary>Disks fail every write, as many as the quorums bear; their processes run.</summary>
+    Disk,
+
+    /// <summary>
+    /// When all is at rest a zone dies, whether phase 1 can do without it or not. Where each object has an owner, those
+    /// elsewhere must go on as long as phase 2 can.
+    /// </summary>
+    Zone,
 }
 
 /// <summary>
@@ -25,7 +34,10 @@ public enum LastingKind : byte
 /// everything, where they have the quorums.
 /// </summary>
 /// <param name="Kind">What stays broken.</param>
-/// <param name="Candidates">For <see cref="LastingKind.Down"/> whom it may meet, in this order; for a link its two ends, the one that is not heard first; else one replica.</param>
+/// <param name="Candidates">
+/// For <see cref="LastingKind.Down"/> and <see cref="LastingKind.Disk"/> whom it may meet, in this order; for a link its two ends,
+/// the one that is not heard first; else one replica, which stands for its zone where a zone dies.
+/// </param>
 public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Candidates)
 {
     /// <summary>
@@ -34,6 +46,9 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
     /// </summary>
     public ReplicaId? Removed { get; init; }
 
+    /// <summary>Whether the first candidate is whoever leads a log when it begins; of a link, the end that does not hear.</summary>
+    public bool MeetsLeader { get; init; }
+
     /// <summary>
     /// Whom it meets: each candidate without whom, and without those before it, the others have quorums of both phases.
     /// </summary>
@@ -41,6 +56,11 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
     public ImmutableArray<ReplicaId> Victims(IReadOnlyCollection<QuorumSystem> quorums)
     {
         ArgumentNullException.ThrowIfNull(quorums);
+        if (Kind == LastingKind.Zone)
+        {
+            return [];
+        }
+
         if (Kind == LastingKind.Link)
         {
             // For all others both ends are there.
@@ -61,8 +81,18 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
         LastingKind.Down => $"of {{{string.Join(' ', Candidates)}}} as many as the quorums bear are down",
         LastingKind.Deaf => $"{Candidates[0]} does not hear the others",
         LastingKind.Mute => $"the others do not hear {Candidates[0]}",
+        LastingKind.Disk => $"of {{{string.Join(' ', Candidates)}}} as many disks as the quorums bear fail",
+        LastingKind.Zone => $"zone {Candidates[0].Zone} dies when all is at rest",
         _ => $"{Candidates[1]} does not hear {Candidates[0]}",
-    } + (Removed is { } removed ? $", and {removed} is to be removed" : "");
+    } + (MeetsLeader ? " (a leader in the first one's place)" : "") + (Removed is { } removed ? $", and {removed} is to be removed" : "");
+
+    /// <summary>The same with that replica as the first whom it meets.</summary>
+    internal LastingFault Against(ReplicaId leader) => this with
+    {
+        Candidates = Kind == LastingKind.Link
+            ? [Candidates[0] == leader ? Candidates[1] : Candidates[0], leader]
+            : [leader, .. Candidates.Remove(leader).Take(Candidates.Length - 1)],
+    };
 
     internal static bool AreEnough(IReadOnlyCollection<QuorumSystem> quorums, ImmutableArray<ReplicaId> without) => quorums.All(system =>
     {

@@ -56,12 +56,15 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
-    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch)
+    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch) =>
+        Accepted(replica, log, slot, ballot, batch, null);
+
+    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch, SlotShare? share)
     {
         if (!system.IsDead)
         {
             cluster.World.RecordNumbers((ulong)Moment.Vote, replica.Packed, (ulong)slot, []);
-            cluster.Checks.Accepted(replica, log, slot, ballot, batch);
+            cluster.Checks.Accepted(replica, log, slot, ballot, batch, share);
             cluster.Coverage.Votes++;
             cluster.Report(Moment.Vote, replica);
         }
@@ -101,18 +104,22 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
-    public void Decided(ReplicaId replica, string log, long slot, Batch batch)
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch) => Decided(replica, log, slot, batch, null);
+
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
     {
         if (!system.IsDead)
         {
             cluster.World.RecordNumbers((ulong)Moment.Decide, replica.Packed, (ulong)slot, []);
-            cluster.Checks.Decided(replica, log, slot, batch);
+            cluster.Checks.Decided(replica, log, slot, batch, share);
             cluster.Coverage.Decisions++;
             cluster.Report(Moment.Decide, replica);
         }
     }
 
-    public void Executed(ReplicaId replica, string log, long slot, Batch batch)
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch) => Executed(replica, log, slot, batch, null);
+
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
     {
         if (system.IsDead)
         {
@@ -121,11 +128,33 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
 
         cluster.World.RecordNumbers((ulong)Moment.Execute, replica.Packed, (ulong)slot, []);
         var effects = cluster.Ledger.Executed(replica, log, slot);
-        cluster.Checks.Executed(replica, log, slot, batch);
+        cluster.Checks.Executed(replica, log, slot, batch, share);
         cluster.Checks.TookEffect(replica, log, slot, batch, effects);
-        cluster.Coverage.Execute(log, slot, batch.IsNoOp, effects.IsFirst, cluster.World.Now, Late);
+        cluster.Coverage.Execute(log, slot, batch.IsNoOp && share is null, effects.IsFirst, cluster.World.Now, Late);
         _hasExecuted = true;
         cluster.Report(Moment.Execute, replica);
+        if (share is { } known && effects.IsFirst)
+        {
+            ReportShare(replica, known);
+        }
+    }
+
+    /// <summary>Who executes a slot first has proposed it, nearly always, and goes on with the transaction from there.</summary>
+    private void ReportShare(ReplicaId replica, SlotShare share)
+    {
+        var (name, moment) = share.Kind switch
+        {
+            SlotShareKind.Hold => ("holds", Moment.Held),
+            SlotShareKind.Commit => ("commits of transactions", Moment.Committed),
+            SlotShareKind.Release => ("releases", Moment.Released),
+            SlotShareKind.Abandon => ("abandons", null),
+            _ => ("transactions refused", (Moment?)null),
+        };
+        cluster.Coverage[name]++;
+        if (moment is { } reached && !system.IsDead)
+        {
+            cluster.Report(reached, replica);
+        }
     }
 
     public void Restored(ReplicaId replica, string log, long slot)

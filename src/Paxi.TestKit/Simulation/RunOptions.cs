@@ -48,7 +48,20 @@ public sealed record RunOptions
 
     public int Zones { get; init; } = 3;
 
+    /// <summary>Replicas in each zone. Where each object has a log, some zones have fewer in some runs of the swarm.</summary>
     public int Nodes { get; init; } = 3;
+
+    /// <summary>
+    /// How many replicas zone 1 has, zone 2, ..., in every run; unless it is empty, in the place of <see cref="Zones"/> and
+    /// <see cref="Nodes"/>.
+    /// </summary>
+    public ImmutableArray<int> ZoneSizes { get; init; } = [];
+
+    /// <summary>
+    /// HOCON, the content of a section <c>paxi</c>, as <c>grid.fz = 1</c>: it holds whatever the seed draws. A <see cref="Plan"/> has
+    /// its own settings instead.
+    /// </summary>
+    public string Settings { get; init; } = "";
 
     public int Operations { get; init; } = 1_000;
 
@@ -98,12 +111,19 @@ public sealed record RunOptions
     /// <summary>Begin no more than this many operations, of those that the seed gives.</summary>
     public int? StopAfter { get; init; }
 
+    /// <summary>The replicas of each zone.</summary>
+    internal ImmutableArray<int> Sizes => ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(Nodes, Zones)] : ZoneSizes;
+
     /// <exception cref="ArgumentException">A number is out of range; the message is one line.</exception>
     internal RunOptions Validated()
     {
-        Check("--zones", Zones, 1, 9);
-        Check("--nodes", Nodes, 1, 9);
-        Check("--zones times --nodes", Zones * Nodes, 1, 25);
+        Check("--zones", ZoneSizes.IsEmpty ? Zones : ZoneSizes.Length, 1, 9);
+        foreach (var size in Sizes)
+        {
+            Check("--nodes", size, 1, 9);
+        }
+
+        Check(ZoneSizes.IsEmpty ? "--zones times --nodes" : "the sum of --nodes", Sizes.Sum(), 1, 25);
         Check("--ops", Operations, 1, 1_000_000);
         Check("--clients", Clients, 1, 256);
         return (StateMachine is null) == (Commands is null) && (Invariant is null || StateMachine is not null)

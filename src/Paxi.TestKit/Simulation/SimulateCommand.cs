@@ -44,7 +44,8 @@ public static class SimulateCommand
         {
             protocol = find(options.Algorithm);
             var first = options.Run(options.Seeds.First);
-            using var probe = new SimulatedCluster(protocol, new ClusterOptions { Zones = first.Zones, Nodes = first.Nodes });
+            GivenSettings.Check(protocol, first.Sizes, GivenSettings.Lines(first.Settings));
+            using var probe = new SimulatedCluster(protocol, new ClusterOptions { ZoneSizes = first.Sizes, Settings = first.Settings });
         }
         catch (ArgumentException fault)
         {
@@ -58,9 +59,9 @@ public static class SimulateCommand
         {
             tally = RunAll(options, protocol, progress, cancellation);
         }
-        catch (InvalidOperationException fault) when (fault.InnerException is StepFileException problem)
+        catch (InvalidOperationException fault) when (fault.InnerException is StepFileException or GivenSettingsException)
         {
-            error.WriteLine(problem.Message);
+            error.WriteLine(fault.InnerException.Message);
             return BadUsage;
         }
 

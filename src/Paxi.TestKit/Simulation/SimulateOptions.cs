@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 
 namespace Paxi.TestKit.Simulation;
@@ -10,6 +11,12 @@ public sealed record SimulateOptions
     public int Zones { get; init; } = 3;
 
     public int Nodes { get; init; } = 3;
+
+    /// <inheritdoc cref="RunOptions.ZoneSizes"/>
+    public ImmutableArray<int> ZoneSizes { get; init; } = [];
+
+    /// <inheritdoc cref="RunOptions.Settings"/>
+    public string Settings { get; init; } = "";
 
     /// <summary>The seeds, both ends included.</summary>
     public (ulong First, ulong Last) Seeds { get; init; } = (1, 1);
@@ -62,6 +69,8 @@ public sealed record SimulateOptions
         Seed = seed,
         Zones = Zones,
         Nodes = Nodes,
+        ZoneSizes = ZoneSizes,
+        Settings = Settings,
         Operations = Operations,
         Clients = Clients,
         Faults = FaultChoice.Parse(Faults),
@@ -70,7 +79,14 @@ public sealed record SimulateOptions
 
     /// <summary>The one command that repeats a seed.</summary>
     internal string Reproduce(ulong seed) => string.Create(CultureInfo.InvariantCulture,
-        $"{Program} simulate --algorithm {Algorithm} --zones {Zones} --nodes {Nodes} --seed {seed} --ops {Operations} --clients {Clients} --faults {Faults}");
+        $"{Program} simulate --algorithm {Algorithm} {Shape} --seed {seed} --ops {Operations} --clients {Clients} --faults {Faults}{Set}");
+
+    private string Shape => ZoneSizes.IsEmpty
+        ? string.Create(CultureInfo.InvariantCulture, $"--zones {Zones} --nodes {Nodes}")
+        : string.Create(CultureInfo.InvariantCulture, $"--zones {ZoneSizes.Length} --nodes {string.Join(',', ZoneSizes)}");
+
+    /// <summary>In the quotes of a shell.</summary>
+    private string Set => Settings.Length == 0 ? "" : $" --set '{Settings.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }
 
 /// <summary>How far a simulation is.</summary>

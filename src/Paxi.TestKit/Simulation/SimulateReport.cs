@@ -20,8 +20,10 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
 
     public void Write(TextWriter output, Func<RunReport, RunReport> shrink)
     {
-        output.WriteLine($"{options.Algorithm}, {options.Zones} zones of {options.Nodes} replicas, {options.Clients} clients, "
-            + $"{options.Operations} operations a seed, faults {options.Faults}, seeds {options.Seeds.First}..{options.Seeds.Last}");
+        var zones = options.ZoneSizes.IsEmpty ? $"{options.Zones} zones of {options.Nodes}" : $"zones of {string.Join(", ", options.ZoneSizes)}";
+        output.WriteLine($"{options.Algorithm}, {zones} replicas, {options.Clients} clients, "
+            + $"{options.Operations} operations a seed, faults {options.Faults}, seeds {options.Seeds.First}..{options.Seeds.Last}"
+            + (options.Settings.Length == 0 ? "" : $", {options.Settings.ReplaceLineEndings("; ")}"));
         if (tally.Weaker is { } weaker)
         {
             output.WriteLine(weaker);

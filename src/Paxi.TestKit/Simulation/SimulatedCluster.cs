@@ -40,8 +40,9 @@ public sealed class SimulatedCluster : IDisposable
         Protocol = protocol;
         _options = options ?? new ClusterOptions();
         Settings = Reference.Section(ConfigurationFactory.ParseString(_options.Settings));
-        Replicas = [.. Ids(_options.Zones, _options.Nodes)];
-        Spares = [.. Ids(_options.Zones + _options.SpareZones, _options.Nodes).Where(id => id.Zone > _options.Zones)];
+        var sizes = _options.ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(_options.Nodes, _options.Zones)] : _options.ZoneSizes;
+        Replicas = [.. Ids(sizes)];
+        Spares = [.. Ids(sizes.Concat(Enumerable.Repeat(sizes.LastOrDefault(), _options.SpareZones))).Skip(Replicas.Length)];
         Quorums = protocol.CreateQuorums(Replicas, Settings);
         Epochs = new EpochBook(Quorums, protocol.LeavesOutAfter(Settings) is not null);
         Convergence = new ReplicasConvergeCheck(Epochs);
@@ -150,6 +151,9 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>The replica that last won phase 1 in that log with its highest ballot, whether it still lives or not; null when none has.</summary>
     public ReplicaId? LeaderOf(string log) => _leaders.TryGetValue(log, out var leader) ? leader.Replica : null;
+
+    /// <summary>With which <see cref="LeaderOf"/> has won.</summary>
+    internal Ballot BallotOf(string log) => _leaders.GetValueOrDefault(log).Ballot;
 
     /// <summary>Called at each step that a replica reports, before it goes on.</summary>
     public event Action<Moment, ReplicaId>? Stepped;
@@ -341,16 +345,10 @@ public sealed class SimulatedCluster : IDisposable
 
     public void Dispose() => World.Dispose();
 
-    internal static IEnumerable<ReplicaId> Ids(int zones, int nodes)
-    {
-        for (var zone = 1; zone <= zones; zone++)
-        {
-            for (var node = 1; node <= nodes; node++)
-            {
-                yield return new ReplicaId((ushort)zone, (ushort)node);
-            }
-        }
-    }
+    internal static IEnumerable<ReplicaId> Ids(int zones, int nodes) => Ids(Enumerable.Repeat(nodes, zones));
+
+    internal static IEnumerable<ReplicaId> Ids(IEnumerable<int> sizes) => sizes.SelectMany(static (size, zone) =>
+        Enumerable.Range(1, size).Select(node => new ReplicaId((ushort)(zone + 1), (ushort)node)));
 
     internal void Report(Moment moment, ReplicaId replica)
     {

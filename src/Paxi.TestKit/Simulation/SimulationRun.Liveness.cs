@@ -47,6 +47,11 @@ public sealed partial class SimulationRun
         {
             _cluster.CheckConverged(_broken);
         }
+
+        if (HasObjectLogs && !IsOver && KeepFewVotes())
+        {
+            OutliveZone();
+        }
     }
 
     /// <summary>
@@ -61,7 +66,7 @@ public sealed partial class SimulationRun
         }
     }
 
-    private bool StoreServes() => WriteEverywhere() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
+    private bool StoreServes() => WriteEverywhere() && WriteEverything() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
 
     private bool RemoveSomebody()
     {

@@ -13,7 +13,7 @@ public sealed partial class SimulationRun
 
     /// <summary>Draws the commands; null where the run is one of the key-value store.</summary>
     /// <exception cref="ArgumentException">The protocol cannot replicate that state machine.</exception>
-    private static Func<Random, Invoke>? OwnCommands(IProtocol protocol, RunOptions options, FaultPlan plan)
+    private Func<Random, Invoke>? OwnCommands(IProtocol protocol, RunOptions options)
     {
         if (options is not { StateMachine: { } make, Commands: { } draw })
         {
@@ -26,8 +26,8 @@ public sealed partial class SimulationRun
                 $"algorithm = {protocol.Name} promises no order of commands, by which a state machine is judged; paxos does");
         }
 
-        var settings = Reference.Section(ConfigurationFactory.ParseString(plan.Settings));
-        var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(options.Zones, options.Nodes)], settings);
+        var settings = Reference.Section(ConfigurationFactory.ParseString(_plan.Settings));
+        var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(_sizes)], settings);
         ProtocolCheck.Run(protocol, quorums.Members[0], quorums, settings, make);
         var machine = make();
         return random => draw(random) is { IsEmpty: false } body

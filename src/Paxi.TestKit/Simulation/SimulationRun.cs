@@ -37,6 +37,7 @@ public sealed partial class SimulationRun : IDisposable
 
     private readonly RunOptions _options;
     private readonly FaultPlan _plan;
+    private readonly ImmutableArray<int> _sizes;
     private readonly Workload _workload;
     private readonly SimulatedCluster _cluster;
     private readonly FaultInjector _injector;
@@ -56,15 +57,16 @@ public sealed partial class SimulationRun : IDisposable
         _options = options;
         var random = new SeededRandom(options.Seed);
         _plan = options.Plan ?? DrawPlan(protocol, options);
-        var workload = Workload.Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, options.Zones);
-        _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with { Own = OwnCommands(protocol, options, _plan) };
+        _sizes = _plan.ZoneSizes.IsEmpty ? options.Sizes : _plan.ZoneSizes;
+        var workload = Workload.Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, _sizes.Length)
+            .With(_plan.Focus, random.Fork("focus"));
+        _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with { Own = OwnCommands(protocol, options) };
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
         _cluster = new SimulatedCluster(protocol, new ClusterOptions
         {
             IsNew = random.Fork("past").Next(FoundingShare) == 0,
             Seed = random.Fork("world").NextUInt64(),
-            Zones = options.Zones,
-            Nodes = options.Nodes,
+            ZoneSizes = _sizes,
             SpareZones = _plan.HasSpares ? 1 : 0,
             Settings = _plan.Settings,
             Network = _plan.Conditions.Network(options.Serializes),
@@ -96,23 +98,36 @@ public sealed partial class SimulationRun : IDisposable
     }
 
     /// <summary>The plan that the seed gives.</summary>
+    /// <exception cref="ArgumentException"><see cref="RunOptions.Settings"/> are wrong; the message is one line.</exception>
     public static FaultPlan DrawPlan(IProtocol protocol, RunOptions options)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Faults.Families.IsEmpty)
+        var given = GivenSettings.Lines(options.Settings);
+        var plan = options.Faults.Families.IsEmpty ? FaultPlan.Calm : DrawFaults(protocol, options, given);
+        if (given.Length == 0)
         {
-            return FaultPlan.Calm;
+            return plan;
         }
 
+        GivenSettings.Check(protocol, plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes, plan.Settings + given, options.Seed);
+        return plan with { Settings = plan.Settings + given };
+    }
+
+    private static FaultPlan DrawFaults(IProtocol protocol, RunOptions options, string given)
+    {
         var random = new SeededRandom(options.Seed).Fork("plan");
-        var settings = options.Faults.IsSwarm
-            ? SettingsDraw.Draw(random.Fork("settings"), options.Zones, options.Zones * options.Nodes, protocol)
-            : "";
-        var section = Reference.Section(ConfigurationFactory.ParseString(settings));
+        var objects = options.Faults.IsSwarm && ObjectLogDraw.IsFor(protocol.Promises)
+            ? new ObjectLogDraw(random.Fork("object logs"), options, protocol.Promises)
+            : null;
+        var drawn = objects?.DrawZoneSizes() ?? [];
+        var sizes = drawn.IsEmpty ? options.Sizes : drawn;
+        var settings = options.Faults.IsSwarm ? SettingsDraw.Draw(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol) : "";
+        var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
-        return new FaultDraw(random, [.. SimulatedCluster.Ids(options.Zones, options.Nodes)], drift, timeout)
+        var plan = new FaultDraw(random, [.. SimulatedCluster.Ids(sizes)], drift, timeout)
             .Draw([.. options.Faults.Families.Where(family => family is not (FaultPlan.Members or FaultPlan.LostDisks) || protocol.ChangesMembers)], options.Faults.IsSwarm, settings);
+        return objects?.Extend(plan with { ZoneSizes = drawn }, sizes, timeout) ?? plan;
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -245,6 +260,8 @@ public sealed partial class SimulationRun : IDisposable
             _cluster.Coverage["operations unknown"] += client.Ends[(int)Outcome.Unknown];
         }
 
+        _cluster.Coverage["runs with zones of unequal size"] += _sizes.Distinct().Count() > 1 ? 1 : 0;
+        _cluster.Coverage["large values"] += _clients.Sum(static client => client.LargestValues);
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
         foreach (var family in _plan.Used)
         {
@@ -292,7 +309,7 @@ public sealed partial class SimulationRun : IDisposable
     }
 
     /// <summary>Of a client actor.</summary>
-    private int ZoneOf(int actor) => 1 + (actor % _options.Zones);
+    private int ZoneOf(int actor) => 1 + (actor % _sizes.Length);
 
     private ReplicaId[] Shuffled(SeededRandom random)
     {

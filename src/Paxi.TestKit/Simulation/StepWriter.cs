@@ -22,8 +22,9 @@ internal sealed class StepWriter(TextWriter output) : Check
     {
         algorithm = cluster.Protocol.Name,
         seed = options.Seed,
-        zones = options.Zones,
-        nodes = options.Nodes,
+        zones = cluster.Replicas[^1].Zone,
+        nodes = cluster.Replicas.Max(static replica => replica.Node),
+        replicas = cluster.Replicas.Length,
         q1 = cluster.Settings.GetInt("quorum.q1"),
         q2 = cluster.Settings.GetInt("quorum.q2"),
         fz = cluster.Settings.GetInt("grid.fz"),
@@ -50,7 +51,7 @@ internal sealed class StepWriter(TextWriter output) : Check
         Write(new { step = "decide", replica = $"{replica}", log, slot, batch = Show(batch) });
 
     private static string Show(BatchView batch) =>
-        batch.Count == 0 ? "no-op" : batch.Digest.ToString("x32", CultureInfo.InvariantCulture);
+        batch.IsNoOp ? "no-op" : batch.Digest.ToString("x32", CultureInfo.InvariantCulture);
 
     private void Write<T>(T line) => output.WriteLine(JsonSerializer.Serialize(line));
 }

@@ -4,6 +4,7 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Simulation;
 
@@ -29,6 +30,12 @@ public sealed record Workload
     public required int Swaps { get; init; }
 
     public required int Transactions { get; init; }
+
+    /// <summary>A transaction has from two to so many commands.</summary>
+    public int MostParts { get; init; } = 3;
+
+    /// <summary>Of so many values one has from half a MiB to the 1 MiB that the store takes; 0: none.</summary>
+    public int LargestEvery { get; init; }
 
     /// <summary>A read draws its mode from these.</summary>
     public required ImmutableArray<ReadMode> ReadModes { get; init; }
@@ -69,6 +76,23 @@ public sealed record Workload
     /// <summary>The same, but clients ask again no sooner than by the default: with less than a round trip each command would go to every replica.</summary>
     internal Workload OverLongLinks() => this with { Retry = TimeSpan.FromMilliseconds(500) };
 
+    /// <summary>The same with far more of one thing. Where operations are dear they are fewer, over the same time.</summary>
+    internal Workload With(RunFocus focus, SeededRandom random) => focus switch
+    {
+        RunFocus.Transactions => Fewer(3) with
+        {
+            Transactions = 40,
+            MostParts = 10,
+            Reads = Math.Min(Reads, 20),
+            Keys = new[] { 5, 10, 13, 30 }[random.Next(4)],
+        },
+        RunFocus.Restarts => this with { Reads = 20, Keys = Math.Min(Keys, 3), LargeValue = Math.Min(LargeValue, 200) },
+        RunFocus.LargeValues => Fewer(5) with { Reads = 20, Keys = Math.Min(Keys, 3), LargestEvery = Math.Max(4, Operations / 70) },
+        _ => this,
+    };
+
+    private Workload Fewer(int times) => this with { Operations = Math.Max(1, Operations / times), Think = Think * times };
+
     internal static Workload Draw(SeededRandom random, int operations, int clients, ProtocolPromises promises, int zones = 1)
     {
         T Pick<T>(params T[] values) => values[random.Next(values.Length)];
@@ -100,12 +124,13 @@ public sealed record Workload
     }
 
     private string Mix => Own is not null ? $"of its own state machine, reads {string.Join('/', ReadModes)}" : string.Create(CultureInfo.InvariantCulture,
-        $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, {Swaps} % compare-and-sets, {Transactions} % transactions");
+        $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, {Swaps} % compare-and-sets, {Transactions} % transactions{(Transactions > 0 ? $" of up to {MostParts} commands" : "")}");
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Operations} operations of {Clients} clients in {Actors} sessions {Mix}; think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
         + $"{(Contexts > 0 ? $"{Contexts} % with siblings and contexts, " : "")}"
-        + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}");
+        + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}"
+        + $"{(LargestEvery > 0 ? $", one value of {LargestEvery} up to 1 MiB" : "")}");
 }
 
 /// <summary>One sequential client of a run.</summary>
@@ -146,6 +171,9 @@ internal sealed class WorkloadClient
 
     /// <summary>How its operations ended: done, failed, unknown.</summary>
     public int[] Ends { get; } = new int[3];
+
+    /// <summary>How many values of half a MiB and more it has written.</summary>
+    public int LargestValues { get; private set; }
 
     private void Wake()
     {
@@ -228,7 +256,7 @@ internal sealed class WorkloadClient
 
         if ((kind -= _workload.Transactions) < 0)
         {
-            return new Transact([.. Enumerable.Range(0, 2 + _random.Next(2)).Select(_ => NextPart())]);
+            return new Transact([.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextPart())]);
         }
 
         if ((kind -= _workload.Deletes) < 0)
@@ -279,6 +307,12 @@ internal sealed class WorkloadClient
     private ReadOnlyMemory<byte> Value()
     {
         var text = string.Create(CultureInfo.InvariantCulture, $"{_number}.{++_written}");
+        if (_workload.LargestEvery > 0 && _random.Next(_workload.LargestEvery) == 0)
+        {
+            LargestValues++;
+            return Encoding.UTF8.GetBytes(text.PadRight(KeyValueStore.MaxValueBytes - _random.Next(KeyValueStore.MaxValueBytes / 2), '-'));
+        }
+
         return Encoding.UTF8.GetBytes(_workload.LargeValue > 0 && _random.Next(4) == 0 ? text.PadRight(_random.Next(_workload.LargeValue), '-') : text);
     }
 }

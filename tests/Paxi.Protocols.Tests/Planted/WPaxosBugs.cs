@@ -133,9 +133,10 @@ internal static class WPaxosBugs
                     Replica.Journal.Tell(new Persist([.. overruled.Votes.Select(WPaxosJournal.Vote)], overruled), Self);
                     break;
                 case Persisted { Token: Overruled overruled }:
-                    foreach (var (place, batch, _, _) in overruled.Votes)
+                    foreach (var vote in overruled.Votes)
                     {
-                        Replica.Observer.Accepted(Replica.Self, Replica.Observer.LogOf(place.Object), place.Slot, place.Ballot, batch);
+                        var (key, ballot, slot) = vote.Place;
+                        Replica.Observer.Accepted(Replica.Self, Replica.Observer.LogOf(key), slot, ballot, vote.Batch, vote.Observed);
                     }
 
                     Replica.Links.Send(overruled.Round.From, overruled.Accepted with { Refused = [] });

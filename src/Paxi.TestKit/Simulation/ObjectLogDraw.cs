@@ -1,0 +1,144 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>
+/// What the swarm draws besides for a protocol in which each object has a log and an owner: the shapes, quorums, sizes and
+/// moments at which those break. From a generator of its own, so that what all protocols draw is the same with and without it.
+/// </summary>
+/// <param name="random">Of nobody else.</param>
+/// <param name="options">The run.</param>
+/// <param name="promises">Of the protocol.</param>
+internal sealed class ObjectLogDraw(SeededRandom random, RunOptions options, ProtocolPromises promises)
+{
+    private const int MostRestarts = 45;
+
+    private readonly Config _given = ConfigurationFactory.ParseString(options.Settings);
+
+    /// <summary>Whether the protocol is such a one.</summary>
+    public static bool IsFor(ProtocolPromises promises) => promises is { Owners: true, MovesObjects: false, Order: CommandOrder.Slots };
+
+    /// <summary>In one run of six some zones are smaller than asked for; else empty.</summary>
+    public ImmutableArray<int> DrawZoneSizes()
+    {
+        var own = random.Fork("zones");
+
+        // Given quorums may need every replica that was asked for.
+        if (!options.ZoneSizes.IsEmpty || options.Zones == 1 || options.Nodes == 1 || _given.HasPath("grid.fn") || own.Next(6) > 0)
+        {
+            return [];
+        }
+
+        var sizes = Enumerable.Range(0, options.Zones).Select(_ => 1 + own.Next(options.Nodes)).ToArray();
+        var whole = own.Next(sizes.Length);
+        sizes[whole] = options.Nodes;
+        sizes[(whole + 1 + own.Next(sizes.Length - 1)) % sizes.Length] = 1 + own.Next(options.Nodes - 1);
+        return [.. sizes];
+    }
+
+    /// <param name="plan">As for any protocol.</param>
+    /// <param name="sizes">The replicas of each zone.</param>
+    /// <param name="electionTimeout">Of the plan.</param>
+    public FaultPlan Extend(FaultPlan plan, ImmutableArray<int> sizes, TimeSpan electionTimeout)
+    {
+        plan = WithPartition(WithGrid(WithCheckpoints(plan), sizes), sizes.Length);
+        plan = WithLasting(plan, [.. SimulatedCluster.Ids(sizes)]);
+        var own = random.Fork("focus");
+        return own.Next(100) switch
+        {
+            < 16 when promises.Transactions => WithTransactions(plan, own, electionTimeout),
+            >= 16 and < 24 => WithRestarts(plan, own, sizes.Sum()),
+            >= 24 and < 26 => WithLargeValues(plan, own),
+            _ => plan,
+        };
+    }
+
+    /// <summary>In a quarter of the runs a few votes make a checkpoint due, and a few more leave an acceptor without room.</summary>
+    private FaultPlan WithCheckpoints(FaultPlan plan)
+    {
+        var own = random.Fork("checkpoints");
+        return own.Next(4) == 0 ? With(plan, "snapshot.every-bytes", Pick(own, "1k", "4k", "16k")) : plan;
+    }
+
+    /// <summary>Any fz and any fn that the zones allow; no rows where one of them is given.</summary>
+    private FaultPlan WithGrid(FaultPlan plan, ImmutableArray<int> sizes)
+    {
+        var own = random.Fork("grid");
+        plan = own.Next(4) == 0 ? With(plan, "grid.fz", Text(own.Next(sizes.Length))) : plan;
+        plan = own.Next(3) == 0 ? With(plan, "grid.fn", Text(own.Next(sizes.Min()))) : plan;
+        return _given.HasPath("grid.fz") || _given.HasPath("grid.fn") ? With(plan, "grid.rows", "off") : plan;
+    }
+
+    /// <summary>In a third of the runs up to four ranges of the workload's keys, each of any zone.</summary>
+    private FaultPlan WithPartition(FaultPlan plan, int zones)
+    {
+        var own = random.Fork("partition");
+        if (own.Next(3) > 0)
+        {
+            return plan;
+        }
+
+        string[] firsts = ["", .. ((string[])["k1", "k2", "k5"]).Where(_ => own.Next(3) > 0)];
+        return With(plan, "partition", $"\"{string.Join(',', firsts.Select(first => $"{Text(1 + own.Next(zones))}:{first}"))}\"");
+    }
+
+    /// <summary>In half of the runs whose members stay, something stays broken; half of the time it meets an owner.</summary>
+    private FaultPlan WithLasting(FaultPlan plan, ImmutableArray<ReplicaId> replicas)
+    {
+        var own = random.Fork("lasting");
+        if (plan.Lasting is not null || plan.Events.Any(static fault => fault is MembersEvent or LostDiskEvent) || own.Next(2) > 0)
+        {
+            return plan;
+        }
+
+        var order = replicas.OrderBy(_ => own.NextUInt64()).ToImmutableArray();
+        var kind = order.Length < 2 ? LastingKind.Down : (LastingKind)own.Next((int)LastingKind.Zone + 1);
+        kind = kind == LastingKind.Zone && replicas[^1].Zone == 1 ? LastingKind.Deaf : kind;
+        ImmutableArray<ReplicaId> candidates = kind switch
+        {
+            LastingKind.Down or LastingKind.Disk => own.Next(2) == 0 ? [.. order.OrderBy(replica => replica.Zone != order[0].Zone)] : order,
+            LastingKind.Link => order[..2],
+            _ => order[..1],
+        };
+        return plan with { Lasting = new LastingFault(kind, candidates) { MeetsLeader = kind != LastingKind.Zone && own.Next(2) == 0 } };
+    }
+
+    /// <summary>Who does a transaction dies between two of its steps, or stands still there and goes on when others have ended it.</summary>
+    private static FaultPlan WithTransactions(FaultPlan plan, SeededRandom own, TimeSpan electionTimeout)
+    {
+        var events = new List<FaultEvent>();
+        for (var left = 3 + own.Next(6); left > 0; left--)
+        {
+            var at = FaultPlan.Horizon * (0.6 * own.NextDouble());
+            var span = own.Next(2) == 0 ? TimeSpan.FromMilliseconds(1 + own.Next(200)) : electionTimeout * (0.5 + (3 * own.NextDouble()));
+            var moment = (Moment)own.Next((int)Moment.Held, (int)Moment.Released + 1);
+            events.Add(own.Next(5) == 0
+                ? new PauseEvent(at, span, FaultTarget.Leader, moment)
+                : new CrashEvent(at, span, FaultTarget.Leader, own.Next(2) == 0, moment));
+        }
+
+        return FaultDraw.With(plan, events) with { Focus = RunFocus.Transactions };
+    }
+
+    /// <summary>Between two starts of a replica less is executed than makes a checkpoint due, and in all of the run far more.</summary>
+    private static FaultPlan WithRestarts(FaultPlan plan, SeededRandom own, int replicas)
+    {
+        var every = FaultPlan.Horizon / Math.Min(MostRestarts, replicas * (8 + own.Next(8)));
+        plan = FaultDraw.With(plan, [new RestartsEvent(every, FaultPlan.Horizon, every, every * (0.5 * own.NextDouble()))]);
+        return With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "4k", "8k")) with { Focus = RunFocus.Restarts };
+    }
+
+    /// <summary>Mostly the votes stay, and phase 1 has to tell them: each checkpoint would write those values again.</summary>
+    private static FaultPlan WithLargeValues(FaultPlan plan, SeededRandom own) =>
+        With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "64M", "64M", "2M")) with { Focus = RunFocus.LargeValues };
+
+    private static FaultPlan With(FaultPlan plan, string key, string value) => plan with { Settings = FaultDraw.With(plan.Settings, key, value) };
+
+    private static string Pick(SeededRandom own, params string[] values) => values[own.Next(values.Length)];
+
+    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+}
