@@ -31,11 +31,18 @@ internal sealed class HoconFile
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // The parser throws bare exceptions of many types, whatever displeases it.
-            throw new ConfigurationException($"{path} is not HOCON: {fault.Message.ReplaceLineEndings(" ")}", fault);
+            // Below its first line it quotes the file.
+            throw MayHoldSecret(text)
+                ? new ConfigurationException($"{path} is not HOCON: {fault.Message.Split('\n', '`')[0].TrimEnd(' ', ':', '\r')}")
+                : new ConfigurationException($"{path} is not HOCON: {fault.Message.ReplaceLineEndings(" ")}", fault);
         }
 
         return file;
     }
+
+    /// <summary>Whether a message must not quote this text of a file.</summary>
+    public static bool MayHoldSecret(string text) =>
+        text.Contains("token", StringComparison.Ordinal) || text.Contains("password", StringComparison.Ordinal);
 
     /// <summary>Content that came from elsewhere.</summary>
     /// <param name="source">From where, for messages.</param>

@@ -154,7 +154,7 @@ internal sealed partial class HoconScanner
 
         if (statement.Length > 0 && _assignments == 0 && !InList)
         {
-            throw Wrong(_line, $"{statement} is neither key = value nor key {{ }}");
+            throw Wrong(_line, $"{(HoconFile.MayHoldSecret(_text) ? "this" : statement)} is neither key = value nor key {{ }}");
         }
 
         _assignments = 0;

@@ -1,18 +1,36 @@
 using Akka.Configuration;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
 /// <summary>What a node sets for itself when it takes the rest from a deployment, by <see cref="SharedSettings"/>.</summary>
 public sealed class MachineSettings
 {
-    private MachineSettings((Config Section, Config Akka) written, SettingsOverrides overrides) =>
+    private MachineSettings((Config Section, Config Akka) written, SettingsOverrides overrides, string source)
+    {
         (Section, Akka, Overrides) = (written.Section, written.Akka, overrides);
+        Access = SettingsLoader.ReadAccess(Section, source, overrides);
+        Tls = SettingsLoader.ReadTls(Section, overrides);
+    }
+
+    private MachineSettings(PaxiSettings settings) =>
+        (Section, Akka, Overrides, Access, Tls) = (
+            Reference.Under("tls", settings.Section.GetConfig("tls")), Config.Empty, SettingsOverrides.None, settings.Access, settings.Tls);
+
+    /// <inheritdoc cref="PaxiSettings.Access"/>
+    public AccessRules Access { get; }
+
+    /// <inheritdoc cref="PaxiSettings.Tls"/>
+    public TlsFiles? Tls { get; }
 
     internal Config Section { get; }
 
     internal Config Akka { get; }
 
     internal SettingsOverrides Overrides { get; }
+
+    /// <summary>The token, the rules and the certificates of these settings, and nothing else of them.</summary>
+    public static MachineSettings Of(PaxiSettings settings) => new(settings ?? throw new ArgumentNullException(nameof(settings)));
 
     /// <param name="configPath">A file whose replicas, if it lists any, are passed over; null for no file.</param>
     /// <param name="overrides">Go in front of the file.</param>
@@ -23,6 +41,6 @@ public sealed class MachineSettings
         SettingsLoader.CheckOptions(overrides);
         return new MachineSettings(
             configPath is null ? (Config.Empty, Config.Empty) : SettingsLoader.Sections(SettingsLoader.Read(configPath)),
-            overrides);
+            overrides, configPath ?? "no configuration file");
     }
 }

@@ -5,6 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
@@ -107,7 +108,8 @@ internal static class SettingsLoader
     }
 
     public static PaxiSettings CreateFromFile(
-        string source, ImmutableArray<ReplicaAddress> replicas, Config written, Config akka, SettingsOverrides overrides)
+        string source, ImmutableArray<ReplicaAddress> replicas, Config written, Config akka, SettingsOverrides overrides,
+        AccessRules? access = null)
     {
         if (!written.IsEmpty)
         {
@@ -117,33 +119,52 @@ internal static class SettingsLoader
         }
 
         var front = ConfigurationFactory.ParseString(Front(replicas, overrides));
-        return Create(source, replicas, Reference.Section(written.IsEmpty ? front : front.WithFallback(written)), akka, overrides);
+        return Create(source, replicas, Reference.Section(written.IsEmpty ? front : front.WithFallback(written)), akka, overrides, access);
     }
 
     /// <param name="section">The section <c>paxi</c> with its defaults.</param>
+    /// <param name="access">Where it was read before: a token's file may be a pipe, which tells it once.</param>
     private static PaxiSettings Create(
-        string source, ImmutableArray<ReplicaAddress> replicas, Config section, Config akka, SettingsOverrides overrides) => new()
+        string source, ImmutableArray<ReplicaAddress> replicas, Config section, Config akka, SettingsOverrides overrides,
+        AccessRules? access = null) => new()
         {
             Source = source,
             Overrides = overrides,
             Algorithm = section.GetString("algorithm"),
             Replicas = replicas,
             Admin = section.GetBoolean("admin"),
-            Access = new Security.AccessSection(section, source)
-                .Read(overrides.TokenFile, Environment.GetEnvironmentVariable(Security.AccessRules.TokenVariable)),
+            Access = access ?? ReadAccess(section, source, overrides),
             Journal = section.GetString("journal") == "disk" ? JournalKind.Disk : JournalKind.Memory,
             DataDirectory = Path.GetFullPath(section.GetString("data")),
             ReadMode = Enum.Parse<ReadMode>(section.GetString("read"), ignoreCase: true),
             Section = section,
             Akka = akka,
-            Tls = Security.TlsFiles.Of(section),
+            Tls = TlsFiles.Of(section),
         };
+
+    public static AccessRules ReadAccess(Config section, string source, SettingsOverrides overrides) =>
+        new AccessSection(section, source).Read(overrides.TokenFile, Environment.GetEnvironmentVariable(AccessRules.TokenVariable));
+
+    /// <summary>The files of TLS that a section <c>paxi</c> and the command line name.</summary>
+    public static TlsFiles? ReadTls(Config written, SettingsOverrides overrides)
+    {
+        var front = Front([], overrides);
+        return TlsFiles.Of(front.Length == 0 ? written
+            : written.IsEmpty ? ConfigurationFactory.ParseString(front)
+            : ConfigurationFactory.ParseString(front).WithFallback(written));
+    }
 
     /// <summary>What goes in front of the file's section.</summary>
     private static string Front(ImmutableArray<ReplicaAddress> replicas, SettingsOverrides overrides)
     {
         var text = new StringBuilder();
-        foreach (var (key, value) in new[] { ("algorithm", overrides.Algorithm), ("journal", overrides.Journal), ("data", overrides.Data) })
+        (string, string?)[] options =
+        [
+            ("algorithm", overrides.Algorithm), ("journal", overrides.Journal), ("data", overrides.Data),
+            ("tls.authority", overrides.Authority), ("tls.certificate", overrides.Certificate),
+            ("tls.key", overrides.Key ?? (overrides.Certificate is null ? null : "")),
+        ];
+        foreach (var (key, value) in options)
         {
             if (value is not null)
             {

@@ -18,6 +18,15 @@ public sealed record SettingsOverrides
     /// <summary><c>--token-file FILE</c>: holds the token that this process shows.</summary>
     public string? TokenFile { get; init; }
 
+    /// <summary><c>--authority FILE</c>: for <c>paxi.tls.authority</c>.</summary>
+    public string? Authority { get; init; }
+
+    /// <summary><c>--certificate FILE</c>: for <c>paxi.tls.certificate</c>; the file's key does not go with it.</summary>
+    public string? Certificate { get; init; }
+
+    /// <summary><c>--key FILE</c>: for <c>paxi.tls.key</c>.</summary>
+    public string? Key { get; init; }
+
     /// <summary><c>--zones Z</c>: with <see cref="Nodes"/>, Z zones of N replicas on this machine instead of the file's addresses.</summary>
     public int? Zones { get; init; }
 

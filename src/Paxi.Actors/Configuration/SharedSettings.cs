@@ -65,7 +65,7 @@ public static class SharedSettings
         SettingsCheck.CheckSection(HoconFile.Of(source, Reference.Under("paxi", section)));
         own ??= MachineSettings.Load(null, SettingsOverrides.None);
         var written = own.Section.IsEmpty ? section : section.IsEmpty ? own.Section : own.Section.WithFallback(section);
-        return SettingsLoader.CreateFromFile(source, replicas, written, own.Akka, own.Overrides);
+        return SettingsLoader.CreateFromFile(source, replicas, written, own.Akka, own.Overrides, own.Access);
     }
 
     private static HoconValue Tree((string[] Path, string Text)[] pairs, int depth, string source)

@@ -17,13 +17,16 @@ internal static class RunCommand
         var config = BenchOptions.Text("--config", "F", "the cluster's configuration (default: cluster.hocon)");
         var at = AtOption.Create();
         var command = new Command("run", "A load on a running cluster") { config, at };
+        var credentials = new CredentialOptions();
+        Array.ForEach(credentials.All, command.Add);
         access.AddTo(command, hasSettings: false);
         load.AddTo(command, canCheck: true);
         output.AddTo(command);
         command.SetAction(async (parsed, cancellation) =>
         {
             var (reach, spec) = (access.Read(parsed, new AccessSpec()), load.Read(parsed));
-            var settings = await SettingsAsync(parsed.GetValue(at), parsed.GetValue(config), cancellation);
+            var settings = await SettingsAsync(
+                parsed.GetValue(at), parsed.GetValue(config), credentials.Read(parsed, SettingsOverrides.None), cancellation);
             Deployment.Of(settings);
             if (reach.IsHttp)
             {
@@ -53,18 +56,18 @@ internal static class RunCommand
         return command;
     }
 
-    private static async Task<PaxiSettings> SettingsAsync(string? at, string? config, CancellationToken cancellation)
+    private static async Task<PaxiSettings> SettingsAsync(string? at, string? config, SettingsOverrides credentials, CancellationToken cancellation)
     {
-        if (AtOption.Choose(at, config, Environment.GetEnvironmentVariable(AtOption.Variable)) is not { } inquiry)
+        if (AtOption.Choose(at, config, Environment.GetEnvironmentVariable(AtOption.Variable), null, credentials) is not { } inquiry)
         {
-            return AtOption.LoadFile(config);
+            return AtOption.LoadFile(config, credentials);
         }
 
         try
         {
             var (told, source) = await inquiry.AskAsync(cancellation);
             var voters = told.Replicas.RemoveAll(replica => !told.HasVote(replica.Id));
-            return (voters.IsEmpty ? told : told with { Replicas = voters }).ForClient(source);
+            return (voters.IsEmpty ? told : told with { Replicas = voters }).ForClient(source, inquiry.Own);
         }
         catch (NoAnswerException silence)
         {
@@ -72,6 +75,13 @@ internal static class RunCommand
         }
     }
 
-    private static string ConfigurationText(PaxiSettings settings) =>
-        File.Exists(settings.Source) ? File.ReadAllText(settings.Source) : settings.Section.ToString();
+    /// <summary>For the report, which people pass on: where the file may hold a secret, the shared settings alone.</summary>
+    internal static string ConfigurationText(PaxiSettings settings)
+    {
+        var text = File.Exists(settings.Source) ? File.ReadAllText(settings.Source) : null;
+        return text is not null && !text.Contains("token", StringComparison.Ordinal) && !text.Contains("password", StringComparison.Ordinal)
+            ? text
+            : string.Concat(SharedSettings.Of(settings, Deployment.Of(settings).Protocol.Settings.Name)
+                .SetItem("algorithm", settings.Algorithm).Select(static pair => $"paxi.{pair.Key} = \"{pair.Value}\"\n"));
+    }
 }

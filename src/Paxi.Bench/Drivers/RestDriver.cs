@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Workloads;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Drivers;
 
@@ -31,10 +33,9 @@ internal sealed class RestDriver : IDriver
             throw new ConfigurationException($"{settings.Source}: http-address is empty, so --transport http has nobody to ask; give each replica one");
         }
 
-        _http = new HttpClient(new SocketsHttpHandler { MaxConnectionsPerServer = clients, UseProxy = false, UseCookies = false })
-        {
-            Timeout = Patience,
-        };
+        _http = RestClient.Create(
+            new SocketsHttpHandler { MaxConnectionsPerServer = clients, UseProxy = false, UseCookies = false }, settings.Access, settings.Tls);
+        _http.Timeout = Patience;
     }
 
     public async ValueTask<LoadResult> SendAsync(int client, LoadOperation operation)
@@ -85,7 +86,9 @@ internal sealed class RestDriver : IDriver
         {
             return (true, LoadResult.Unknown("no answer"));
         }
-        catch (HttpRequestException fault) when (fault.HttpRequestError is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError)
+        catch (HttpRequestException fault) when (fault.HttpRequestError
+            is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError
+            || fault.InnerException is AuthenticationException)
         {
             return (false, LoadResult.Failed(fault.Message));
         }

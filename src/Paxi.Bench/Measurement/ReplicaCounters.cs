@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Measurement;
 
@@ -21,10 +22,14 @@ internal sealed class ReplicaCounters : IDisposable
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private readonly (ReplicaId Id, Uri Address)[] _replicas;
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = Patience };
+    private readonly HttpClient _http;
 
-    public ReplicaCounters(PaxiSettings settings) =>
+    public ReplicaCounters(PaxiSettings settings)
+    {
+        _http = RestClient.Create(new SocketsHttpHandler { UseProxy = false }, settings.Access, settings.Tls);
+        _http.Timeout = Patience;
         _replicas = [.. settings.Replicas.Where(static replica => replica.Rest is not null).Select(static replica => (replica.Id, replica.Rest!))];
+    }
 
     /// <summary>A count for each replica that answers.</summary>
     public async Task<IReadOnlyList<ReplicaCount>> ReadAsync(CancellationToken cancellation)

@@ -3,18 +3,21 @@ using System.Net.Sockets;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Bench.Processes;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Runs;
 
 /// <summary>What a fault asks the replicas by REST. A replica that has just been started, and a leader after the last one died, are waited for.</summary>
 /// <param name="patience">How long.</param>
-internal sealed class FaultRequests(TimeSpan patience) : IDisposable
+/// <param name="settings">Whose token and certificates to ask with; null for none.</param>
+internal sealed class FaultRequests(TimeSpan patience, PaxiSettings? settings = null) : IDisposable
 {
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(50);
 
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = AnswerPatience };
+    private readonly HttpClient _http = Connect(settings);
 
     /// <summary>Until each of them can be asked.</summary>
     /// <exception cref="BenchException">One could not.</exception>
@@ -66,6 +69,13 @@ internal sealed class FaultRequests(TimeSpan patience) : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private static HttpClient Connect(PaxiSettings? settings)
+    {
+        var http = RestClient.Create(new SocketsHttpHandler { UseProxy = false }, settings?.Access ?? AccessRules.Off, settings?.Tls);
+        http.Timeout = AnswerPatience;
+        return http;
+    }
 
     private async Task UntilAsync(Func<Task<bool>> isThere, string otherwise, CancellationToken cancellation)
     {

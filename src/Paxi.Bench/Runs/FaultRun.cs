@@ -25,7 +25,7 @@ internal sealed class FaultRun(IReadOnlyList<FaultStep> script, LocalCluster clu
     /// <exception cref="BenchException">A step cannot be done, as when no replica says who leads, or the load was over before.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        using var requests = new FaultRequests(Patience);
+        using var requests = new FaultRequests(Patience, cluster.Settings);
         foreach (var step in script)
         {
             try

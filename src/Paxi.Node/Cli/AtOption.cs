@@ -23,19 +23,26 @@ internal static class AtOption
     /// <param name="variable">The value of <see cref="Variable"/>; an empty one is none.</param>
     /// <exception cref="UsageException">Both options are given.</exception>
     /// <exception cref="ConfigurationException">It is no address.</exception>
-    public static Inquiry? Choose(string? at, string? config, string? variable, TimeSpan? patience = null) => (at, config) switch
+    public static Inquiry? Choose(
+        string? at, string? config, string? variable, TimeSpan? patience = null, SettingsOverrides? credentials = null)
     {
-        (not null, not null) => throw new UsageException("--at and --config are given; write one of them"),
-        (not null, null) => new Inquiry(Name, Contact.ParseList(Name, at), patience ?? Patience),
-        (null, null) when !string.IsNullOrWhiteSpace(variable) =>
-            new Inquiry(Variable, Contact.ParseList(Variable, variable), patience ?? Patience),
-        _ => null,
-    };
+        return (at, config) switch
+        {
+            (not null, not null) => throw new UsageException("--at and --config are given; write one of them"),
+            (not null, null) => Ask(Name, at),
+            (null, null) when !string.IsNullOrWhiteSpace(variable) => Ask(Variable, variable),
+            _ => null,
+        };
+
+        Inquiry Ask(string option, string text) => new(
+            option, Contact.ParseList(option, text), patience ?? Patience, MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
+    }
 
     /// <summary>For a client that means a file.</summary>
     /// <exception cref="ConfigurationException">The one line to print.</exception>
-    public static PaxiSettings LoadFile(string? config) => config is null && !Path.Exists(PaxiSettings.DefaultFile)
+    public static PaxiSettings LoadFile(string? config, SettingsOverrides? credentials = null) =>
+        config is null && !Path.Exists(PaxiSettings.DefaultFile)
         ? throw new ConfigurationException($"{PaxiSettings.DefaultFile} is not there; name a configuration file with "
             + $"--config FILE, or a running replica with {Name} ADDRESS or {Variable}")
-        : PaxiSettings.Load(config, SettingsOverrides.None);
+        : PaxiSettings.Load(config, credentials ?? SettingsOverrides.None);
 }

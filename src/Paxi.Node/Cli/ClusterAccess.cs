@@ -29,7 +29,8 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public PaxiSettings Settings { get; } = SystemConfiguration.Check(settings);
 
-    public ReplicaApi Rest => _rest ??= new ReplicaApi(new SocketsHttpHandler { ConnectTimeout = ReplicaApi.Patience });
+    public ReplicaApi Rest => _rest ??= new ReplicaApi(
+        RestClient.Create(new SocketsHttpHandler { ConnectTimeout = ReplicaApi.Patience }, Settings.Access, Settings.Tls));
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {

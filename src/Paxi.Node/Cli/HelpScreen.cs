@@ -55,7 +55,8 @@ internal static class HelpScreen
         context.Out.WriteLine($"  {Usage(context, verb)}");
         context.Out.WriteLine();
         var entries = verb.Arguments.Select(argument => (Label: argument.Name, Help: argument.Description))
-            .Concat(verb.Options.Where(option => !(context.InShell && option.Name is "--config" or AtOption.Name)).Select(option => (Label: Label(option), Help: option.Description)))
+            .Concat(verb.Options.Where(option => !option.Hidden && !(context.InShell && option.Name is "--config" or AtOption.Name))
+                .Select(option => (Label: Label(option), Help: option.Description)))
             .ToArray();
         var width = entries.Select(entry => entry.Label.Length).DefaultIfEmpty().Max();
         foreach (var (label, help) in entries)

@@ -37,7 +37,7 @@ internal static class HistoryVerbs
             var replicas = parsed.GetValue(id) is { } one ? [cluster.Settings.Find(one)] : cluster.Settings.Replicas;
             foreach (var replica in replicas)
             {
-                var answer = await cluster.Rest.GetAsync(replica, PathOf(name), cancellation);
+                var answer = (await cluster.Rest.GetAsync(replica, PathOf(name), cancellation)).UnlessDenied();
                 if (TryRead(answer, out var versions, out var problem))
                 {
                     PrintHistory(context, name, replica.Id, versions, parsed.GetValue(json));
@@ -108,7 +108,7 @@ internal static class HistoryVerbs
         IClusterAccess cluster, ReplicaAddress replica, string key, CancellationToken cancellation)
     {
         var before = await ExecutedAsync(cluster, replica, cancellation);
-        var answer = await cluster.Rest.GetAsync(replica, PathOf(key), cancellation);
+        var answer = (await cluster.Rest.GetAsync(replica, PathOf(key), cancellation)).UnlessDenied();
         if (!TryRead(answer, out var versions, out var problem))
         {
             return (null, new RestAnswer(replica.Id, null, problem));

@@ -43,8 +43,8 @@ internal sealed class JoinOptions
         {
             var contacts = Contact.ParseList(
                 _join.Name, join ?? throw new UsageException("--address goes with --join ADDRESS of a running replica"));
-            var (self, with) = (Self(id, address, parsed.GetValue(_rest)), Ids(parsed.GetValue(_with)));
             var own = await Files.LoadAsync(() => MachineSettings.Load(config, overrides), cancellation);
+            var (self, with) = (Self(id, address, parsed.GetValue(_rest), own.Tls is not null), Ids(parsed.GetValue(_with)));
             return await new Newcomer(self, with, own).RunAsync(contacts, output, cancellation);
         }
 
@@ -65,19 +65,21 @@ internal sealed class JoinOptions
         }
 
         // A single address of Akka needs no handout, and so does for replicas of every version.
-        if (join is not null && (join.Contains(',') || !join.Contains("akka.tcp://", StringComparison.OrdinalIgnoreCase)))
+        if (join is not null && (join.Contains(',') || !join.Contains(".tcp://", StringComparison.OrdinalIgnoreCase)))
         {
-            var (told, _) = await Newcomer.AskAsync(Contact.ParseList(_join.Name, join), cancellation);
+            var (told, _) = await Newcomer.AskAsync(Contact.ParseList(_join.Name, join), MachineSettings.Of(settings), cancellation);
             join = told.Find(told.From)!.Remote.ToString();
         }
 
         return await NodeHost.RunServerAsync(settings, id, join, output, cancellation);
     }
 
-    private ReplicaAddress Self(ReplicaId id, string address, string? rest) => new(
+    /// <param name="hasTls">Then an address without a scheme is one with TLS.</param>
+    private ReplicaAddress Self(ReplicaId id, string address, string? rest, bool hasTls) => new(
         id,
-        PaxiSettings.ParseAddress(_address.Name, Contact.Parse(_address.Name, address, Contact.RemoteScheme).Remote.ToString()),
-        rest is null ? null : Contact.Parse(_rest.Name, rest, Contact.HttpScheme).Rest);
+        PaxiSettings.ParseAddress(_address.Name, Contact.Parse(_address.Name, address, Contact.RemoteScheme)
+            .Or(hasTls ? Contact.SecureRemoteScheme : Contact.RemoteScheme).Remote.ToString()),
+        rest is null ? null : Contact.Parse(_rest.Name, rest, Contact.HttpScheme).Or(hasTls ? Contact.HttpsScheme : Contact.HttpScheme).Rest);
 
     private static ImmutableArray<ReplicaId> Ids(string? text) =>
     [

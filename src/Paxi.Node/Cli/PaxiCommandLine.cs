@@ -6,6 +6,7 @@ using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Node.Cli.Shell;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Cli;
 
@@ -69,6 +70,11 @@ internal static class PaxiCommandLine
         {
             context.Error.WriteLine($"{name}: {problem.Message.ReplaceLineEndings(" ")}");
             return ExitStatus.Usage;
+        }
+        catch (DeniedException denied)
+        {
+            context.Error.WriteLine($"{name}: {denied.Message}");
+            return ExitStatus.Failed;
         }
         catch (OperationCanceledException)
         {

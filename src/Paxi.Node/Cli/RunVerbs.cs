@@ -51,9 +51,11 @@ internal static class RunVerbs
         var join = new JoinOptions();
         var verb = new Verb("server", VerbGroup.Run, "One replica, in this process", "paxi server --id 1.1") { InShell = false, Notes = JoinOptions.Notes };
         verb.Add(id);
-        shared.AddTo(verb, join.All);
+        var credentials = new CredentialOptions();
+        shared.AddTo(verb, [.. join.All, .. credentials.All]);
         verb.SetAction((parsed, cancellation) => join.RunAsync(
-            parsed, parsed.GetRequiredValue(id), parsed.GetValue(shared.Config), shared.Read(parsed), new TerminalNodeConsole(context), cancellation));
+            parsed, parsed.GetRequiredValue(id), parsed.GetValue(shared.Config), credentials.Read(parsed, shared.Read(parsed)),
+            new TerminalNodeConsole(context), cancellation));
         return verb;
     }
 

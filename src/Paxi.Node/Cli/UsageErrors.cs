@@ -94,7 +94,8 @@ internal static class UsageErrors
 
     private static string CommandFirst(string option) => $"paxi: the command comes first, then {Inputs.Quote(option)}; see paxi --help";
 
-    private static IEnumerable<string> OptionNames(Verb verb) => verb.Options.Select(option => option.Name).Append("--help");
+    private static IEnumerable<string> OptionNames(Verb verb) =>
+        verb.Options.Where(option => !option.Hidden).Select(option => option.Name).Append("--help");
 
     private static string Suggest(string word, IEnumerable<string> known)
     {

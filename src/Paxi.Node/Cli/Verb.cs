@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Cli;
@@ -33,17 +34,25 @@ internal sealed class Verb : Command
     /// <summary>Whether it deals with Ctrl-C itself, instead of being cancelled.</summary>
     public bool KeepsInterrupts { get; init; }
 
-    /// <summary>Sets what it does once a cluster's configuration is known, and adds <c>--at</c> beside its <c>--config</c>.</summary>
+    /// <summary>Sets what it does once a cluster's configuration is known, and adds <c>--at</c> and the credentials to its <c>--config</c>.</summary>
     public void RunsOnCluster(
         CliContext context, Option<string?> config, Func<ParseResult, IClusterAccess, CancellationToken, Task<int>> action)
     {
         var at = AtOption.Create();
         Options.Insert(Options.IndexOf(config) + 1, at);
+        var credentials = new CredentialOptions();
+        foreach (var option in credentials.All)
+        {
+            option.Hidden = context.InShell;
+            Add(option);
+        }
+
         SetAction(async (parsed, cancellation) =>
         {
             try
             {
-                await using var cluster = await OpenAsync(context, parsed, parsed.GetValue(at), parsed.GetValue(config), cancellation);
+                await using var cluster = await OpenAsync(
+                    context, parsed, parsed.GetValue(at), parsed.GetValue(config), credentials.Read(parsed, SettingsOverrides.None), cancellation);
                 return await action(parsed, cluster, cancellation);
             }
             catch (NoAnswerException silence)
@@ -64,20 +73,28 @@ internal sealed class Verb : Command
     }
 
     private async Task<IClusterAccess> OpenAsync(
-        CliContext context, ParseResult parsed, string? at, string? config, CancellationToken cancellation)
+        CliContext context, ParseResult parsed, string? at, string? config, SettingsOverrides credentials, CancellationToken cancellation)
     {
         if (context.InShell && at is not null)
         {
             throw new UsageException("--at belongs behind paxi shell; a session stays with one cluster");
         }
 
-        if (AtOption.Choose(at, config, context.At, Given<TimeSpan?>(parsed, "--timeout")) is not { } inquiry)
+        var hasCredentials = credentials != SettingsOverrides.None;
+        if (context.InShell && hasCredentials)
         {
-            return await Files.LoadAsync(() => context.OpenCluster(config), cancellation);
+            throw new UsageException("a token or certificate belongs behind paxi shell; a session stays with one caller");
+        }
+
+        var patience = Given<TimeSpan?>(parsed, "--timeout");
+        if (await Files.LoadAsync(() => AtOption.Choose(at, config, context.At, patience, credentials), cancellation) is not { } inquiry)
+        {
+            return await Files.LoadAsync(
+                () => hasCredentials ? new ClusterAccess(AtOption.LoadFile(config, credentials)) : context.OpenCluster(config), cancellation);
         }
 
         var (told, source) = await inquiry.AskAsync(cancellation);
-        return new ClusterAccess(told.ForClient(source), told.HasVote(told.From) ? told.From : null);
+        return new ClusterAccess(told.ForClient(source, inquiry.Own), told.HasVote(told.From) ? told.From : null);
     }
 
     /// <summary>The value of an option that not every verb has.</summary>

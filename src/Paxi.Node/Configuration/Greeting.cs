@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 
 namespace Paxi.Node.Configuration;
 
@@ -26,27 +27,31 @@ internal static class Greeting
     /// <summary>
     /// The port with its scheme, null when it speaks neither; and the address of this machine that leads there.
     /// </summary>
+    /// <param name="tls">This machine's. With them an address without a scheme is never spoken to in the clear.</param>
+    /// <exception cref="System.Security.Authentication.AuthenticationException">No TLS there, or a certificate is refused.</exception>
     /// <exception cref="SocketException">No connection.</exception>
     /// <exception cref="IOException">It was closed without an answer.</exception>
-    public static async Task<(Contact? There, string Here)> ExchangeAsync(Contact contact, CancellationToken cancellation)
+    public static async Task<(Contact? There, string Here)> ExchangeAsync(Contact contact, TlsFiles? tls, CancellationToken cancellation)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(contact.Host.Trim('[', ']'), contact.Port, cancellation);
         var local = (IPEndPoint)client.Client.LocalEndPoint!;
         var here = (local.Address.IsIPv4MappedToIPv6 ? local.Address.MapToIPv4() : local.Address).ToString();
-        var stream = client.GetStream();
+        await using Stream stream = tls is null ? client.GetStream()
+            : await RestClient.SecureAsync(client.GetStream(), contact.Host, tls, cancellation);
         await stream.WriteAsync(Frame(SystemName, here, local.Port), cancellation);
         var head = new byte[sizeof(int)];
         await stream.ReadExactlyAsync(head, cancellation);
         var length = BinaryPrimitives.ReadInt32LittleEndian(head);
         if (length is < 1 or > MaxFrameBytes)
         {
-            return (head.AsSpan().SequenceEqual("HTTP"u8) ? contact with { Scheme = Contact.HttpScheme } : null, here);
+            var scheme = tls is null ? Contact.HttpScheme : Contact.HttpsScheme;
+            return (head.AsSpan().SequenceEqual("HTTP"u8) ? contact with { Scheme = scheme } : null, here);
         }
 
         var body = new byte[length];
         await stream.ReadExactlyAsync(body, cancellation);
-        return (Origin(body), here);
+        return (tls is not null && Origin(body) is { } secure ? secure with { Scheme = Contact.SecureRemoteScheme } : Origin(body), here);
     }
 
     public static byte[] Frame(string system, string host, int port)

@@ -35,8 +35,8 @@ internal sealed partial record Handout(
 
     /// <summary>A client can do without what a later version has added.</summary>
     /// <exception cref="ConfigurationException">A value is none that its key may have.</exception>
-    public PaxiSettings ForClient(string source) =>
-        SharedSettings.Create(source, Replicas, Settings.Where(static pair => SharedSettings.IsKnown(pair.Key)));
+    public PaxiSettings ForClient(string source, MachineSettings? own = null) =>
+        SharedSettings.Create(source, Replicas, Settings.Where(static pair => SharedSettings.IsKnown(pair.Key)), own);
 
     public string ToJson()
     {

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
@@ -20,7 +21,8 @@ namespace Paxi.Node.Configuration;
 /// <param name="option">Where the addresses were given, for messages.</param>
 /// <param name="contacts">At least one.</param>
 /// <param name="patience">For all of them together.</param>
-internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, TimeSpan patience)
+/// <param name="own">The token and the certificates to ask with.</param>
+internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, TimeSpan patience, MachineSettings own)
 {
     private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
@@ -39,6 +41,9 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
 
     /// <summary>Whether a replica that is not there, or knows no epoch yet, is asked again until the time is over.</summary>
     public bool Waits { get; init; }
+
+    /// <summary>What it asks with; a client goes on with the same.</summary>
+    public MachineSettings Own => own;
 
     /// <returns>The answer, and what to call it in messages.</returns>
     /// <exception cref="NoAnswerException">A replica may answer at another time.</exception>
@@ -66,7 +71,9 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         var line = $"{option} " + string.Join("; ", contacts.Zip(answers)
             .GroupBy(static pair => pair.Second.Problem, static pair => pair.First)
             .Select(static alike => $"{string.Join(',', alike)}: {alike.Key}"));
-        throw answers.All(static answer => answer.IsFinal) ? new ConfigurationException(line) : new NoAnswerException(line);
+        throw answers.Any(static answer => answer.IsDenied) ? new DeniedException(line)
+            : answers.All(static answer => answer.IsFinal) ? new ConfigurationException(line)
+            : new NoAnswerException(line);
     }
 
     /// <param name="end">Cancelled by whoever gets a good answer.</param>
@@ -111,14 +118,18 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
 
         try
         {
-            var (there, here) = contact.Scheme == Contact.HttpScheme ? (contact, "") : await Greeting.ExchangeAsync(contact, cancellation);
+            var (there, here) = contact.IsRest ? (contact, "") : await Greeting.ExchangeAsync(contact, own.Tls, cancellation);
             return there is null ? Stranger
-                : there.Scheme == Contact.HttpScheme ? await ByRestAsync(there, cancellation)
+                : there.IsRest ? await ByRestAsync(there, cancellation)
                 : await ByRemotingAsync(there, here, cancellation);
         }
         catch (AskTimeoutException)
         {
             return null;
+        }
+        catch (Exception fault) when (fault is AuthenticationException || fault.InnerException is AuthenticationException)
+        {
+            return new Answer(null, ReplicaApi.Reason(fault), IsFinal: true);
         }
         catch (HttpRequestException fault)
             when (fault.HttpRequestError is HttpRequestError.InvalidResponse or HttpRequestError.ConfigurationLimitExceeded)
@@ -127,24 +138,24 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         }
         catch (Exception fault) when (fault is HttpRequestException or SocketException or IOException)
         {
-            var reason = fault is IOException || fault.InnerException is IOException ? "connection closed" : ReplicaApi.Reason(fault);
+            var reason = fault is IOException || fault.InnerException is IOException
+                ? "connection closed" + (own.Tls is null ? "; with TLS it takes --authority" : "; it may refuse this certificate, or have no TLS")
+                : ReplicaApi.Reason(fault);
             return new Answer(null, $"no replica answers there ({reason})");
         }
     }
 
-    private static async Task<Answer> ByRestAsync(Contact there, CancellationToken cancellation)
+    private async Task<Answer> ByRestAsync(Contact there, CancellationToken cancellation)
     {
-        using var client = new HttpClient(new SocketsHttpHandler { AllowAutoRedirect = false })
-        {
-            MaxResponseContentBufferSize = Handout.MaxBytes,
-            Timeout = Timeout.InfiniteTimeSpan,
-        };
+        using var client = RestClient.Create(new SocketsHttpHandler(), own.Access, own.Tls);
+        (client.MaxResponseContentBufferSize, client.Timeout) = (Handout.MaxBytes, Timeout.InfiniteTimeSpan);
         using var response = await client.GetAsync(new Uri(there.Rest, HandoutEndpoint.Path), cancellation);
         var body = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellation));
         return response.StatusCode switch
         {
             HttpStatusCode.OK => body.StartsWith("epoch ", StringComparison.Ordinal) ? TooOld : Read(body),
             >= HttpStatusCode.BadGateway => new Answer(null, $"no replica answers there (HTTP status {(int)response.StatusCode})"),
+            _ when RestClient.Denial(response, body) is { } denial => new Answer(null, denial, IsFinal: true, IsDenied: true),
             _ => Stranger,
         };
     }
@@ -153,7 +164,7 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
     {
         var system = _systems.GetOrAdd(here, _ => new Lazy<ActorSystem>(() =>
         {
-            var settings = SharedSettings.Create(option, [new ReplicaAddress(new ReplicaId(1, 1), there.Remote, null)], []);
+            var settings = SharedSettings.Create(option, [new ReplicaAddress(new ReplicaId(1, 1), there.Remote, null)], [], own);
             return ActorSystem.Create(Greeting.SystemName, AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, here)));
         })).Value;
 
@@ -169,5 +180,6 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
     private static Answer Read(string text) => Handout.Parse(text) is { } handout ? new Answer(handout, "") : Stranger;
 
     /// <param name="IsFinal">Whether asking again would not help.</param>
-    private sealed record Answer(Handout? Handout, string Problem, bool IsFinal = false);
+    /// <param name="IsDenied">Whether a replica is there and does not tell this caller.</param>
+    private sealed record Answer(Handout? Handout, string Problem, bool IsFinal = false, bool IsDenied = false);
 }

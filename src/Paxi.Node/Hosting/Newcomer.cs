@@ -25,14 +25,15 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
 
     /// <summary>Waits for a replica that has begun.</summary>
     /// <exception cref="ConfigurationException">None answers.</exception>
+    /// <exception cref="DeniedException">Not to this caller.</exception>
     public static async Task<(Handout Handout, string Source)> AskAsync(
-        ImmutableArray<Contact> contacts, CancellationToken cancellation)
+        ImmutableArray<Contact> contacts, MachineSettings own, CancellationToken cancellation)
     {
         try
         {
-            return await new Inquiry("--join", contacts, Patience) { Waits = true }.AskAsync(cancellation);
+            return await new Inquiry("--join", contacts, Patience, own) { Waits = true }.AskAsync(cancellation);
         }
-        catch (NoAnswerException silence)
+        catch (NoAnswerException silence) when (silence is not DeniedException)
         {
             throw new ConfigurationException(silence.Message, silence);
         }
@@ -47,7 +48,7 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
         var kept = file.Read();
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
         var (told, source) = kept is null
-            ? await AskAsync(contacts, cancellation)
+            ? await AskAsync(contacts, own, cancellation)
             : await AskAgainAsync(contacts, kept, output, cancellation) ?? (kept, file.Path);
 
         // At a restart an older address of its own may still stand in the founders' file, and be anybody's by now.
@@ -121,12 +122,12 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
         };
     }
 
-    private static async Task<(Handout, string)?> AskAgainAsync(
+    private async Task<(Handout, string)?> AskAgainAsync(
         ImmutableArray<Contact> contacts, Handout kept, NodeConsole output, CancellationToken cancellation)
     {
         try
         {
-            var (answer, source) = await new Inquiry("--join", contacts, RestartPatience).AskAsync(cancellation);
+            var (answer, source) = await new Inquiry("--join", contacts, RestartPatience, own).AskAsync(cancellation);
             if (Merge(kept, answer) is { } merged)
             {
                 return (merged, source);
@@ -144,12 +145,12 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
     }
 
     /// <summary>Whether what listens at a replica's address says that it is that replica.</summary>
-    private static async Task<bool> IsThereAsync(ReplicaAddress replica, Handout told, CancellationToken cancellation)
+    private async Task<bool> IsThereAsync(ReplicaAddress replica, Handout told, CancellationToken cancellation)
     {
         try
         {
             var place = new Contact(Contact.RemoteScheme, replica.Remote.Host, replica.Remote.Port!.Value);
-            var (answer, _) = await new Inquiry("--id", [place], Patience).AskAsync(cancellation);
+            var (answer, _) = await new Inquiry("--id", [place], Patience, own).AskAsync(cancellation);
             return answer.From == replica.Id && answer.Deployment == told.Deployment;
         }
         catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)

@@ -15,7 +15,7 @@ internal sealed class FakeCluster : IClusterAccess
     public FakeCluster(PaxiSettings settings)
     {
         Settings = settings;
-        Rest = new ReplicaApi(_handler);
+        Rest = new ReplicaApi(new HttpClient(_handler));
     }
 
     public PaxiSettings Settings { get; }

@@ -7,7 +7,8 @@ namespace Paxi.Node.Tests.Configuration;
 /// <summary>Addresses as people type them, and as a handshake tells them. Nothing is connected.</summary>
 public sealed class ContactTests
 {
-    private static readonly string[] Schemes = ["", Contact.HttpScheme, Contact.RemoteScheme];
+    private static readonly string[] Schemes =
+        ["", Contact.HttpScheme, Contact.RemoteScheme, Contact.HttpsScheme, Contact.SecureRemoteScheme];
 
     [Fact]
     public void A_list_reads_as_it_was_written()
@@ -49,7 +50,7 @@ public sealed class ContactTests
     [InlineData("host:0")]
     [InlineData("host:65536")]
     [InlineData("::1:80")]
-    [InlineData("https://host:1")]
+    [InlineData("ftp://host:1")]
     [InlineData("http://user@host:1")]
     [InlineData("http://host:1/key")]
     [InlineData("akka.tcp://other@host:1")]

@@ -72,7 +72,8 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
 
         if (typed.StartsWith('-'))
         {
-            return verb.Options.Where(option => !before.Contains(option.Name) && option.Name is not ("--config" or AtOption.Name)).Select(option => option.Name).Append("--help");
+            return verb.Options.Where(option => !option.Hidden && !before.Contains(option.Name)
+                && option.Name is not ("--config" or AtOption.Name)).Select(option => option.Name).Append("--help");
         }
 
         return ValuesOf(ArgumentAt(verb, Positional(verb, before)));

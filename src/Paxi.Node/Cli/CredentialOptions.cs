@@ -1,0 +1,31 @@
+using System.CommandLine;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>Who asks, and whom it believes. No option takes a token itself: everybody on a machine sees its command lines.</summary>
+internal sealed class CredentialOptions
+{
+    private readonly Option<string?> _token = Inputs.Word(
+        "--token-file", "FILE", $"holds the token to show (default: {AccessRules.TokenVariable}, else paxi.access.token)");
+
+    private readonly Option<string?> _authority = Inputs.Word(
+        "--authority", "FILE", "for TLS: the certificates to believe, as PEM (default: paxi.tls.authority)");
+
+    private readonly Option<string?> _certificate = Inputs.Word(
+        "--certificate", "FILE", "for TLS: the certificate to show, as PEM or PKCS#12 (default: paxi.tls.certificate)");
+
+    private readonly Option<string?> _key = Inputs.Word("--key", "FILE", "the private key of that certificate, as PEM");
+
+    public Option[] All => [_token, _authority, _certificate, _key];
+
+    /// <summary>The overrides with what these options say.</summary>
+    public SettingsOverrides Read(ParseResult parsed, SettingsOverrides others) => others with
+    {
+        TokenFile = parsed.GetValue(_token),
+        Authority = parsed.GetValue(_authority),
+        Certificate = parsed.GetValue(_certificate),
+        Key = parsed.GetValue(_key),
+    };
+}
