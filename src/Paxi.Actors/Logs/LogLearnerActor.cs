@@ -228,6 +228,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         _commands.Add(entry.Batch.Count);
         _context.Observer.Executed(_context.Self, "", entry.Slot, entry.Batch);
         TellResults(entry.Slot, entry.Ballot, results);
+        _snapshots.KeepPace(entry.Size);
         if (_due.IsDue(entry, _snapshots.LastSlot, _snapshots.DurableLength) && !_snapshots.IsWriting)
         {
             WriteSnapshot(isInstall: false);

@@ -28,6 +28,12 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     /// <summary>Nor does it stay longer than that: the log must have room for votes.</summary>
     private const int MostSlots = LogStore.LargestWindow / 2;
 
+    /// <summary>A snapshot with fewer bytes is soon written, whatever clients do.</summary>
+    private const long LongBytes = 64 << 20;
+
+    /// <summary>Of the parts that go to the journal together; the votes that wait behind them wait for no more.</summary>
+    private const int MostBytesAtOnce = 4 << 20;
+
     /// <summary>Durable ones, the newest last.</summary>
     private readonly List<Stored> _stored = [];
 
@@ -72,6 +78,18 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         if (Try(slot, () => writing.Parts = freeze(), self))
         {
             WriteNext(writing, self);
+        }
+    }
+
+    /// <summary>
+    /// The log has grown by so many bytes. A long snapshot is written twice as fast: by one part for each commit it would get
+    /// the less of the disk the more clients write, and the log, which is cut only behind it, would outgrow the state.
+    /// </summary>
+    public void KeepPace(long bytes)
+    {
+        if (_writing is { Rows.Length: >= LongBytes } writing)
+        {
+            writing.Owed += 2 * bytes;
         }
     }
 
@@ -178,20 +196,27 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
             return;
         }
 
-        if (writing.Buffer.WrittenCount >= options.ChunkBytes)
+        var writes = new List<JournalWrite>();
+        do
         {
-            // The journal is done with what it was handed before.
-            writing.Buffer.ResetWrittenCount();
-        }
+            writing.TakeBuffer(writes.Count);
+            if (!Try(writing.Slot, writing.Fill, self))
+            {
+                return;
+            }
 
-        if (!Try(writing.Slot, writing.Fill, self))
-        {
-            return;
-        }
+            if (writing.Parts is not null && writing.Buffer.WrittenCount < options.ChunkBytes)
+            {
+                // A state machine may write fewer bytes than it is asked for; the parts are found by their length, so this one is filled up in the next turn.
+                break;
+            }
 
-        // A state machine may write fewer bytes than it is asked for; the parts are found by their length, so this one is filled up in the next turn.
-        var isWhole = writing.Parts is null || writing.Buffer.WrittenCount >= options.ChunkBytes;
-        context.Journal.Tell(new Persist(isWhole ? [rows.Add(writing.Buffer.WrittenMemory)] : [], writing), self);
+            writes.Add(rows.Add(writing.Buffer.WrittenMemory));
+            writing.Owed = Math.Max(0, writing.Owed - options.ChunkBytes);
+        }
+        while (writing is { Owed: > 0, Parts: not null } && (writes.Count + 1L) * options.ChunkBytes <= MostBytesAtOnce);
+
+        context.Journal.Tell(new Persist(writes, writing), self);
     }
 
     /// <summary>Reading a state does not change it, so the replica can go on whatever is thrown; and all replicas hold the same, so else all of them would stop.</summary>
@@ -242,6 +267,9 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
     private sealed class Writing(long slot, bool isInstall, int chunkBytes) : IDisposable
     {
+        /// <summary>One for each of the parts that go to the journal together.</summary>
+        private readonly List<ArrayBufferWriter<byte>> _buffers = [];
+
         public long Slot { get; } = slot;
 
         /// <summary>Null when all parts are on their way already.</summary>
@@ -251,7 +279,11 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
         public int ChunkBytes { get; } = chunkBytes;
 
-        public ArrayBufferWriter<byte> Buffer { get; } = new();
+        /// <summary>Of the part that is being filled.</summary>
+        public ArrayBufferWriter<byte> Buffer { get; private set; } = new();
+
+        /// <summary>Bytes by which it lags behind the pace of the log.</summary>
+        public long Owed { get; set; }
 
         /// <summary>What is still to be written.</summary>
         public ISnapshotParts? Parts { get; set; }
@@ -261,6 +293,26 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
         /// <summary>Older ones that stay when it is durable.</summary>
         public List<Stored> Others { get; set; } = [];
+
+        /// <summary>For the part with that place among those of this turn; the journal is done with those of the turn before.</summary>
+        public void TakeBuffer(int place)
+        {
+            if (place == 0 && Buffer.WrittenCount < ChunkBytes)
+            {
+                // It goes on with the part that was left unfilled.
+                _buffers.Remove(Buffer);
+                _buffers.Insert(0, Buffer);
+                return;
+            }
+
+            if (place == _buffers.Count)
+            {
+                _buffers.Add(new ArrayBufferWriter<byte>());
+            }
+
+            Buffer = _buffers[place];
+            Buffer.ResetWrittenCount();
+        }
 
         public void Fill()
         {
