@@ -26,6 +26,29 @@ public sealed class ClusterMembershipTests
         await UntilMembersAsync(cluster, away, 0, 1, 2);
     }
 
+    /// <summary>A machine without power refuses no connection, and neither does one that stands still.</summary>
+    [Fact]
+    public async Task A_node_that_restarts_while_another_is_silent_becomes_a_member_and_so_does_that_one()
+    {
+        await using var cluster = new ProcessCluster(3);
+        await cluster.StartAllAsync();
+        var (silent, restarted, other) = (0, 1, 2);
+        await UntilMembersAsync(cluster, other, 0, 1, 2);
+        await cluster.PutAsync(other, "before", "kept");
+        cluster[silent].Pause();
+        await cluster.KillAsync(restarted);
+        cluster.Start(restarted);
+        await UntilMembersAsync(cluster, restarted, restarted, other);
+
+        cluster[silent].Resume();
+        await UntilMembersAsync(cluster, other, 0, 1, 2);
+        await UntilMembersAsync(cluster, silent, 0, 1, 2);
+        await cluster.KillAsync(other);
+        await cluster.PutAsync(silent, "after", "written");
+        Assert.Equal("kept", await cluster.GetAsync(silent, "before"));
+        Assert.DoesNotContain(cluster[restarted].Output, static line => line.Contains("starts anew", StringComparison.Ordinal));
+    }
+
     /// <summary>The others say nothing for longer than any start takes. They are in a cluster all the same.</summary>
     [Fact]
     public async Task The_first_seed_founds_no_second_cluster_while_the_others_are_silent()

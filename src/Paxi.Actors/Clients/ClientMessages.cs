@@ -14,6 +14,9 @@ namespace Paxi.Actors.Clients;
 public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, Batch Block) : IWireMessage
 {
     public int SizeHint => 64 + Block.Payload.Length;
+
+    /// <summary>Of its commands that are traced; the transport sends them ahead.</summary>
+    internal Telemetry.CommandTraces? Traces { get; init; }
 }
 
 /// <summary>What a replica answers to a client.</summary>

@@ -1,4 +1,5 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Clients;
 
@@ -245,8 +246,14 @@ internal sealed partial class ClientSession
         _request++;
         var lowest = _window.Lowest;
         var retryAt = now + (_request == _trial ? _interval : Math.Max(_interval, _answers.Late));
+        List<CommandTrace>? traces = null;
         foreach (var command in _block)
         {
+            if (command.Span is { } span && traces?.Count is not CommandTraces.MaxCommands)
+            {
+                (traces ??= []).Add(new CommandTrace(command.Sequence, span.TraceId, span.SpanId));
+            }
+
             if (command.Copies++ == 0)
             {
                 (command.FirstLowest, command.WasSentUnlike, command.SentAt) = (lowest, false, now);
@@ -261,7 +268,8 @@ internal sealed partial class ClientSession
         var block = BatchWriter.Block(Id, lowest, _bodies);
         _block.Clear();
         _bodies.Clear();
-        _sink.Send(_settings.Replicas[target], new ClientRequests(Id, _request, Mode, block));
+        var traced = traces is null ? null : new CommandTraces(Id, traces);
+        _sink.Send(_settings.Replicas[target], new ClientRequests(Id, _request, Mode, block) { Traces = traced });
     }
 
     /// <summary>To the replica that answered, which is the one that is asked.</summary>

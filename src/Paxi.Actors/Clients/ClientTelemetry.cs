@@ -12,24 +12,24 @@ public static class ClientTelemetry
     /// <summary>Of the activity source and of the meter: for <c>AddSource</c> and <c>AddMeter</c>.</summary>
     public const string Name = "Paxi.Client";
 
+    /// <summary>Of durations, in seconds.</summary>
+    internal static readonly double[] Buckets = [0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10];
+
     private static readonly ActivitySource Source = new(Name);
 
     private static readonly Histogram<double> Duration = new Meter(Name).CreateHistogram(
         "db.client.operation.duration", "s", "From the call of a command to its end", tags: null,
-        new InstrumentAdvice<double>
-        {
-            HistogramBucketBoundaries = [0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10],
-        });
+        new InstrumentAdvice<double> { HistogramBucketBoundaries = Buckets });
 
     internal static bool IsHeard => Source.HasListeners() || Duration.Enabled;
 
-    internal static async Task<Reply> ObserveAsync(Command command, Func<Task<Reply>> send)
+    internal static async Task<Reply> ObserveAsync(Command command, Func<Activity?, Task<Reply>> send)
     {
         var operation = Operation(command);
         var tags = new TagList { { "db.system.name", "paxi" }, { "db.operation.name", operation } };
         using var span = Source.StartActivity(operation, ActivityKind.Client, parentContext: default, tags);
         var began = Stopwatch.GetTimestamp();
-        var reply = await send().ConfigureAwait(false);
+        var reply = await send(span is { Recorded: true, IdFormat: ActivityIdFormat.W3C } ? span : null).ConfigureAwait(false);
         if (reply.Outcome == Outcome.Done)
         {
             span?.SetTag("paxi.slot", reply.Slot).SetTag("paxi.replica", reply.Leader.ToString());

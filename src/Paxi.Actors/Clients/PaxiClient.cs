@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Configuration;
@@ -129,6 +130,10 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// <inheritdoc cref="DisposeAsync"/>
     public void Dispose() => _ownSystem?.Terminate().GetAwaiter().GetResult();
 
+    /// <summary>With the client actor that <paramref name="actorOf"/> starts.</summary>
+    internal static PaxiClient Start(ClientSettings settings, IClientTransport transport, Func<Props, IActorRef> actorOf) =>
+        new(actorOf(ActorProps(settings, transport)), isLive: true, null);
+
     /// <summary>For a client that asks that replica first.</summary>
     /// <exception cref="ConfigurationException">An option is out of range.</exception>
     internal static ClientSettings SettingsOf(PaxiSettings settings, ReplicaId first)
@@ -145,9 +150,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
 
     /// <summary>A method of its own, or each command would pay for the closure.</summary>
     private Task<Reply> Observe(Command command, CancellationToken cancellation) =>
-        ClientTelemetry.ObserveAsync(command, () => Send(command, cancellation));
+        ClientTelemetry.ObserveAsync(command, span => Send(command, cancellation, span));
 
-    private Task<Reply> Send(Command command, CancellationToken cancellation)
+    private Task<Reply> Send(Command command, CancellationToken cancellation, Activity? span = null)
     {
         if (cancellation.IsCancellationRequested)
         {
@@ -159,6 +164,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         try
         {
             pending = PendingCommand.Of(command, completion);
+            pending.Span = span;
         }
         catch (InvalidCommandException fault)
         {
@@ -169,10 +175,13 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         return cancellation.CanBeCanceled ? WithCancellationAsync(pending, completion.Task, cancellation) : completion.Task;
     }
 
-    private static IActorRef StartActor(ActorSystem system, ClientSettings settings, IClientTransport transport, string name)
+    private static IActorRef StartActor(ActorSystem system, ClientSettings settings, IClientTransport transport, string name) =>
+        system.ActorOf(ActorProps(settings, transport), name);
+
+    private static Props ActorProps(ClientSettings settings, IClientTransport transport)
     {
         var random = new SeededRandom(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
-        return system.ActorOf(ClientActor.Props(settings, transport, random).WithDispatcher(Dispatchers.Client), name);
+        return ClientActor.Props(settings, transport, random).WithDispatcher(Dispatchers.Client);
     }
 
     private async Task<Reply> WithCancellationAsync(PendingCommand pending, Task<Reply> reply, CancellationToken cancellation)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
@@ -72,6 +73,9 @@ internal sealed class PendingCommand
 
     /// <summary>It was sent with different lowest outstanding numbers, so its copies are not all alike to the session table.</summary>
     public bool WasSentUnlike { get; set; }
+
+    /// <summary>The client's span for it, if that is sampled.</summary>
+    public Activity? Span { get; set; }
 
     public bool IsAccepted { get; private set; }
 

@@ -17,14 +17,12 @@ namespace Paxi.Actors.Hosting;
 /// Paxi in an actor system of the user's: <c>PaxiExtension.Get(system).Client</c>. The replicas are those of the section <c>paxi</c> of
 /// the system's configuration. In a system that hosts a replica the client asks that one first. Loaded at start by <c>akka.extensions =
 /// ["Paxi.Actors.Hosting.PaxiExtensionProvider, Paxi.Actors"]</c>. What the system's own actors send, keep and deploy
-/// stays as it is.
+/// stays as it is; Paxi's actors are below <c>/user/paxi</c>.
 /// </summary>
 public sealed partial class PaxiExtension : IExtension
 {
-    /// <summary>A node of Paxi's own calls it <c>membership</c>, which here the application may have.</summary>
-    private const string MembershipName = "paxi-membership";
-
     private readonly ExtendedActorSystem _system;
+    private readonly GuestActors _actors;
     private readonly Lock _gate = new();
     private readonly Lazy<PaxiSettings> _settings;
     private readonly Lazy<AkkaTransport> _transport;
@@ -35,7 +33,7 @@ public sealed partial class PaxiExtension : IExtension
 
     internal PaxiExtension(ExtendedActorSystem system)
     {
-        _system = system;
+        (_system, _actors) = (system, new GuestActors(system));
         _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
         // Not the section akka: what the system runs with is settled, and must be seen as it is.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
@@ -85,15 +83,24 @@ public sealed partial class PaxiExtension : IExtension
 
     /// <summary>
     /// Starts a replica in this system. Its <see cref="PaxiClientOptions.Addresses"/> and settings must be in the system's configuration
-    /// already.
+    /// already. <c>/user/links</c> and <c>/user/replica</c> forward to it, unless the application has those by now.
     /// </summary>
     /// <exception cref="ConfigurationException">
     /// The section <c>paxi</c> is wrong, or this system listens elsewhere than it says; the frames of Akka.Remote are
-    /// too small; the application has an actor where the others look for the replica.
+    /// too small; the application has actors at both places where the others look for the replica.
     /// </exception>
     /// <exception cref="JournalException">The journal cannot be opened: one line that says why.</exception>
     /// <exception cref="InvalidOperationException">The system hosts a replica already, or its client was started before.</exception>
     public ReplicaHandle StartReplica(PaxiOptions options)
+    {
+        var replica = StartWithoutForwards(options);
+        Forward(replica);
+        return replica;
+    }
+
+    internal void Forward(ReplicaHandle replica) => _actors.Forward(replica);
+
+    internal ReplicaHandle StartWithoutForwards(PaxiOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         lock (_gate)
@@ -130,7 +137,7 @@ public sealed partial class PaxiExtension : IExtension
         _system.RegisterOnTermination(store.Dispose);
         if (_system.HasExtension<Cluster>())
         {
-            _system.ActorOf(MembershipActor.Props(_transport.Value), MembershipName);
+            _actors.Start(MembershipActor.Props(_transport.Value), MembershipActor.Name, "paxi-membership");
         }
 
         return Start(new ReplicaStart
@@ -152,13 +159,13 @@ public sealed partial class PaxiExtension : IExtension
     {
         try
         {
-            return ReplicaHandle.Start(_system, start);
+            return ReplicaHandle.Start(_system, start, (props, name) => _actors.Start(props, name, name));
         }
         catch (InvalidActorNameException fault)
         {
             throw new ConfigurationException(
-                "the application has an actor where the other replicas look for this one: "
-                + $"/user/{ReplicaHandle.LinksName} and /user/{ReplicaHandle.ReplicaName} must be free", fault);
+                $"the application has actors where the other replicas look for this one: /user/{GuestActors.Name} must be free, "
+                + $"or else /user/{ReplicaHandle.LinksName} and /user/{ReplicaHandle.ReplicaName}", fault);
         }
     }
 
@@ -191,7 +198,9 @@ public sealed partial class PaxiExtension : IExtension
     private PaxiClient StartClient()
     {
         var settings = _settings.Value;
-        return PaxiClient.Start(_system, PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]), _transport.Value);
+        return PaxiClient.Start(
+            PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]), _transport.Value,
+            props => _actors.Start(props, "client", "paxi-client"));
     }
 
     private static T Checked<T>(PaxiSettings settings, Func<T> part)

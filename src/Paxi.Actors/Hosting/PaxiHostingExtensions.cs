@@ -37,8 +37,13 @@ public static class PaxiHostingExtensions
         return builder.WithSettings(options).WithActors((system, registry) =>
         {
             var paxi = PaxiExtension.Get(system);
-            registry.Register<PaxiExtension>(paxi.StartReplica(options).Replica);
+            registry.Register<PaxiExtension>(paxi.StartWithoutForwards(options).Replica);
             registry.Register<PaxiClient>(paxi.Client.Actor);
+        }).AddStartup((system, _) =>
+        {
+            // Behind all of the application's actors, which have the first claim to a name.
+            var paxi = PaxiExtension.Get(system);
+            paxi.Forward(paxi.Replica!);
         });
     }
 

@@ -4,6 +4,7 @@ using Akka.Event;
 using Akka.Remote;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Links;
 
@@ -75,7 +76,13 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     {
         if (_peers.TryGetValue(to, out var peer))
         {
-            peer.Links.Tell(requests, from);
+            var links = peer.Links;
+            if (requests.Traces is { } traces)
+            {
+                links.Tell(traces, from);
+            }
+
+            links.Tell(requests, from);
         }
     }
 
@@ -103,26 +110,13 @@ public sealed class AkkaTransport : ITransport, IClientTransport
 
     private sealed class Peer(ExtendedActorSystem system, Address address)
     {
-        private readonly string _path = $"{address}/user/{Replicas.ReplicaHandle.LinksName}";
-        private volatile IActorRef? _links;
+        private readonly LinksFinder _finder = new(system, address);
 
         public Address Address { get; } = address;
 
         /// <summary>Of the last envelope that went there; null before the first.</summary>
         public LinkBytes? Link { get; set; }
 
-        public IActorRef Links => _links ?? Resolve();
-
-        /// <summary>The path of an actor of this system means nobody, and would for ever, when it is resolved before that actor starts.</summary>
-        private IActorRef Resolve()
-        {
-            var links = system.Provider.ResolveActorRef(_path);
-            if (links is not MinimalActorRef)
-            {
-                _links = links;
-            }
-
-            return links;
-        }
+        public IActorRef Links => _finder.Links;
     }
 }

@@ -83,6 +83,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 _requests++;
                 ToGateway(requests, Sender);
                 break;
+            case Telemetry.CommandTraces traces:
+                ToGateway(traces, Sender);
+                break;
             case DelayedEnvelope delayed:
                 _transport.Send(delayed.To, delayed.Envelope);
                 break;

@@ -14,9 +14,10 @@ namespace Paxi.Actors.Membership;
 /// no process is there. Silence proves nothing: who is busy, paused or cut off may be in the cluster.
 /// </para>
 /// <para>
-/// A node that restarts is let in when its former self has been removed, for which all members must be there or be down. Nobody is downed for being silent, or a
-/// partition would end what works: a member that is removed is never heard again until it restarts. But one whose machine refuses connections has ended, and is
-/// downed when somebody waits for it.
+/// A node that restarts is let in when its former self has been removed, for which all members must be there or be down.
+/// So members are downed when somebody waits for them, and only then: at once where the machine refuses connections, and
+/// after a while, by a majority, where it is silent. That ends no replica and takes no vote: one that was alive goes on
+/// serving, and joins anew when it hears of it.
 /// </para>
 /// </summary>
 public sealed class EntryActor : ReceiveActor, IWithTimers
@@ -27,12 +28,16 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     /// <summary>So many refusals in a row: a process that is just starting listens soon.</summary>
     private const int Refusals = 3;
 
+    /// <summary>So many looks at a silent member that somebody waits for; it has been unreachable for longer.</summary>
+    private const int Silences = 10;
+
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
 
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly ImmutableArray<Address> _seeds;
     private readonly Dictionary<Address, int> _refusals = [];
+    private readonly Dictionary<Address, int> _silences = [];
     private ImmutableArray<Address> _asked = [];
     private string _waiting = "";
 
@@ -74,6 +79,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         foreach (var known in _refusals.Keys.Except(addresses).ToList())
         {
             _refusals.Remove(known);
+            _silences.Remove(known);
         }
 
         if (addresses.Count == 0)
@@ -90,6 +96,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     private void OnProbed(Probed probed)
     {
         _refusals[probed.Address] = probed.IsRefused ? _refusals.GetValueOrDefault(probed.Address) + 1 : 0;
+        _silences[probed.Address] = probed.IsRefused ? 0 : _silences.GetValueOrDefault(probed.Address) + 1;
         var state = _cluster.State;
         if (state.Members.IsEmpty)
         {
@@ -97,7 +104,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         }
         else if (InTheWay(state).FirstOrDefault(member => member.Address.Equals(probed.Address)) is { } member)
         {
-            Down(member);
+            Down(member, state);
         }
     }
 
@@ -123,19 +130,37 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
             ? state.Unreachable.Where(static member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting))
             : [];
 
-    private void Down(Member member)
+    private void Down(Member member, ClusterEvent.CurrentClusterState state)
     {
         if (IsGone(member.Address))
         {
             _log.Info("{0} has ended; it is taken out of the cluster, for others wait to get in", member.Address);
             _cluster.Down(member.Address);
         }
-        else if (_refusals[member.Address] == 0 && _waiting.Length == 0)
+        else if (_silences[member.Address] < Silences)
+        {
+            // It may be busy, or starting.
+        }
+        else if (MayDownSilent(state))
+        {
+            _log.Warning("{0} is silent; it is taken out of the cluster, for others wait to get in. It keeps its vote", member.Address);
+            _silences[member.Address] = 0;
+            _cluster.Down(member.Address);
+        }
+        else if (_waiting.Length == 0)
         {
             _waiting = member.Address.ToString();
             _log.Warning("a node that has restarted is no member of the cluster yet, though its replica serves: {0} is silent, and may be cut off and alive", _waiting);
         }
     }
+
+    /// <summary>
+    /// Those that wait to get in count for this side. A node of a502d1f, which does not say where it serves REST, would never
+    /// hear a removed one again, nor join anew itself.
+    /// </summary>
+    private bool MayDownSilent(ClusterEvent.CurrentClusterState state) =>
+        2 * InTheWay(state).Count() < state.Members.Count
+        && state.Members.All(static member => member.Status == MemberStatus.Down || NodeRoles.FindRest(member) is not null);
 
     private bool IsGone(Address address) => _refusals.GetValueOrDefault(address) >= Refusals;
 

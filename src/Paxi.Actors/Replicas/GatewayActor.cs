@@ -4,6 +4,7 @@ using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Replicas;
 
@@ -24,6 +25,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private readonly ITransport _transport;
     private readonly Origins _origins = new();
     private readonly HeldRequests<IncomingBatch> _held;
+    private readonly ServedCommands _served;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly bool _isVoter;
     private readonly bool _keepsClients;
@@ -47,6 +49,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _isVoter = context.Quorums.IndexOf(context.Self) >= 0;
         _keepsClients = protocol.KeepsClients(context.Settings);
         _held = new HeldRequests<IncomingBatch>(this, Context.System.Scheduler);
+        _served = new ServedCommands(context.Self);
         _copies = protocol.Promises.TakesCopies ? null : new FirstCopies(context.Self, context.OwnStateMachine, context.Random("first copies"));
     }
 
@@ -63,6 +66,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         return Akka.Actor.Props.Create(() => new GatewayActor(context, protocol, transport));
     }
 
+    protected override void PostStop() => _served.Interrupt();
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -78,6 +83,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
                 break;
             case ForwardBatch forward:
                 TakeChecked(forward);
+                break;
+            case CommandTraces traces:
+                _served.Expect(traces);
                 break;
             case ForwardReplies replies:
                 Hand(replies.Replies);
@@ -131,6 +139,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
+        _served.Take(batch, batch.Mode);
         Take(batch);
     }
 
@@ -235,6 +244,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             asked = _context.Self;
         }
 
+        SendTraces(leader, batch);
         _context.Links.Send(leader, new Forward(
             asked, (byte)(batch.Hops + 1), batch.Session, batch.Request, batch.Mode, batch));
     }
@@ -250,7 +260,16 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
 
         _forwarded += passed.Batch.Count;
+        SendTraces(passed.To, passed.Batch);
         _context.Links.Send(passed.To, new ForwardBatch(passed.Asked, (byte)(passed.Hops + 1), passed.Batch));
+    }
+
+    private void SendTraces(ReplicaId to, Batch batch)
+    {
+        foreach (var traces in _served.TracesOf(batch))
+        {
+            _context.Links.Send(to, traces);
+        }
     }
 
     private void TakeChecked(ForwardBatch forward)
@@ -262,6 +281,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
 
         _taken += forward.Batch.Count;
+        _served.Take(forward.Batch, ReadMode.Log);
         for (var reader = new BatchReader(forward.Batch); reader.NextBlock();)
         {
             if (forward.From != _context.Self)
@@ -336,6 +356,12 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private void Refuse(IncomingBatch batch, RefusalReason reason, ReplicaId? leader)
     {
         _refused++;
+        if (reason != RefusalReason.Unsupported)
+        {
+            // The others may be malformed.
+            _served.Refuse(batch, reason);
+        }
+
         Send(batch.Origin, new ClientRefusal(batch.Session, batch.Request, reason, leader));
     }
 
@@ -358,6 +384,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private void Hand(IClientReply reply)
     {
         _unansweredSince = null;
+        _served.Answer(reply);
         if (_origins.Find(reply.Session) is { Client: { } client })
         {
             // Where every replica serves, another one's answer is no reason for the client to leave this one: it is the near one.
@@ -367,6 +394,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     private void Send(Origin origin, IClientReply reply)
     {
+        _served.Answer(reply);
         if (origin.Client is { } client)
         {
             _transport.Reply(client, reply);

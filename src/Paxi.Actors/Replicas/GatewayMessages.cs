@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
@@ -53,8 +54,9 @@ public static class GatewayWire
     private const byte ForwardRefusalTag = 3;
     private const byte ForwardBatchTag = 4;
     private const byte ForwardInterruptedTag = 5;
+    private const byte TracesTag = 15;
 
-    /// <summary>Registers them with the role <c>gateway</c>, under the tags 1 to 5.</summary>
+    /// <summary>Registers them with the role <c>gateway</c>, under the tags 1 to 5 and 15.</summary>
     public static void Register(WireRegistry registry)
     {
         registry.Register(ForwardTag, KernelRoles.Gateway, WriteForward, ReadForward);
@@ -68,6 +70,8 @@ public static class GatewayWire
         registry.Register<ForwardInterrupted>(ForwardInterruptedTag, KernelRoles.Gateway,
             (message, writer) => ClientWire.Write(message.Interrupted, writer),
             (ref WireReader reader, ReplicaId _) => new ForwardInterrupted(ClientWire.ReadInterrupted(ref reader)));
+        registry.Register<CommandTraces>(TracesTag, KernelRoles.Gateway,
+            CommandTraces.Write, (ref WireReader reader, ReplicaId _) => CommandTraces.Read(ref reader));
     }
 
     private static void WriteForward(Forward message, WireWriter writer)

@@ -93,24 +93,27 @@ public sealed record ReplicaStart
     }
 }
 
-/// <summary>A replica in an actor system: its two top-level actors.</summary>
+/// <summary>A replica in an actor system: its two actors, and below them the others.</summary>
 public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
 {
-    /// <summary>The replica is at <c>/user/replica</c>.</summary>
+    /// <summary>The replica is at <c>/user/replica</c>; that of a guest at <c>/user/paxi/replica</c>.</summary>
     public const string ReplicaName = "replica";
 
-    /// <summary>Its links are at <c>/user/links</c>.</summary>
+    /// <summary>Its links are at <c>/user/links</c>; those of a guest at <c>/user/paxi/links</c>.</summary>
     public const string LinksName = "links";
 
     /// <summary>Starts the replica in <paramref name="system"/>; it takes requests at <c>/user/links</c> as soon as its journal is read.</summary>
-    public static ReplicaHandle Start(ActorSystem system, ReplicaStart start)
+    public static ReplicaHandle Start(ActorSystem system, ReplicaStart start) => Start(system, start, system.ActorOf);
+
+    /// <summary>With actors that <paramref name="actorOf"/> starts, by their names.</summary>
+    internal static ReplicaHandle Start(ActorSystem system, ReplicaStart start, Func<Props, string, IActorRef> actorOf)
     {
         WireExtension.Attach(system, start.Registry);
         var random = new SeededRandom(start.Seed);
-        var links = system.ActorOf(
+        var links = actorOf(
             LinksActor.Props(start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName))
                 .WithDispatcher(Dispatchers.Roles), LinksName);
-        var replica = system.ActorOf(ReplicaActor.Props(start, links).WithDispatcher(Dispatchers.Roles), ReplicaName);
+        var replica = actorOf(ReplicaActor.Props(start, links).WithDispatcher(Dispatchers.Roles), ReplicaName);
         return new ReplicaHandle(replica, links);
     }
 }

@@ -2,6 +2,7 @@ using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Telemetry;
 using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.Actors.Wire;
@@ -14,6 +15,7 @@ namespace Paxi.Actors.Wire;
 /// R  ClientReplies     its binary form
 /// F  ClientRefusal     its binary form
 /// I  ClientInterrupted its binary form
+/// T  CommandTraces     its binary form
 /// </code>
 /// Other wire messages travel inside an envelope only. What it decodes holds slices of the bytes that came in. Bytes that are no message end in
 /// <see cref="WireFormatException"/>, whatever they are.
@@ -28,6 +30,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
     private const string RepliesManifest = "R";
     private const string RefusalManifest = "F";
     private const string InterruptedManifest = "I";
+    private const string TracesManifest = "T";
 
     private const string NoReplica = "this actor system holds no replica and takes no envelope";
 
@@ -53,6 +56,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         ClientReplies => RepliesManifest,
         ClientRefusal => RefusalManifest,
         ClientInterrupted => InterruptedManifest,
+        CommandTraces => TracesManifest,
         _ => throw new WireFormatException($"{o.GetType().Name} does not travel by itself; the links put it into an envelope"),
     };
 
@@ -116,6 +120,9 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
             case ClientInterrupted interrupted:
                 ClientWire.Write(interrupted, writer);
                 break;
+            case CommandTraces traces:
+                CommandTraces.Write(traces, writer);
+                break;
             default:
                 throw new WireFormatException($"{message.GetType().Name} does not travel by itself; the links put it into an envelope");
         }
@@ -131,6 +138,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
             RepliesManifest => ClientWire.ReadReplies(ref reader),
             RefusalManifest => ClientWire.ReadRefusal(ref reader),
             InterruptedManifest => ClientWire.ReadInterrupted(ref reader),
+            TracesManifest => CommandTraces.Read(ref reader),
             _ => throw new WireFormatException($"no message has the manifest '{manifest}'"),
         };
         return reader.End ? message : throw new WireFormatException($"{reader.Remaining} bytes too many after a message '{manifest}'");

@@ -48,6 +48,7 @@ public static class NodeHost
         // Ctrl-C ends a verb in its own way only from the moment on in which it has given its task back.
         await Task.Yield();
         await using var output = new QueuedConsole(console);
+        using var telemetry = TelemetryExport.Start();
         var clock = Stopwatch.StartNew();
         var first = arrival?.Epoch;
         var stores = NodeStores.Open(deployment, replicas);
@@ -73,14 +74,16 @@ public static class NodeHost
 
             if (first is not null)
             {
+                using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
                 await Task.WhenAny(
                     first.Voters.Contains(nodes[0].Id)
-                        ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, cancellation)
-                        : Joining.AskForVotesAsync(nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output, cancellation),
-                    UntilEndAsync(nodes, output, cancellation));
+                        ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, asking.Token)
+                        : Joining.AskForVotesAsync(nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output, asking.Token),
+                    UntilEndAsync(nodes, output, asking.Token));
+                await asking.CancelAsync();
             }
 
-            return await UntilEndAsync(nodes, output, cancellation);
+            return await ServeAsync(nodes, deployment.Settings, output, cancellation);
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
@@ -163,6 +166,36 @@ public static class NodeHost
         for (Exception? at = fault; at is not null; at = at.InnerException)
         {
             yield return at;
+        }
+    }
+
+    /// <summary>To the end. A node that finds itself outside the Akka.Cluster is replaced by a new one: an actor system joins once.</summary>
+    private static async Task<int> ServeAsync(
+        List<ReplicaNode> nodes, PaxiSettings settings, NodeConsole output, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var end = UntilEndAsync(nodes, output, watching.Token);
+            if (await Task.WhenAny([end, .. nodes.Select(static node => node.Outside)]) == end)
+            {
+                return await end;
+            }
+
+            await watching.CancelAsync();
+            var index = nodes.FindIndex(static node => node.Outside.IsCompleted);
+            output.Line($"{nodes[index].Id} was taken out of the cluster while it was silent; it starts anew to get in");
+            try
+            {
+                nodes[index] = await nodes[index].SucceedAsync(output);
+            }
+            catch (TimeoutException)
+            {
+                output.Error($"the actor system of replica {nodes[index].Id} does not stop");
+                return 1;
+            }
+
+            await StartAsync([nodes[index]], settings, cancellation);
         }
     }
 

@@ -31,6 +31,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
 {
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(2);
 
+    /// <summary>For the last actors to stop, before their journal is another's.</summary>
+    private static readonly TimeSpan EndPatience = TimeSpan.FromSeconds(30);
+
     /// <summary>A graceful end takes no longer than this; then the node ends anyway, which loses nothing.</summary>
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
 
@@ -52,13 +55,16 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>Whether it founds the cluster where there is none.</summary>
     private readonly bool _founds;
     private readonly TaskCompletionSource _lostVote = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _outside = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Arrival? _arrival;
     private bool _hadVote;
+    private bool _isSucceeded;
 
     /// <param name="store">This node's from now on; closed when it stops.</param>
     /// <param name="arrival">Null for a node that goes by its configuration alone.</param>
     public ReplicaNode(Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output)
     {
-        _first = arrival?.Epoch;
+        (_arrival, _first) = (arrival, arrival?.Epoch);
         _deployment = deployment;
         _self = self;
         _store = store;
@@ -98,6 +104,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>Done when the replica has lost its vote: it has handed over what it had, and may go.</summary>
     public Task LostVote => _lostVote.Task;
 
+    /// <summary>Done when the node has heard that it was taken out of the Akka.Cluster. Its replica serves all the same.</summary>
+    public Task Outside => _outside.Task;
+
     /// <summary>Cancelled when the actor system ends by itself.</summary>
     public CancellationToken Ended => _host.Lifetime.ApplicationStopping;
 
@@ -114,6 +123,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     public async Task StopAsync()
     {
+        if (_isSucceeded)
+        {
+            return;
+        }
+
         using var patience = new CancellationTokenSource(StopPatience);
         try
         {
@@ -125,8 +139,36 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Ends this node, and makes another one on the same journal, which is yet to be started.</summary>
+    /// <exception cref="TimeoutException">The actors of this one do not stop.</exception>
+    /// <exception cref="JournalException">The journal cannot be opened again.</exception>
+    public async Task<ReplicaNode> SucceedAsync(NodeConsole output)
+    {
+        var system = System;
+        await StopAsync();
+        await system.Terminate().WaitAsync(EndPatience);
+        _isSucceeded = true;
+        await _host.DisposeAsync();
+        _observer.Dispose();
+        if (!_store.IsVolatile)
+        {
+            _store.Dispose();
+        }
+
+        // Whom it joined through may be gone by now.
+        var known = _roster.Now.Replicas.Select(static replica => replica.Remote).Where(remote => !remote.Equals(_self.Remote));
+        var arrival = _arrival is null ? null : _arrival with { Seeds = [.. _arrival.Seeds.Union(known)] };
+        var store = _store.IsVolatile ? _store : NodeStores.Open(_deployment, [_self])[0];
+        return new ReplicaNode(_deployment, _self, store, arrival, output) { _hadVote = _hadVote };
+    }
+
     public async ValueTask DisposeAsync()
     {
+        if (_isSucceeded)
+        {
+            return;
+        }
+
         await _host.DisposeAsync();
         _observer.Dispose();
         // After the actors: a commit that was handed over is finished, none comes any more.
@@ -217,6 +259,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _replica = handle.Replica;
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
         system.ActorOf(EntryActor.Props(_founds ? _seeds : []), EntryActor.Name);
+        system.ActorOf(ReturnActor.Props(Voters, () => _outside.TrySetResult()), ReturnActor.Name);
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;
@@ -227,6 +270,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
     }
+
+    private IEnumerable<Address> Voters() =>
+        _roster.Now.Replicas.Where(replica => Epoch.Members.Contains(replica.Id)).Select(static replica => replica.Remote);
 
     /// <summary>A node whose file has always listed everybody where they are needs nothing else.</summary>
     private void Keep(Handout now)

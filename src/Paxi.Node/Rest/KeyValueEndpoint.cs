@@ -121,6 +121,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return;
         }
 
+        using var traced = TraceHeaders.Continue(context.Request.Headers);
         var reply = await send(meant, context.RequestAborted);
         var headers = context.Response.Headers;
         headers["Id"] = caller.Id;

@@ -1,3 +1,6 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
 using System.Globalization;
 using Akka.Actor;
 using Akka.Configuration;
@@ -9,7 +12,9 @@ using Microsoft.Extensions.Hosting;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit;
@@ -42,6 +47,8 @@ public sealed class GuestTests : IAsyncLifetime
     private readonly KeyValuePair<ReplicaId, Address>[] _addresses = [.. Ids.Zip(
         FreePorts.Take(Ids.Length), (id, port) => KeyValuePair.Create(id, new Address("akka.tcp", "shop", "127.0.0.1", port)))];
 
+    private string _algorithm = "paxos";
+
     public static TheoryData<Guest> Guests => [.. Enum.GetValues<Guest>()];
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -71,7 +78,7 @@ public sealed class GuestTests : IAsyncLifetime
         if (guest != Guest.None)
         {
             Assert.IsType<PaxiSerializer>(near.Serialization.FindSerializerFor(new ClientInterrupted(1)));
-            Assert.IsType<HyperionSerializer>(near.Serialization.FindSerializerFor(Replicas.StatusRequest.Instance));
+            Assert.IsType<HyperionSerializer>(near.Serialization.FindSerializerFor(StatusRequest.Instance));
         }
     }
 
@@ -138,19 +145,86 @@ public sealed class GuestTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_application_may_have_an_actor_named_membership_but_none_where_replicas_look_for_each_other()
+    public async Task Paxis_actors_are_below_one_name_and_the_names_of_a502d1f_lead_there()
     {
         var system = await StartAsync(0, Guest.Replica, "akka.actor.provider = cluster", "membership");
         var own = system.ActorSelection("/user/membership");
         Assert.Equal(new Greeting("hello you"), await own.Ask<Greeting>(new Greeting("you"), Patience));
-        var paxis = system.ActorSelection("/user/paxi-membership");
+        var paxis = system.ActorSelection("/user/paxi/membership");
         Assert.Empty((await paxis.Ask<MembershipView>(MembershipQuery.Instance, Patience)).Members);
-        var fault = await Assert.ThrowsAnyAsync<Exception>(() => StartAsync(1, Guest.Replica, own: "links"));
-        Assert.Contains("/user/links and /user/replica must be free", fault.ToString(), StringComparison.Ordinal);
+        Assert.Equal(
+            ["links", "membership", "paxi", "replica"],
+            ((ActorRefWithCell)((ExtendedActorSystem)system).Guardian).Children.Select(child => child.Path.Name).Order());
+        Assert.Equal("/user/paxi/client", ClientOf(0).Actor.Path.ToStringWithoutAddress());
+        var status = await system.ActorSelection("/user/replica").Ask<ReplicaStatus>(StatusRequest.Instance, Patience);
+        Assert.Equal(Ids[0], status.Id);
+        Assert.Equal("links", (await system.ActorSelection("/user/links").Ask<RoleStatus>(StatusQuery.Instance, Patience)).Role);
     }
 
+    /// <summary>With <c>paxi</c> taken the actors are where a502d1f has them; the client is another program.</summary>
+    [Theory]
+    [InlineData("links", "links")]
+    [InlineData("links", "own")]
+    [InlineData("replica", "paxi")]
+    public async Task Replicas_and_clients_find_each_other_whatever_names_the_application_has(string first, string second)
+    {
+        var systems = await Task.WhenAll(StartAsync(0, Guest.Replica, own: first), StartAsync(1, Guest.Replica, own: second));
+        await ClientOf(1).SetAsync("k", "v").WaitAsync(Patience);
+        await using var client = ClientOfOnly(Ids[0]);
+        Assert.Equal("v", await client.GetStringAsync("k").WaitAsync(Patience));
+        Assert.Equal(new Greeting("hello you"), await systems[0].ActorSelection($"/user/{first}").Ask<Greeting>(new Greeting("you"), Patience));
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("kpaxos")]
+    public async Task A_trace_goes_from_the_client_through_the_replica_that_is_asked_to_the_one_that_proposes(string algorithm)
+    {
+        _algorithm = algorithm;
+        await Task.WhenAll(StartAsync(0, Guest.Replica), StartAsync(1, Guest.Replica));
+        await ClientOf(0).SetAsync("k", "v").WaitAsync(Patience);
+        using var request = new Activity("request").Start();
+        var spans = new ConcurrentQueue<Activity>();
+        using var tracing = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name is ClientTelemetry.Name or ReplicaTelemetry.Name,
+            Sample = (ref ActivityCreationOptions<ActivityContext> span) =>
+                span.TraceId == request.TraceId ? ActivitySamplingResult.AllDataAndRecorded : ActivitySamplingResult.None,
+            ActivityStopped = spans.Enqueue,
+        };
+        ActivitySource.AddActivityListener(tracing);
+        var measured = new ConcurrentQueue<string>();
+        using var metering = new MeterListener();
+        metering.SetMeasurementEventCallback<double>((instrument, _, tags, _) =>
+            measured.Enqueue($"{instrument.Name} {string.Join(' ', tags.ToArray().Select(tag => tag.Value))}"));
+        metering.EnableMeasurementEvents(ReplicaTelemetry.Duration);
+
+        var gateway = SystemOf(0).ActorSelection("/user/paxi/replica/gateway");
+        var proposer = (await gateway.Ask<OwnerAnswer>(new OwnerQuery(new ObjectKey("k")), Patience)).Owner;
+        var asked = Ids.Single(id => id != proposer);
+        await using var client = ClientOfOnly(asked);
+        await client.SetAsync("k", "w").WaitAsync(Patience);
+
+        var chain = new List<string>();
+        for (var span = spans.Last(); span is not null; span = spans.FirstOrDefault(next => next.ParentSpanId == span.SpanId))
+        {
+            chain.Add($"{span.DisplayName} {span.Kind} {span.Status} {(span.Kind == ActivityKind.Server ? span.GetTagItem("paxi.replica") : "")}");
+        }
+
+        Assert.Equal(["set Client Unset ", $"paxi/order Server Unset {asked}", $"paxi/order Server Unset {proposer}"], chain);
+        Assert.Contains($"rpc.server.call.duration paxi paxi/order {asked}", measured);
+    }
+
+    private PaxiClient ClientOfOnly(ReplicaId id) => PaxiClient.Connect(new PaxiConnectionOptions
+    {
+        Replicas = { [id.ToString()] = _addresses.Single(address => address.Key == id).Value.ToString() },
+        Timeout = Patience,
+    }.Resolve().Settings);
+
+    private ActorSystem SystemOf(int index) => _hosts[index].Services.GetRequiredService<ActorSystem>();
+
     private PaxiClient ClientOf(int index) =>
-        PaxiExtension.Get(_hosts[index].Services.GetRequiredService<ActorSystem>()).Client;
+        PaxiExtension.Get(SystemOf(index)).Client;
 
     /// <param name="settings">In front of everything.</param>
     /// <param name="own">The name of an actor that the application has.</param>
@@ -167,7 +241,7 @@ public sealed class GuestTests : IAsyncLifetime
                     {
                         Self = Ids[index],
                         Addresses = _addresses,
-                        Protocol = ProtocolList.Find("paxos"),
+                        Protocol = ProtocolList.Find(_algorithm),
                         Settings = ConfigurationFactory.ParseString("journal = memory, client.timeout = 50s"),
                     });
                     break;

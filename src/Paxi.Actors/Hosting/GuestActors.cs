@@ -1,0 +1,82 @@
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Hosting;
+
+/// <summary>Paxi's actors in an application's actor system: the children of <c>/user/paxi</c>, and the forwards beside it.</summary>
+internal sealed class GuestActors(ActorSystem system)
+{
+    /// <summary>Under <c>/user</c>.</summary>
+    public const string Name = "paxi";
+
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
+
+    private readonly Lazy<IActorRef?> _parent = new(() => TryStart(system, Props.Create(() => new Parent()), Name));
+
+    /// <summary>
+    /// Where the application has an actor <c>paxi</c> of its own, the actor stands beside that, as <paramref name="topName"/>.
+    /// </summary>
+    /// <exception cref="InvalidActorNameException">That name is taken as well.</exception>
+    public IActorRef Start(Props props, string name, string topName) => _parent.Value is { } parent
+        ? parent.Ask<IActorRef>(new Child(props, name), s_patience).GetAwaiter().GetResult()
+        : system.ActorOf(props, topName);
+
+    /// <summary>For replicas and clients that look at <c>/user/links</c> and <c>/user/replica</c>, where those are free.</summary>
+    public void Forward(ReplicaHandle replica)
+    {
+        if (_parent.Value is null)
+        {
+            return;
+        }
+
+        foreach (var target in (IActorRef[])[replica.Links, replica.Replica])
+        {
+            TryStart(system, Props.Create(() => new Forwarder(target)).WithDispatcher(Dispatchers.Roles), target.Path.Name);
+        }
+    }
+
+    /// <summary>Whether <c>/user/paxi</c> of that system is Paxi's.</summary>
+    public static bool HasParent(ExtendedActorSystem system) => TypeOf(system, Name) == typeof(Parent);
+
+    /// <summary>Whether Paxi is a guest in that system, whose application has <c>/user/links</c> for itself.</summary>
+    public static bool HasTakenLinks(ExtendedActorSystem system) =>
+        HasParent(system) && TypeOf(system, ReplicaHandle.LinksName) is { } type && type != typeof(Forwarder);
+
+    private static Type? TypeOf(ExtendedActorSystem system, string name) =>
+        (system.Guardian.GetChild([name]) as ActorRefWithCell)?.Underlying?.Props?.Type;
+
+    private static IActorRef? TryStart(ActorSystem system, Props props, string name)
+    {
+        try
+        {
+            return system.ActorOf(props, name);
+        }
+        catch (InvalidActorNameException)
+        {
+            return null;
+        }
+    }
+
+    private sealed record Child(Props Props, string Name) : INoSerializationVerificationNeeded;
+
+    private sealed class Parent : ReceiveActor
+    {
+        public Parent() => Receive<Child>(child =>
+        {
+            try
+            {
+                Sender.Tell(Context.ActorOf(child.Props, child.Name));
+            }
+            catch (AkkaException fault)
+            {
+                // Thrown here it would restart this actor, and so stop its children.
+                Sender.Tell(new Status.Failure(fault));
+            }
+        });
+    }
+
+    private sealed class Forwarder(IActorRef target) : UntypedActor
+    {
+        protected override void OnReceive(object message) => target.Forward(message);
+    }
+}

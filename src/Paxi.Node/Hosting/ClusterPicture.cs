@@ -1,0 +1,40 @@
+namespace Paxi.Node.Hosting;
+
+/// <summary>The Akka.Cluster as one node sees it. A node is named by its address and the number of its incarnation.</summary>
+/// <param name="Heard">The members that it reaches, with itself; none while it is in no cluster.</param>
+/// <param name="Silent">The other members.</param>
+/// <param name="Removed">Those that it has seen removed.</param>
+internal sealed record ClusterPicture(string Self, string[] Heard, string[] Silent, string[] Removed)
+{
+    /// <summary>Null for a text that is none.</summary>
+    public static ClusterPicture? Parse(string text) => text.Split('\n') is [var self, var heard, var silent, var removed]
+        ? new ClusterPicture(self, Names(heard), Names(silent), Names(removed))
+        : null;
+
+    public string ToText() => $"{Self}\n{string.Join(' ', Heard)}\n{string.Join(' ', Silent)}\n{string.Join(' ', Removed)}";
+
+    /// <summary>
+    /// Whether this node has to join anew, to be in one cluster with the other. Of two nodes at most one does: who was removed,
+    /// or else, where they are in two clusters, the one in the smaller.
+    /// </summary>
+    public bool YieldsTo(ClusterPicture other)
+    {
+        if (Heard.Length == 0 || other.Heard.Length == 0)
+        {
+            return false;
+        }
+
+        var (wasRemoved, hasRemoved) = (other.Removed.Contains(Self), Removed.Contains(other.Self));
+        if (wasRemoved != hasRemoved)
+        {
+            return wasRemoved;
+        }
+
+        var isApart = !Heard.Intersect(other.Heard.Concat(other.Silent)).Any() && !other.Heard.Intersect(Silent).Any();
+        return isApart && (Heard.Length != other.Heard.Length
+            ? Heard.Length < other.Heard.Length
+            : string.CompareOrdinal(Heard.Min(StringComparer.Ordinal), other.Heard.Min(StringComparer.Ordinal)) > 0);
+    }
+
+    private static string[] Names(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+}

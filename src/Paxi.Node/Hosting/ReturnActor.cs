@@ -1,0 +1,103 @@
+using Akka.Actor;
+using Akka.Cluster;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>
+/// Finds out that this node is outside the Akka.Cluster in which the other voters are: it was silent while another node waited
+/// to get in, and was removed (<see cref="Paxi.Actors.Membership.EntryActor"/>). Akka tells it nothing, and lets an actor
+/// system in only once. So while a voter or member is missing, it asks the voters in turn how they see the cluster.
+/// </summary>
+internal sealed class ReturnActor : ReceiveActor, IWithTimers
+{
+    /// <summary>Its name under <c>/user</c>.</summary>
+    public const string Name = "return";
+
+    /// <summary>Answered with the text of a <see cref="ClusterPicture"/>.</summary>
+    private const string Question = "cluster";
+
+    private const int MaxRemoved = 256;
+
+    private static readonly TimeSpan s_interval = TimeSpan.FromSeconds(1);
+
+    private readonly Cluster _cluster = Cluster.Get(Context.System);
+    private readonly Queue<string> _removed = [];
+    private readonly Func<IEnumerable<Address>> _voters;
+    private readonly Action _outside;
+    private int _turn;
+
+    /// <param name="voters">Where they are now.</param>
+    /// <param name="outside">Called, maybe several times, when only a new actor system gets in again.</param>
+    public ReturnActor(Func<IEnumerable<Address>> voters, Action outside)
+    {
+        (_voters, _outside) = (voters, outside);
+        Receive<Tick>(_ => OnTick());
+        Receive<ClusterEvent.MemberRemoved>(OnRemoved);
+        Receive<string>(static text => text == Question, _ => Sender.Tell(Picture().ToText()));
+        Receive<string>(text =>
+        {
+            if (ClusterPicture.Parse(text) is { } other && Picture().YieldsTo(other))
+            {
+                _outside();
+            }
+        });
+    }
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    public static Props Props(Func<IEnumerable<Address>> voters, Action outside) =>
+        Akka.Actor.Props.Create(() => new ReturnActor(voters, outside));
+
+    protected override void PreStart()
+    {
+        _cluster.Subscribe(Self, ClusterEvent.InitialStateAsEvents, typeof(ClusterEvent.MemberRemoved));
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, s_interval);
+    }
+
+    private static string NameOf(UniqueAddress node) => $"{node.Address}#{node.Uid}";
+
+    private void OnRemoved(ClusterEvent.MemberRemoved removed)
+    {
+        _removed.Enqueue(NameOf(removed.Member.UniqueAddress));
+        if (_removed.Count > MaxRemoved)
+        {
+            _removed.Dequeue();
+        }
+    }
+
+    private void OnTick()
+    {
+        if (_cluster.IsTerminated)
+        {
+            // It has heard that it is down, or it leaves because the node ends.
+            if (CoordinatedShutdown.Get(Context.System).ShutdownReason is null)
+            {
+                _outside();
+            }
+
+            return;
+        }
+
+        var state = _cluster.State;
+        var others = _voters().Where(voter => !voter.Equals(_cluster.SelfAddress)).ToList();
+        var isWhole = state.Unreachable.IsEmpty && others.All(voter => state.Members.Any(member => member.Address.Equals(voter)));
+        if (!isWhole && !state.Members.IsEmpty && others.Count > 0)
+        {
+            _turn = (_turn + 1) % others.Count;
+            Context.ActorSelection($"{others[_turn]}/user/{Name}").Tell(Question);
+        }
+    }
+
+    private ClusterPicture Picture()
+    {
+        var state = _cluster.State;
+        var silent = state.Unreachable.Select(static member => NameOf(member.UniqueAddress)).ToArray();
+        var heard = state.Members.Select(static member => NameOf(member.UniqueAddress)).Except(silent).ToArray();
+        return new ClusterPicture(NameOf(_cluster.SelfUniqueAddress), _cluster.IsTerminated ? [] : heard, silent, [.. _removed]);
+    }
+
+    private sealed record Tick : INoSerializationVerificationNeeded
+    {
+        public static readonly Tick Instance = new();
+    }
+}

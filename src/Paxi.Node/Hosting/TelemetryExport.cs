@@ -1,0 +1,53 @@
+using OpenTelemetry;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Resources;
+using OpenTelemetry.Trace;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Telemetry;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>Sends this process's spans and metrics to a collector by OTLP, set up by OpenTelemetry's own variables.</summary>
+internal sealed class TelemetryExport : IDisposable
+{
+    private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
+
+    /// <summary>A collector that is away holds up the end of the process no longer than this, for each of the two.</summary>
+    private const int LastMilliseconds = 1000;
+
+    private readonly TracerProvider _traces;
+    private readonly MeterProvider _metrics;
+
+    private TelemetryExport()
+    {
+        var resource = ResourceBuilder.CreateEmpty().AddService("paxi").AddTelemetrySdk().AddEnvironmentVariableDetector();
+        var traces = Sdk.CreateTracerProviderBuilder().SetResourceBuilder(resource)
+            .AddSource(ClientTelemetry.Name, ReplicaTelemetry.Name);
+        if (Environment.GetEnvironmentVariable("OTEL_TRACES_SAMPLER") is null)
+        {
+            // Only what a caller traces: a span costs more than a command.
+            traces.SetSampler(new ParentBasedSampler(new AlwaysOffSampler()));
+        }
+
+        _traces = traces.AddOtlpExporter().Build();
+        _metrics = Sdk.CreateMeterProviderBuilder().SetResourceBuilder(resource)
+            .AddMeter("Paxi", ClientTelemetry.Name, ReplicaTelemetry.Name).AddOtlpExporter().Build();
+    }
+
+    /// <summary>Null unless the environment names a collector.</summary>
+    /// <exception cref="Actors.Configuration.ConfigurationException">What it names is no address.</exception>
+    public static TelemetryExport? Start() => Environment.GetEnvironmentVariable(Endpoint) switch
+    {
+        null or "" => null,
+        var text when Uri.TryCreate(text, UriKind.Absolute, out var place) && place.Scheme is "http" or "https" => new(),
+        _ => throw new Actors.Configuration.ConfigurationException($"{Endpoint} is no address; it may be http://HOST:4317"),
+    };
+
+    public void Dispose()
+    {
+        _traces.Shutdown(LastMilliseconds);
+        _metrics.Shutdown(LastMilliseconds);
+        _traces.Dispose();
+        _metrics.Dispose();
+    }
+}
