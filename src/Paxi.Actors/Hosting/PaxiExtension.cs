@@ -126,6 +126,12 @@ public sealed partial class PaxiExtension : IExtension
                 $"paxi.address.\"{options.Self}\" = {address.Remote}, but this actor system listens at {_system.Provider.DefaultAddress} ({settings.Source})");
         }
 
+        settings.Access.RequireTokens();
+        if (Security.Exposure.Warning(settings, [address with { Rest = null }], _system.Settings.Config) is { } exposed)
+        {
+            _system.Log.Log(Akka.Event.LogLevel.WarningLevel, null, $"Paxi {exposed}");
+        }
+
         var machine = options.StateMachine ?? (() => new KeyValueStore(settings.Section.GetInt("store.max-versions")));
         var quorums = Checked(settings, () =>
         {

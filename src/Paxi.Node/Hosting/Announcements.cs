@@ -1,5 +1,6 @@
 using System.Globalization;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
@@ -31,6 +32,10 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         };
         output.Line($"{_settings.Algorithm}, {who} ({quorums})");
         output.Line(journal);
+        if (Exposure.Warning(_settings, replicas, _settings.Akka) is { } exposed)
+        {
+            output.Error($"warning: {exposed}");
+        }
     }
 
     /// <param name="needsLeader">False for a protocol whose replicas all propose, and for a node that is new to its deployment.</param>
@@ -83,8 +88,10 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         output.Line("");
         output.Line("try it from another terminal:");
-        output.Example($"  curl -X PUT --data hello {Text(serving[0])}/42");
-        output.Example($"  curl {Text(serving[Math.Max(0, serving.Count - 2)])}/42");
+        var curl = "curl" + (serving[0].Rest!.Scheme == Uri.UriSchemeHttps ? " --cacert AUTHORITY" : "")
+            + (_settings.Access.IsOn ? $" -H \"Authorization: Bearer ${AccessRules.TokenVariable}\"" : "");
+        output.Example($"  {curl} -X PUT --data hello {Text(serving[0])}/42");
+        output.Example($"  {curl} {Text(serving[Math.Max(0, serving.Count - 2)])}/42");
     }
 
     /// <summary>A row for each zone and a column for each node; a line for each replica where that would be too wide.</summary>

@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
+using Paxi.Node.Rest;
 
 namespace Paxi.Node.Hosting;
 
@@ -51,6 +52,7 @@ public static class NodeHost
         using var telemetry = TelemetryExport.Start();
         var clock = Stopwatch.StartNew();
         var first = arrival?.Epoch;
+        RestSecurity.Check(deployment.Settings, replicas);
         var stores = NodeStores.Open(deployment, replicas);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting();

@@ -42,6 +42,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly IJournalStore _store;
     private readonly NodeObserver _observer;
     private readonly WebApplication _host;
+    private readonly RestSecurity _security;
     private RestHandler? _rest;
     private IActorRef? _replica;
     private IActorRef? _membership;
@@ -90,6 +91,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
+        _security = RestSecurity.Of(deployment.Settings, self, line => output.Error($"{self.Id} warning: {line}"));
         _host = Build(output);
     }
 
@@ -185,7 +187,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka));
         if (_self.Rest is { } rest)
         {
-            RestServer.Configure(builder, PortCheck.RestEndPoint(rest));
+            RestServer.Configure(builder, PortCheck.RestEndPoint(rest), _security);
         }
         else
         {
@@ -267,7 +269,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
-        _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync);
+        _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync, _security);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
     }
 

@@ -6,7 +6,7 @@ namespace Paxi.Node.Rest;
 
 /// <summary>
 /// What a page in somebody's browser may not do with the replicas that the browser reaches and the page's author does
-/// not. There is no authentication to lean on, and Paxi changes things by GET, which a page sends by a mere picture.
+/// not. Access control may be off, and Paxi changes things by GET, which a page sends by a mere picture.
 /// Browsers give themselves away: by <c>Sec-Fetch-Site</c> or <c>Origin</c>, which no page can leave out or change,
 /// older ones and those that speak to a name without TLS by their agent. Programs send none of these, so nothing
 /// changes for curl, Paxi's client and <c>paxi</c>; whoever calls itself Mozilla, as PowerShell does, can POST.
@@ -17,7 +17,9 @@ namespace Paxi.Node.Rest;
 /// <item>Keys: a POST of a foreign page is refused if it has a form that browsers send without asking. PUT, DELETE and
 /// JSON they ask for first, by OPTIONS, and are not allowed here; a proxy that does allow them was set up to. Names are
 /// not looked at: a program in a browser whose proxy hands its requests on has the same form as a page that rebinds.
-/// So a page that rebinds reads and writes keys, as everybody does who reaches the port.</item>
+/// So a page that rebinds reads and writes keys, as everybody may who reaches the port and shows nothing.</item>
+/// <item>A certificate, which a browser shows by itself, counts for nothing on a foreign page's request; see
+/// <see cref="AccessGuard.Identify"/>.</item>
 /// </list>
 /// Else browsers show no page what another origin answers; and nothing here can be taken for a page of ours, see
 /// <see cref="Answers.Protect"/>.
@@ -30,6 +32,10 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
     /// <summary>What a form, or a script that asks for nothing, can send as the type of a body.</summary>
     private static readonly string[] SentUnasked =
         ["application/x-www-form-urlencoded", "multipart/form-data", "text/plain"];
+
+    /// <summary>What a browser posts by itself to an address that a page names, with or without saying which page.</summary>
+    private static readonly string[] Reports =
+        ["text/ping", "application/csp-report", "application/reports+json", "application/xss-auditor-report", "application/expect-ct-report+json"];
 
     private readonly HashSet<string> _names = new(names, StringComparer.OrdinalIgnoreCase);
 
@@ -57,7 +63,7 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
 
     /// <summary>Why this POST may not write; null when it may.</summary>
     public static string? RefuseWrite(HttpRequest request) =>
-        IsForeignPage(request) && IsSentUnasked(request.ContentType)
+        (IsForeignPage(request) && IsSentUnasked(request)) || (IsBrowser(request) && IsOneOf(Reports, request.ContentType))
         ? "a page of another site writes nothing here; use paxi or curl, or a proxy that allows the site to PUT"
         : null;
 
@@ -68,7 +74,7 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
 
     /// <summary>By the browser's word where it gives it; else the page's origin must be the host that was
     /// asked.</summary>
-    private static bool IsForeignPage(HttpRequest request)
+    public static bool IsForeignPage(HttpRequest request)
     {
         if (request.Headers.TryGetValue(Site, out var site))
         {
@@ -79,9 +85,12 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
         return origin.Length > 0 && !origin.EndsWith($"://{request.Host.Value}", StringComparison.OrdinalIgnoreCase);
     }
 
-    private static bool IsSentUnasked(string? type) =>
-        string.IsNullOrWhiteSpace(type)
-        || SentUnasked.Contains(type.Split(';', ',')[0].Trim(), StringComparer.OrdinalIgnoreCase);
+    private static bool IsSentUnasked(HttpRequest request) =>
+        string.IsNullOrWhiteSpace(request.ContentType) || IsOneOf(SentUnasked, request.ContentType)
+        || request.Headers["Sec-Fetch-Mode"].ToString() is not ("" or "cors");
+
+    private static bool IsOneOf(string[] types, string? type) =>
+        type is not null && types.Contains(type.Split(';', ',')[0].Trim(), StringComparer.OrdinalIgnoreCase);
 
     /// <summary>An address cannot be rebound, nor can a name without a dot, which no public server answers
     /// for.</summary>

@@ -8,7 +8,7 @@ namespace Paxi.Node.Rest;
 internal static class JsonCommand
 {
     /// <param name="header">The caller as the request's headers have it; fields of the body win.</param>
-    public static bool TryParse(ReadOnlyMemory<byte> body, Caller header, [NotNullWhen(true)] out KeyCommand? command, out Caller caller)
+    public static bool TryParse(ReadOnlyMemory<byte> body, CallerIds header, [NotNullWhen(true)] out KeyCommand? command, out CallerIds caller)
     {
         command = null;
         caller = header;
@@ -34,7 +34,7 @@ internal static class JsonCommand
                 }
                 else if (Is(field, "ClientID"))
                 {
-                    caller = caller with { Id = Caller.Printable(field.Value.GetString() ?? "") };
+                    caller = caller with { Id = CallerIds.Printable(field.Value.GetString() ?? "") };
                 }
                 else if (Is(field, "CommandID"))
                 {

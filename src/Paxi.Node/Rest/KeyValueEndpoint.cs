@@ -5,6 +5,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Node.Rest;
@@ -27,6 +28,21 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary>Base64 and the other fields of a value at its limit.</summary>
     private const int MaxJsonBytes = ((MaxValueBytes + 2) / 3 * 4) + 16_384;
 
+    /// <summary>Of a read as JSON: a key of which every byte is escaped, and the other fields.</summary>
+    private const int MaxJsonReadBytes = 16_384;
+
+    /// <summary>Null for a caller that may read and write.</summary>
+    private (Caller Caller, AccessGuard Guard)? _limited;
+
+    /// <summary>For a caller that may only read or only write. The answer to a write holds the value before, which is a read.</summary>
+    public KeyValueEndpoint For(Caller caller, AccessGuard guard) => new(
+        caller.May(Rights.Read) ? send
+            : async (command, cancellation) => await send(command, cancellation) with { Value = null, Siblings = null },
+        readMode, hasSlots)
+    {
+        _limited = (caller, guard),
+    };
+
     public Task HandleAsync(HttpContext context, RestPath path)
     {
         var key = path.Segment;
@@ -48,7 +64,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 
         if (HttpMethods.IsDelete(method))
         {
-            return AnswerAsync(context, new Delete(key), Caller.Of(context.Request.Headers));
+            return AnswerAsync(context, new Delete(key), CallerIds.Of(context.Request.Headers));
         }
 
         context.Response.Headers.Allow = "GET, PUT, POST, DELETE";
@@ -58,15 +74,21 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary><c>{"Key":…,"Value":base64 or null,"ClientID":…,"CommandID":…}</c>; without a value it reads.</summary>
     public async Task PostJsonAsync(HttpContext context)
     {
-        if (await ReadBodyAsync(context, MaxJsonBytes, "the body") is not { } body)
+        var readsOnly = _limited?.Caller.May(Rights.Write) == false;
+        var (limit, what) = readsOnly ? (MaxJsonReadBytes, "without the right write the body") : (MaxJsonBytes, "the body");
+        if (await ReadBodyAsync(context, limit, what) is not { } body)
         {
             return;
         }
 
-        if (!JsonCommand.TryParse(body, Caller.Of(context.Request.Headers), out var command, out var caller))
+        if (!JsonCommand.TryParse(body, CallerIds.Of(context.Request.Headers), out var command, out var caller))
         {
             await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
                 "the body must be JSON: {\"Key\":key,\"Value\":base64 or null,\"ClientID\":\"zone.node\",\"CommandID\":number}");
+        }
+        else if (_limited is var (user, guard) && (command is Get ? Rights.Read : Rights.Write) is var right && !user.May(right))
+        {
+            await guard.DenyAsync(context, user, right);
         }
         else if (!HasKeyLength(command.Key))
         {
@@ -97,11 +119,11 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         var get = new Get(key);
         if (mode is null)
         {
-            return AnswerAsync(context, get, Caller.Of(context.Request.Headers), readMode);
+            return AnswerAsync(context, get, CallerIds.Of(context.Request.Headers), readMode);
         }
 
         return Enum.TryParse<ReadMode>(mode, ignoreCase: true, out var wanted) && Enum.IsDefined(wanted) && !char.IsAsciiDigit(mode[0])
-            ? AnswerAsync(context, get with { Mode = wanted }, Caller.Of(context.Request.Headers), wanted)
+            ? AnswerAsync(context, get with { Mode = wanted }, CallerIds.Of(context.Request.Headers), wanted)
             : Answers.TextAsync(context, StatusCodes.Status400BadRequest, "read may be log, leader, quorum or any");
     }
 
@@ -109,11 +131,11 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     {
         if (await ReadBodyAsync(context, MaxValueBytes, "a value") is { } value)
         {
-            await AnswerAsync(context, new Set(key, value), Caller.Of(context.Request.Headers));
+            await AnswerAsync(context, new Set(key, value), CallerIds.Of(context.Request.Headers));
         }
     }
 
-    private async Task AnswerAsync(HttpContext context, Command command, Caller caller, ReadMode? read = null)
+    private async Task AnswerAsync(HttpContext context, Command command, CallerIds caller, ReadMode? read = null)
     {
         if (SiblingHeaders.Apply(command, context.Request.Headers) is not { } meant)
         {
@@ -202,11 +224,11 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 /// <summary>What the caller calls itself and its command, as it goes back in the answer.</summary>
 /// <param name="Id">Empty when there was none, or one that no header can hold.</param>
 /// <param name="Cid">A decimal number; 0 when there was none.</param>
-internal readonly record struct Caller(string Id, string Cid)
+internal readonly record struct CallerIds(string Id, string Cid)
 {
     private const int MaxIdLength = 64;
 
-    public static Caller Of(IHeaderDictionary headers) => new(Printable(headers["Id"].ToString()), Number(headers["Cid"].ToString()));
+    public static CallerIds Of(IHeaderDictionary headers) => new(Printable(headers["Id"].ToString()), Number(headers["Cid"].ToString()));
 
     public static string Printable(string id) =>
         id.Length <= MaxIdLength && !id.AsSpan().ContainsAnyExceptInRange(' ', '~') ? id : "";

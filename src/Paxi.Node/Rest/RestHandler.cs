@@ -3,24 +3,29 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
 
 namespace Paxi.Node.Rest;
 
 /// <summary>Splits what belongs to the store from what belongs to the operator.</summary>
+/// <param name="rights">Null when everybody may do everything.</param>
 internal sealed class RestHandler(
-    KeyValueEndpoint store, AdminEndpoint admin, MembersEndpoint members, OwnerEndpoint owner, StatusEndpoint status, BrowserGuard guard)
+    KeyValueEndpoint store, AdminEndpoint admin, MembersEndpoint members, OwnerEndpoint owner, StatusEndpoint status, BrowserGuard guard,
+    AccessGuard? rights)
 {
     /// <param name="access">The replica behind it.</param>
     /// <param name="settings">The deployment's.</param>
     /// <param name="client">Takes the commands of the store.</param>
     /// <param name="local">Asks this replica alone.</param>
-    public static RestHandler Of(ReplicaAccess access, PaxiSettings settings, SendCommand client, SendCommand local) => new(
+    /// <param name="security">Of the port.</param>
+    public static RestHandler Of(ReplicaAccess access, PaxiSettings settings, SendCommand client, SendCommand local, RestSecurity security) => new(
         new KeyValueEndpoint(client, settings.ReadMode, ClusterOrder.HasSlots(settings.Algorithm)),
         new AdminEndpoint(access, local),
         new MembersEndpoint(access, MemberChanges.Read(settings.Section)),
         new OwnerEndpoint(access),
         new StatusEndpoint(access),
-        BrowserGuard.Of(settings));
+        BrowserGuard.Of(settings),
+        security.Guard);
 
     /// <summary>Set by a node before the first request.</summary>
     public HandoutEndpoint? Handout { get; set; }
@@ -36,6 +41,14 @@ internal sealed class RestHandler(
         {
             // The client went away. A command that was sent is finished by the replicas; nothing here waits for it any more.
         }
+        catch (BadHttpRequestException fault) when (!context.Response.HasStarted)
+        {
+            // A body that is too slow or malformed. Kestrel would log a trace for each.
+            AccessGuard.Dismiss(context);
+            await Answers.TextAsync(context, fault.StatusCode, fault.StatusCode == StatusCodes.Status408RequestTimeout
+                ? "the body came too slowly; nothing was done"
+                : "the body is not as its headers say; nothing was done");
+        }
     }
 
     private Task DispatchAsync(HttpContext context)
@@ -46,41 +59,44 @@ internal sealed class RestHandler(
             return Answers.TextAsync(context, StatusCodes.Status400BadRequest, "the path must be / and a key in percent-encoded UTF-8");
         }
 
-        var refusal = AdminEndpoint.Changes(path) || MembersEndpoint.Changes(path) ? guard.RefuseChange(context.Request)
+        var route = Routes.Of(path);
+        return rights is null ? ServeAsync(context, path, route, store) : GuardAsync(context, path, route, rights);
+    }
+
+    /// <summary>Nothing of a body is read before this lets the request through.</summary>
+    private Task GuardAsync(HttpContext context, RestPath path, Route route, AccessGuard access)
+    {
+        var (caller, anyOf) = (access.Identify(context), Routes.AnyOf(route, context.Request.Method));
+        if (caller is null || (caller.Rights & anyOf) == Rights.None)
+        {
+            if (route != Route.Health)
+            {
+                return access.DenyAsync(context, caller, anyOf);
+            }
+
+            AccessGuard.Dismiss(context);
+            return status.ProbeAsync(context);
+        }
+
+        AccessGuard.Admit(context);
+        return ServeAsync(context, path, route, caller.May(Rights.Read | Rights.Write) ? store : store.For(caller, access));
+    }
+
+    private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys)
+    {
+        var refusal = route is Route.Fault or Route.ChangeMembers ? guard.RefuseChange(context.Request)
             : HttpMethods.IsPost(context.Request.Method) ? BrowserGuard.RefuseWrite(context.Request)
             : null;
-        if (refusal is not null)
+        return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
         {
-            return Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal);
-        }
-
-        if (path.Segment.Length == 0)
-        {
-            return store.PostJsonAsync(context);
-        }
-
-        if (StatusEndpoint.Serves(path.Segment))
-        {
-            return status.HandleAsync(context, path);
-        }
-
-        if (MembersEndpoint.Serves(path.Segment))
-        {
-            return Handout is not null && HandoutEndpoint.Serves(context.Request, path)
-                ? Handout.HandleAsync(context)
-                : members.HandleAsync(context, path);
-        }
-
-        if (OwnerEndpoint.Serves(path.Segment))
-        {
-            return owner.HandleAsync(context, path);
-        }
-
-        if (AdminEndpoint.Serves(path.Segment))
-        {
-            return admin.HandleAsync(context, path);
-        }
-
-        return store.HandleAsync(context, path);
+            Route.Key => keys.HandleAsync(context, path),
+            Route.Json => keys.PostJsonAsync(context),
+            Route.Health or Route.Status => status.HandleAsync(context, path),
+            Route.Members when Handout is not null && HandoutEndpoint.Serves(context.Request, path) => Handout.HandleAsync(context),
+            Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
+            Route.Owner => owner.HandleAsync(context, path),
+            Route.History or Route.Fault => admin.HandleAsync(context, path),
+            _ => throw new ArgumentOutOfRangeException(nameof(route)),
+        };
     }
 }

@@ -9,8 +9,6 @@ namespace Paxi.Node.Rest;
 /// </summary>
 internal readonly record struct RestPath(string Segment, string Query)
 {
-    private const string Scheme = "http://";
-
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
     /// <summary>False when the path is not the percent-encoding of UTF-8 text.</summary>
@@ -63,12 +61,10 @@ internal readonly record struct RestPath(string Segment, string Query)
             return 1;
         }
 
-        if (!target.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase))
-        {
-            return -1;
-        }
-
-        return target.IndexOf('/', Scheme.Length) is var slash and >= 0 ? slash + 1 : -1;
+        var host = target.StartsWith("http://", StringComparison.OrdinalIgnoreCase) ? "http://".Length
+            : target.StartsWith("https://", StringComparison.OrdinalIgnoreCase) ? "https://".Length
+            : -1;
+        return host > 0 && target.IndexOf('/', host) is var slash and >= 0 ? slash + 1 : -1;
     }
 
     private static bool TryDecode(ReadOnlySpan<char> raw, [NotNullWhen(true)] out string? text)

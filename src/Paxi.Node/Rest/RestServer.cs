@@ -2,6 +2,9 @@ using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Paxi.Node.Rest;
 
@@ -13,9 +16,17 @@ internal static class RestServer
 {
     private const int MaxConnections = 10_000;
 
+    /// <summary>What is taken from a socket ahead of the handler, where strangers are expected; Kestrel's own is 1 MiB.</summary>
+    private const int GuardedReadAheadBytes = 64 << 10;
+
     /// <summary>Adds Kestrel at that place.</summary>
-    public static void Configure(WebApplicationBuilder builder, IPEndPoint place)
+    public static void Configure(WebApplicationBuilder builder, IPEndPoint place, RestSecurity security)
     {
+        if (security.Access.IsOn)
+        {
+            builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.MaxReadBufferSize = GuardedReadAheadBytes);
+        }
+
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;
@@ -25,10 +36,33 @@ internal static class RestServer
             // A key has up to 1,024 bytes, which may all be percent-encoded; what is longer is answered with the limit.
             kestrel.Limits.MaxRequestLineSize = 64 << 10;
             kestrel.Limits.MaxConcurrentConnections = MaxConnections;
-            kestrel.Listen(place, static endpoint => endpoint.Protocols = HttpProtocols.Http1);
+            kestrel.Listen(place, endpoint => Listen(endpoint, security));
         });
     }
 
     /// <param name="handler">There when the first request comes: the actor system starts before Kestrel.</param>
     public static void Map(WebApplication app, Func<RestHandler> handler) => app.Run(context => handler().HandleAsync(context));
+
+    private static void Listen(ListenOptions endpoint, RestSecurity security)
+    {
+        endpoint.Protocols = HttpProtocols.Http1;
+        if (security.Access.IsOn)
+        {
+            var strangers = new Strangers(security.Limits, security.Refused);
+            endpoint.Use(next => connection => strangers.ServeAsync(connection, next));
+        }
+
+        if (security.Tls is { } tls)
+        {
+            endpoint.UseHttps(new TlsHandshakeCallbackOptions
+            {
+                HandshakeTimeout = security.Limits.Patience,
+                OnConnection = context =>
+                {
+                    var peer = Strangers.Name((context.Connection.RemoteEndPoint as IPEndPoint)?.Address);
+                    return new(tls.ServerOptions(requireClientCertificate: false, why => security.Refused.Report(peer, why)));
+                },
+            });
+        }
+    }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
@@ -18,6 +19,13 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
         WriteIndented = true,
         DefaultIgnoreCondition = JsonIgnoreCondition.Never,
     };
+
+    /// <summary>So long strangers get the same answer: however many ask, the replica has little to do for them.</summary>
+    private static readonly TimeSpan ProbeAge = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private Task<bool>? _probe;
+    private long _probed;
 
     public static bool Serves(string segment) => segment is "status" or "health" or "metrics";
 
@@ -41,6 +49,44 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
         catch (AskTimeoutException)
         {
             await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
+        }
+    }
+
+    /// <summary><c>/health</c> for who may not read: whether, and not why.</summary>
+    public async Task ProbeAsync(HttpContext context)
+    {
+        if (!HttpMethods.IsGet(context.Request.Method))
+        {
+            await Answers.NotAKeyAsync(context, "health");
+            return;
+        }
+
+        Task<bool> probe;
+        lock (_gate)
+        {
+            if (_probe is null || (_probe.IsCompleted && Stopwatch.GetElapsedTime(_probed) > ProbeAge))
+            {
+                (_probe, _probed) = (IsReadyAsync(), Stopwatch.GetTimestamp());
+            }
+
+            probe = _probe;
+        }
+
+        await (await probe.WaitAsync(context.RequestAborted)
+            ? Answers.TextAsync(context, StatusCodes.Status200OK, "ok")
+            : Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "not ready"));
+    }
+
+    private async Task<bool> IsReadyAsync()
+    {
+        try
+        {
+            var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience);
+            return replica.WhyNotReady(needsLeader: !access.ProposesAnywhere) is null;
+        }
+        catch (AskTimeoutException)
+        {
+            return false;
         }
     }
 

@@ -76,6 +76,8 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
     [InlineData("/b1", "application/x-www-form-urlencoded")]
     [InlineData("/b1", "multipart/form-data; boundary=x")]
     [InlineData("/b1", null)]
+    [InlineData("/b1", "text/ping")]
+    [InlineData("/b1", "application/csp-report")]
     [InlineData("/", "text/plain")]
     public async Task A_foreign_form_writes_nothing(string target, string? type)
     {
@@ -85,6 +87,15 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
 
         Assert.Equal((403, "a page of another site writes nothing here; use paxi or curl, or a proxy that allows the site to PUT\n"), (answer.Code, answer.Body));
         Assert.Equal("kept", (await server.SendAsync("GET", "/b1")).Body);
+    }
+
+    [Theory]
+    [InlineData("Content-Type: text/ping\r\nPing-To: http://elsewhere.example/\r\n")]
+    [InlineData("Content-Type: any/other\r\nSec-Fetch-Site: cross-site\r\nSec-Fetch-Mode: no-cors\r\n")]
+    public async Task What_a_browser_posts_by_itself_writes_nothing(string headers)
+    {
+        Assert.Equal(403, (await server.SendAsync("POST", "/b5", "PING", Agent + headers)).Code);
+        Assert.Equal("", (await server.SendAsync("GET", "/b5")).Body);
     }
 
     [Fact]

@@ -10,6 +10,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Node.Rest;
 using Xunit;
 
@@ -21,6 +22,7 @@ public sealed class RestFixture : IAsyncLifetime
     private readonly ActorSystem _system = ActorSystem.Create("rest", "akka { loglevel = OFF, stdout-loglevel = OFF }");
     private readonly List<WebApplication> _servers = [];
     private IActorRef? _replica;
+    private SendCommand? _client;
 
     internal FakeReplica.Log Replica { get; } = new();
 
@@ -32,7 +34,7 @@ public sealed class RestFixture : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var store = _system.ActorOf(Props.Create(() => new FakeStore()));
-        SendCommand client = (command, cancellation) => SendAsync(store, command, cancellation);
+        var client = _client = (command, cancellation) => SendAsync(store, command, cancellation);
         _replica = _system.ActorOf(Props.Create(() => new FakeReplica(Replica)));
         Port = await ServeAsync(client, ReadMode.Log, admin: true);
         QuorumPort = await ServeAsync(client, ReadMode.Quorum, admin: false);
@@ -84,14 +86,18 @@ public sealed class RestFixture : IAsyncLifetime
 
     private ReplicaAccess Access(bool admin) => new(new ReplicaId(1, 1), "test", false, [new(1, 1), new(1, 2), new(2, 1)], admin, _replica!, _replica!);
 
-    private async Task<int> ServeAsync(SendCommand client, ReadMode read, bool admin)
+    /// <summary>One more server, on the same keys and replica.</summary>
+    internal Task<int> ServeAsync(RestSecurity security) => ServeAsync(_client!, ReadMode.Log, admin: true, security);
+
+    private async Task<int> ServeAsync(SendCommand client, ReadMode read, bool admin, RestSecurity? security = null)
     {
+        security ??= new RestSecurity(AccessRules.Off, null, new Refused("rest", static _ => { }));
         var access = Access(admin);
         var handler = new RestHandler(
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
-            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]));
+            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), security.Guard);
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        RestServer.Configure(builder, new IPEndPoint(IPAddress.Loopback, 0));
+        RestServer.Configure(builder, new IPEndPoint(IPAddress.Loopback, 0), security);
         var server = builder.Build();
         _servers.Add(server);
         RestServer.Map(server, () => handler);

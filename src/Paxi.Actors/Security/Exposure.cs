@@ -1,0 +1,51 @@
+using System.Net;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+
+namespace Paxi.Actors.Security;
+
+/// <summary>Whether replicas listen to other machines without protection.</summary>
+public static class Exposure
+{
+    private const string BindKey = "akka.remote.dot-netty.tcp.hostname";
+
+    /// <summary>The line to log at a start; null when all ports are on loopback, or have TLS and access control.</summary>
+    /// <param name="settings">This machine's.</param>
+    /// <param name="replicas">Those that start here; without a REST address where none is served.</param>
+    /// <param name="akka">Holds the section <c>akka</c>, which may have Akka.Remote listen elsewhere than at its address.</param>
+    public static string? Warning(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, Config akka)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        ArgumentNullException.ThrowIfNull(akka);
+        var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
+        var open = replicas.SelectMany(replica => Ports(replica, bound))
+            .Where(port => !IsLoopback(port.Host) && !(port.HasTls && settings.Access.IsOn)).ToList();
+        if (open.Count == 0)
+        {
+            return null;
+        }
+
+        var places = string.Join(", ", open.Take(2).Select(static port => $"{port.Host}:{port.Port}"))
+            + (open.Count > 2 ? $" and {open.Count - 2} more" : "");
+        return $"listens at {places} " + (settings.Access.IsOn, open.TrueForAll(static port => port.HasTls)) switch
+        {
+            (true, _) => "without TLS: tokens and values can be read and changed on the way; set paxi.tls",
+            (false, true) => "without access control: whoever may connect may do everything; set paxi.access",
+            _ => "without TLS and access control: whoever reaches it may do everything; set paxi.tls and paxi.access",
+        } + " (docs/security.md)";
+    }
+
+    private static IEnumerable<(string Host, int? Port, bool HasTls)> Ports(ReplicaAddress replica, string? bound)
+    {
+        yield return (bound ?? replica.Remote.Host, replica.Remote.Port, replica.Remote.Protocol == ReplicaAddresses.Secure);
+        if (replica.Rest is { } rest)
+        {
+            yield return (rest.Host, rest.Port, rest.Scheme == Uri.UriSchemeHttps);
+        }
+    }
+
+    /// <summary>No name is looked up: that would wait for a network.</summary>
+    private static bool IsLoopback(string host) =>
+        host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host.Trim('[', ']'), out var address) && IPAddress.IsLoopback(address));
+}

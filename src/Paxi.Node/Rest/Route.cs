@@ -1,0 +1,43 @@
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Security;
+
+namespace Paxi.Node.Rest;
+
+/// <summary>What a request is for. The same value picks the right and the endpoint, so the two cannot disagree.</summary>
+internal enum Route
+{
+    Key,
+    Json,
+    Health,
+    Status,
+    Members,
+    ChangeMembers,
+    Owner,
+    History,
+    Fault,
+}
+
+internal static class Routes
+{
+    public static Route Of(RestPath path) =>
+        path.Segment.Length == 0 ? Route.Json
+        : StatusEndpoint.Serves(path.Segment) ? (path.Segment == "health" ? Route.Health : Route.Status)
+        : MembersEndpoint.Serves(path.Segment) ? (MembersEndpoint.Changes(path) ? Route.ChangeMembers : Route.Members)
+        : OwnerEndpoint.Serves(path.Segment) ? Route.Owner
+        : AdminEndpoint.Serves(path.Segment) ? (AdminEndpoint.Changes(path) ? Route.Fault : Route.History)
+        : Route.Key;
+
+    /// <summary>The rights of which a caller needs one. A route that is not named here has none, and is served to nobody.</summary>
+    public static Rights AnyOf(Route route, string method) => route switch
+    {
+        Route.Key => HttpMethods.IsGet(method) ? Rights.Read : Rights.Write,
+        // Its body tells which of the two.
+        Route.Json => Rights.Read | Rights.Write,
+        Route.Health or Route.Status or Route.Owner or Route.History => Rights.Read,
+        // Every verb of paxi begins by asking who the replicas are.
+        Route.Members => Rights.All,
+        Route.ChangeMembers => Rights.Members,
+        Route.Fault => Rights.Faults,
+        _ => Rights.None,
+    };
+}

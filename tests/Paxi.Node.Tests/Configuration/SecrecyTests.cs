@@ -1,0 +1,46 @@
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
+using Paxi.Node.Tests.Cli;
+using Xunit;
+
+namespace Paxi.Node.Tests.Configuration;
+
+/// <summary>What a start says of open ports, and what no error says.</summary>
+public sealed class SecrecyTests : CommandLineSpec
+{
+    [Theory]
+    [InlineData("akka.tcp://paxi@127.0.0.1:1", "http://localhost:2", false, null)]
+    [InlineData("akka.tcp://paxi@[::1]:1", "http://0.0.0.0:2", false, "listens at 0.0.0.0:2 without TLS and access control")]
+    [InlineData("akka.tcp://paxi@a.example:1", "http://a.example:2", true, "listens at a.example:1, a.example:2 without TLS:")]
+    [InlineData("akka.ssl.tcp://paxi@a.example:1", "http://a.example:2", true, "listens at a.example:2 without TLS:")]
+    [InlineData("akka.ssl.tcp://paxi@a.example:1", "https://a.example:2", false, "without access control")]
+    [InlineData("akka.ssl.tcp://paxi@a.example:1", "https://a.example:2", true, null)]
+    public void Ports_that_others_reach_are_named_unless_they_are_protected(string remote, string rest, bool hasUsers, string? said)
+    {
+        var settings = Load(hasUsers ? "paxi.access.users.a { token = t, may = [read] }" : "paxi.admin = off");
+        var replica = new ReplicaAddress(settings.Ids[0], Akka.Actor.Address.Parse(remote), new Uri(rest));
+
+        var warning = Exposure.Warning(settings, [replica], settings.Akka);
+
+        Assert.Equal(said is null, warning is null);
+        Assert.Contains(said ?? "", warning ?? "", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Where_remoting_binds_counts_and_not_what_it_is_called()
+    {
+        var settings = Load("akka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"");
+
+        Assert.StartsWith("listens at 0.0.0.0:4111 without", Exposure.Warning(settings, settings.Replicas, settings.Akka), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("paxi.access.token s3cr3t")]
+    [InlineData("paxi.access.token = s3cr3t^")]
+    [InlineData("paxi.access.token = \"s3cr3t\\q\"")]
+    [InlineData("paxi.tls.password = @s3cr3t")]
+    public void An_error_of_syntax_quotes_no_secret(string text) =>
+        Assert.DoesNotContain("s3cr3t", Assert.Throws<ConfigurationException>(() => Load(text)).ToString(), StringComparison.Ordinal);
+
+    private PaxiSettings Load(string text) => PaxiSettings.Load(Write("own.hocon", text), new SettingsOverrides { Zones = 1, Nodes = 1 });
+}
