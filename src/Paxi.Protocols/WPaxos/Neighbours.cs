@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
@@ -17,6 +16,7 @@ internal sealed class Neighbours
     private readonly VoteSet _leaving;
     private VoteSet _suspected;
     private VoteSet _late;
+    private VoteSet _stranded;
 
     /// <param name="leaving">Members that will not vote any more once the members have changed.</param>
     public Neighbours(ReplicaId self, QuorumSystem quorums, IEnumerable<ReplicaId> leaving)
@@ -43,15 +43,17 @@ internal sealed class Neighbours
     public VoteSet Targets { get; private set; }
 
     /// <summary>
-    /// Whether enough live for phase 1, and were heard a moment ago. Phase 1 takes an object from its owner before it is known whether it will have a quorum; without one nobody owns the object until that
-    /// is back.
+    /// Whether those that are not suspected are quorums of both phases. Phase 1 takes an object from its owner before it is known whether
+    /// it will be of use; without them nobody serves the object until they are back.
     /// </summary>
-    public bool CanPrepare => _quorums.IsPhase1Quorum(All.Except(_suspected).Except(_late));
+    public bool HasQuorums { get; private set; }
 
-    public bool IsSuspected(ReplicaId id) => _suspected.Contains(_quorums.IndexOf(id));
+    /// <summary>Whether besides enough for phase 1 were heard a moment ago.</summary>
+    public bool CanPrepare => HasQuorums && _quorums.IsPhase1Quorum(All.Except(_suspected).Except(_late));
 
-    /// <summary>Whether an object of that replica is to be taken over: it is suspected, on its way out, or no member.</summary>
-    public bool IsGone(ReplicaId id) => _quorums.IndexOf(id) is var member && (member < 0 || _suspected.Contains(member) || _leaving.Contains(member));
+    /// <summary>Whether an object of that replica is to be taken over: it is suspected, hears no quorum, is on its way out, or no member.</summary>
+    public bool IsGone(ReplicaId id) =>
+        _quorums.IndexOf(id) is var member && (member < 0 || _suspected.Union(_stranded).Union(_leaving).Contains(member));
 
     /// <summary>Whether this replica is on its way out.</summary>
     public bool IsLeaving => _leaving.Contains(_quorums.IndexOf(_self));
@@ -65,21 +67,13 @@ internal sealed class Neighbours
 
     public void Suspect(ReplicaId peer, bool isSuspected)
     {
-        var member = _quorums.IndexOf(peer);
-        if (member >= 0 && peer != _self)
-        {
-            _suspected = isSuspected ? _suspected.With(member) : _suspected.Without(member);
-            ChooseTargets();
-        }
+        _suspected = Set(_suspected, peer, isSuspected);
+        ChooseTargets();
     }
 
-    public void SetLate(ReplicaId peer, bool isLate)
-    {
-        if (_quorums.IndexOf(peer) is >= 0 and var member)
-        {
-            _late = isLate ? _late.With(member) : _late.Without(member);
-        }
-    }
+    public void SetLate(ReplicaId peer, bool isLate) => _late = Set(_late, peer, isLate);
+
+    public void SetStranded(ReplicaId peer, bool isStranded) => _stranded = Set(_stranded, peer, isStranded);
 
     /// <summary>An answer of that replica took that long. The order of the zones changes with the next <see cref="ChooseTargets"/>, or at once when nothing was known of the zone.</summary>
     public void Measure(ReplicaId peer, TimeSpan roundTrip)
@@ -134,6 +128,13 @@ internal sealed class Neighbours
         }
 
         Targets = _quorums.IsPhase2Quorum(targets) ? targets : All;
+        HasQuorums = _quorums.IsPhase1Quorum(All.Except(_suspected)) && _quorums.IsPhase2Quorum(All.Except(_suspected));
+    }
+
+    private VoteSet Set(VoteSet set, ReplicaId peer, bool isIn)
+    {
+        var member = _quorums.IndexOf(peer);
+        return member < 0 || peer == _self ? set : isIn ? set.With(member) : set.Without(member);
     }
 
     private VoteSet Alive(ushort zone)

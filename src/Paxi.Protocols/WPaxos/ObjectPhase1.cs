@@ -16,7 +16,7 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class ObjectPhase1
 {
-    /// <summary>Slots that acceptors may have voted in above the first one asked for.</summary>
+    /// <summary>Slots that acceptors may have voted in above the last one that a state covers.</summary>
     private const int LargestWindow = 1 << 20;
 
     private readonly QuorumSystem _quorums;
@@ -85,7 +85,15 @@ internal sealed class ObjectPhase1
             return PromiseOutcome.Ignored;
         }
 
-        foreach (var vote in promise.Votes)
+        if (promise.Truncated > _covered)
+        {
+            // The window moves with it: this replica may be any number of slots behind.
+            (_covered, _coverer) = (promise.Truncated, promise.From);
+            _votes.DropTo(_covered);
+            _ballots.DropTo(_covered);
+        }
+
+        foreach (var vote in promise.Votes.Where(vote => vote.Place.Slot > _covered))
         {
             var place = vote.Place;
             ref var known = ref _votes.Set(place.Slot);
@@ -99,11 +107,6 @@ internal sealed class ObjectPhase1
         if (promise.Decided > Decided)
         {
             (Decided, _decider) = (promise.Decided, promise.From);
-        }
-
-        if (promise.Truncated > _covered)
-        {
-            (_covered, _coverer) = (promise.Truncated, promise.From);
         }
 
         if (promise.IsLast)
@@ -168,10 +171,10 @@ internal sealed class ObjectPhase1
 
     private bool IsSane(Promise promise)
     {
-        var last = promise.FirstSlot - 1;
+        var (last, highest) = (promise.FirstSlot - 1, Math.Max(_covered, promise.Truncated) + LargestWindow);
         foreach (var vote in promise.Votes)
         {
-            if (vote.Place is var place && (place.Object != promise.Object || place.Slot <= last || !_votes.CanHold(place.Slot) || place.Ballot > Ballot))
+            if (vote.Place is var place && (place.Object != promise.Object || place.Slot <= last || place.Slot > highest || place.Ballot > Ballot))
             {
                 return false;
             }
@@ -179,6 +182,7 @@ internal sealed class ObjectPhase1
             last = place.Slot;
         }
 
-        return promise.Truncated >= 0 && promise.Decided >= promise.Truncated && (promise.IsLast || promise.Votes.Count > 0);
+        return promise.Truncated is >= 0 and <= Sanity.LargestSlot && promise.Decided >= promise.Truncated
+            && (promise.IsLast || promise.Votes.Count > 0);
     }
 }

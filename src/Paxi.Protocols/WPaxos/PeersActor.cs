@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos;
@@ -8,6 +9,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Tells every replica with each heartbeat that this one is here, and what its table is; suspects those of which nothing is heard, and has tables compared that stay different while nothing
 /// happens. It suspects wrongly when a replica is slow: that costs a steal, never safety.
+/// <para>A replica that hears no quorum of phase 2 says that instead: who beats is sent requests, and here they would be lost.</para>
 /// </summary>
 internal sealed class PeersActor : UntypedActor, IWithTimers
 {
@@ -18,6 +20,7 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
     private readonly WPaxosOptions _options;
     private readonly Peer?[] _peers;
     private TableKnown _own = new(0, 0);
+    private bool _hearsQuorum = true;
     private long _compared;
     private long _refused;
 
@@ -41,8 +44,15 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
             case Tick:
                 OnTick();
                 break;
-            case Beat beat:
-                OnBeat(beat);
+            case Beat beat when Find(beat.From) is { } peer:
+                Hear(peer, isStranded: false, hearsUs: true);
+                Compare(peer, new TableKnown(beat.Objects, beat.Digest));
+                break;
+            case NoQuorum said when Find(said.From) is { } peer:
+                Hear(peer, isStranded: true, said.HearsYou);
+                break;
+            case Beat or NoQuorum:
+                _refused++;
                 break;
             case TableKnown known:
                 _own = known;
@@ -61,12 +71,9 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
 
     private void OnStarted()
     {
-        foreach (var peer in _peers)
+        foreach (var peer in _peers.OfType<Peer>())
         {
-            if (peer is not null)
-            {
-                peer.HeardAt = Now;
-            }
+            peer.HeardAt = Now;
         }
 
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, _options.HeartbeatInterval);
@@ -80,57 +87,78 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
             return;
         }
 
-        _context.Links.Broadcast(new Beat(_context.Self, _own.Objects, _own.Digest));
+        foreach (var peer in _peers.OfType<Peer>())
+        {
+            SetLate(peer, peer.IsLate || Now - peer.HeardAt > _options.ElectionTimeout / 2);
+            Suspect(peer, peer.IsSuspected || IsSilent(peer));
+        }
+
+        SendBeat();
 
         // For the next beat: this one must not wait for a learner that is at work.
         _context.Role(WPaxosRoles.Learner).Tell(TableQuery.Instance, Self);
-        foreach (var peer in _peers)
-        {
-            if (peer is { IsLate: false } && Now - peer.HeardAt > _options.ElectionTimeout / 2)
-            {
-                SetLate(peer, true);
-            }
-
-            if (peer is { IsSuspected: false } && Now - peer.HeardAt > _options.ElectionTimeout)
-            {
-                Suspect(peer, true);
-            }
-        }
     }
 
-    private void OnBeat(Beat beat)
+    private void SendBeat()
     {
-        var index = _context.Quorums.IndexOf(beat.From);
-        if (index < 0 || _peers[index] is not { } peer)
+        var heard = VoteSet.Empty;
+        for (var member = 0; member < _peers.Length; member++)
         {
-            _refused++;
+            heard = _peers[member] is { } peer && IsSilent(peer) ? heard : heard.With(member);
+        }
+
+        _hearsQuorum = _context.Quorums.IsPhase2Quorum(heard);
+        if (_hearsQuorum)
+        {
+            _context.Links.Broadcast(new Beat(_context.Self, _own.Objects, _own.Digest));
             return;
         }
 
+        foreach (var peer in _peers.OfType<Peer>())
+        {
+            _context.Links.Send(peer.Id, new NoQuorum(_context.Self, HearsYou: !IsSilent(peer)));
+        }
+    }
+
+    private bool IsSilent(Peer peer) => Now - peer.HeardAt > _options.ElectionTimeout;
+
+    private Peer? Find(ReplicaId id) => _context.Quorums.IndexOf(id) is >= 0 and var member ? _peers[member] : null;
+
+    private void Hear(Peer peer, bool isStranded, bool hearsUs)
+    {
+        var wasSilent = IsSilent(peer);
         peer.HeardAt = Now;
-        if (peer.IsLate)
+        if (peer.IsStranded != isStranded)
         {
-            SetLate(peer, false);
+            peer.IsStranded = isStranded;
+            _context.Role(WPaxosRoles.Owners).Tell(new PeerStranded(peer.Id, isStranded), Self);
         }
 
-        if (peer.IsSuspected)
+        SetLate(peer, false);
+        Suspect(peer, !hearsUs);
+        if (wasSilent && !_hearsQuorum)
         {
-            Suspect(peer, false);
+            // Not with the next tick: until then others would take its objects for nothing.
+            SendBeat();
         }
-
-        Compare(peer, new TableKnown(beat.Objects, beat.Digest));
     }
 
     private void SetLate(Peer peer, bool isLate)
     {
-        peer.IsLate = isLate;
-        _context.Role(WPaxosRoles.Owners).Tell(new PeerLate(peer.Id, isLate), Self);
+        if (peer.IsLate != isLate)
+        {
+            peer.IsLate = isLate;
+            _context.Role(WPaxosRoles.Owners).Tell(new PeerLate(peer.Id, isLate), Self);
+        }
     }
 
     private void Suspect(Peer peer, bool isSuspected)
     {
-        peer.IsSuspected = isSuspected;
-        _context.Role(WPaxosRoles.Owners).Tell(new PeerSuspected(peer.Id, isSuspected), Self);
+        if (peer.IsSuspected != isSuspected)
+        {
+            peer.IsSuspected = isSuspected;
+            _context.Role(WPaxosRoles.Owners).Tell(new PeerSuspected(peer.Id, isSuspected), Self);
+        }
     }
 
     /// <summary>What differs is on its way, usually. Once nothing moves any more it was lost.</summary>
@@ -156,6 +184,7 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
     private RoleStatus Status() => new(WPaxosRoles.Peers,
     [
         new("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
+        new("hears-quorum", _hearsQuorum ? "yes" : "no"),
         new("compared", _compared.ToString(CultureInfo.InvariantCulture)),
         new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
     ]);
@@ -169,6 +198,8 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
         public bool IsLate { get; set; }
 
         public bool IsSuspected { get; set; }
+
+        public bool IsStranded { get; set; }
 
         /// <summary>At its last beat, while it was not equal to ours.</summary>
         public TableKnown? Table { get; set; }

@@ -54,7 +54,7 @@ internal sealed record Restored(IReadOnlyList<Place> Places) : INoSerializationV
 /// <summary>Learner → acceptor: the objects' states after these places are durable; votes up to there are not needed any more.</summary>
 internal sealed record Checkpointed(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
-/// <summary>Peers → router: whether a replica is suspected to be down. Its objects are taken over when a request for them comes.</summary>
+/// <summary>Peers → router: whether a replica is suspected to be down, or does not hear this one. Its objects are taken over when a request for them comes.</summary>
 internal sealed record PeerSuspected(ReplicaId Peer, bool IsSuspected) : INoSerializationVerificationNeeded;
 
 /// <summary>
@@ -62,6 +62,9 @@ internal sealed record PeerSuspected(ReplicaId Peer, bool IsSuspected) : INoSeri
 /// when the owner's objects could be taken, and they are left to an owner that may only be slow.
 /// </summary>
 internal sealed record PeerLate(ReplicaId Peer, bool IsLate) : INoSerializationVerificationNeeded;
+
+/// <summary>Peers → router: whether a replica says <see cref="NoQuorum"/>. Its objects are taken over when a request for them comes.</summary>
+internal sealed record PeerStranded(ReplicaId Peer, bool IsStranded) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Acceptor → learner: it holds as many votes as make a checkpoint due, and one would end them: their slots are decided. Some may be from before the start of the roles. Told again while that is so.

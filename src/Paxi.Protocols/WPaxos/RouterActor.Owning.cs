@@ -12,14 +12,15 @@ internal sealed partial class RouterActor
     /// <summary>One in so many times a replica takes an unsettled object that another one should settle: that one may be unable to.</summary>
     private const int OthersShare = 16;
 
+    /// <summary>Every phase 1 passes here, so no ballot leaves without quorums. The owner actor asks again, for a while.</summary>
     private void OnSolicit(Solicit solicit)
     {
-        if (_owners.FindSender(solicit.Prepare.Object) is { } owner)
+        var ballot = solicit.Prepare.Ballot;
+        if (_owners.FindSender(solicit.Prepare.Object) is { } owner && (_neighbours.HasQuorums || owner.Solicited == ballot))
         {
-            owner.PreparedAt = solicit.IsFirst ? _router.Now : null;
+            (owner.Solicited, owner.PreparedAt) = (ballot, solicit.IsFirst ? _router.Now : null);
+            _router.Send(solicit.Members, solicit.Prepare);
         }
-
-        _router.Send(solicit.Members, solicit.Prepare);
     }
 
     private void OnPromise(Promise promise)

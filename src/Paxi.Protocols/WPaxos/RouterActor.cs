@@ -134,6 +134,9 @@ internal sealed partial class RouterActor : UntypedActor, IWithTimers
             case PeerLate late:
                 _neighbours.SetLate(late.Peer, late.IsLate);
                 break;
+            case PeerStranded stranded:
+                _neighbours.SetStranded(stranded.Peer, stranded.IsStranded);
+                break;
             case Announcer.AnnounceDue:
                 _announcer.AnnounceAll();
                 break;

@@ -26,6 +26,10 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             {
                 PassOn(home, request);
             }
+            else if (mayPass && owners.Table[key].Ballot is var ballot && MayServe(ballot, isPreferred: false))
+            {
+                PassOn(ballot.Owner, request);
+            }
             else
             {
                 owners.Give(key, request, ServeMode.Steal);

@@ -202,6 +202,13 @@ public sealed record Beat(ReplicaId From, long Objects, ulong Digest) : IWireMes
     public int SizeHint => 40;
 }
 
+/// <summary>
+/// In place of the <see cref="Beat"/>: the sender hears no quorum of phase 2 and gets nothing decided, so its objects are to be taken
+/// over. A replica that does not know this message misses the beats, and comes to the same end an election timeout later.
+/// </summary>
+/// <param name="HearsYou">Whether the sender hears the receiver, and so may promise and vote for it.</param>
+public sealed record NoQuorum(ReplicaId From, bool HearsYou) : IWireMessage;
+
 /// <summary>Learner → learner of another replica: tell me the digests of your buckets (<paramref name="Bucket"/> is -1), or what is in one.</summary>
 /// <param name="After">In a bucket: objects behind this one, in ascending order; empty from the start.</param>
 public sealed record TableRequest(ReplicaId From, int Bucket, ObjectKey After) : IWireMessage

@@ -41,6 +41,8 @@ internal static partial class WPaxosWire
         registry.Register(FirstTag + 13, WPaxosRoles.Owners, WriteHandover, ReadHandover);
         registry.Register(FirstTag + 14, WPaxosRoles.Acceptor, WriteConfirm, ReadConfirm);
         registry.Register(FirstTag + 15, WPaxosRoles.Owners, WriteConfirmed, ReadConfirmed);
+        registry.Register<NoQuorum>(FirstTag + 22, WPaxosRoles.Peers, static (message, writer) => writer.Bool(message.HearsYou),
+            static (ref reader, from) => new(from, reader.Bool()));
         registry.Register(FirstTag + 20, WPaxosRoles.Acceptor, WriteHoldingsRequest, ReadHoldingsRequest);
         registry.Register(FirstTag + 21, WPaxosRoles.Sync, WriteHoldings, ReadHoldings);
     }

@@ -49,5 +49,41 @@ public sealed class VotesOverRestartsTests
         cluster.ThrowIfFailed();
     }
 
+    /// <summary>A start takes as long as reading the journal does, so that must not grow; times are virtual.</summary>
+    [Fact]
+    public void After_a_hundred_rolling_restarts_as_little_is_read_and_writes_are_as_fast_as_after_the_first_ones()
+    {
+        using var cluster = new SimulatedCluster(ProtocolList.Find("wpaxos"), new ClusterOptions
+        {
+            Settings = $"snapshot.every-bytes = {DueBytes}b",
+        });
+        cluster.Start();
+        var client = cluster.AddClient();
+        var cycles = new List<(long Stored, TimeSpan Writing)>();
+        while (cycles.Count < 100)
+        {
+            foreach (var id in cluster.Replicas)
+            {
+                cluster.Node(id).Restart();
+                cluster.World.Advance(TimeSpan.FromSeconds(1));
+            }
+
+            var began = cluster.World.Now;
+            for (var write = 0; write < 10; write++)
+            {
+                Assert.Equal(Outcome.Done, client.Execute(new Set($"k{write % 2}", new byte[1_000])).Outcome);
+            }
+
+            var writing = cluster.World.Now - began;
+            cycles.Add((cluster.Replicas.Max(id => Held(cluster, id, "vote_bytes")), writing));
+        }
+
+        // Votes come and go with the checkpoints, a few times in ten cycles.
+        var (first, later) = (cycles[..10], cycles[10..]);
+        Assert.InRange(later.Max(static cycle => cycle.Stored), 1, 1.25 * first.Max(static cycle => cycle.Stored));
+        Assert.InRange(later.Max(static cycle => cycle.Writing), TimeSpan.Zero, 1.25 * first.Max(static cycle => cycle.Writing));
+        cluster.ThrowIfFailed();
+    }
+
     private static long Held(SimulatedCluster cluster, ReplicaId id, string name) => long.Parse(cluster.StatusOf(id)!.Find("acceptor", name)!, null);
 }
