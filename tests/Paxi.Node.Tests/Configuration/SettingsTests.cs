@@ -290,7 +290,9 @@ public sealed class SettingsTests : ConfigurationFiles
             root = root.Parent!;
         }
 
-        var files = System.IO.Directory.GetFiles(Path.Combine(root.FullName, "hocon"), "*.hocon").Where(file => !file.EndsWith("common.hocon", StringComparison.Ordinal)).Append(Path.Combine(root.FullName, "cluster.hocon"));
+        // secure.hocon needs certificates, which HttpsTests has.
+        var files = System.IO.Directory.GetFiles(Path.Combine(root.FullName, "hocon"), "*.hocon")
+            .Where(file => Path.GetFileName(file) is not ("common.hocon" or "secure.hocon")).Append(Path.Combine(root.FullName, "cluster.hocon"));
 
         Assert.All(files, file => Assert.NotEmpty(PaxiSettings.Load(file, SettingsOverrides.None).Replicas));
     }

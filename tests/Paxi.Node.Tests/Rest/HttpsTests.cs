@@ -124,6 +124,24 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
             Assert.Throws<ConfigurationException>(() => RestSecurity.Check(settings, settings.Replicas)).Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_sample_is_a_good_configuration()
+    {
+        Issue("replica", "ca");
+        var root = new DirectoryInfo(AppContext.BaseDirectory);
+        while (!File.Exists(Path.Combine(root.FullName, "Paxi.Akka.sln")))
+        {
+            root = root.Parent!;
+        }
+
+        var settings = PaxiSettings.Load(
+            Path.Combine(root.FullName, "hocon", "secure.hocon"), new SettingsOverrides { Authority = PathOf("ca"), Certificate = PathOf("replica") });
+
+        using var replica = X509CertificateLoader.LoadCertificateFromFile(PathOf("replica"));
+        Assert.Equal(Rights.All, settings.Access.Identify(null, replica)?.Rights);
+        Assert.Equal(Rights.None, settings.Access.Anonymous.Rights);
+    }
+
     private HttpClient Client(string authority, string? certificate)
     {
         var own = MachineSettings.Load(
