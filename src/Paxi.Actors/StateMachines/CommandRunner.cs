@@ -28,10 +28,16 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding)
         }
         catch (InvalidCommandException fault)
         {
-            _result.ResetWrittenCount();
-            _result.Write(Encoding.UTF8.GetBytes(fault.Message));
-            return CommandStatus.Invalid;
+            return Refuse(Encoding.UTF8.GetBytes(fault.Message));
         }
+    }
+
+    /// <summary>In place of <see cref="Run"/>: <see cref="Result"/> has the reason.</summary>
+    public CommandStatus Refuse(ReadOnlySpan<byte> reason)
+    {
+        _result.ResetWrittenCount();
+        _result.Write(reason);
+        return CommandStatus.Invalid;
     }
 
     /// <summary>Where nobody waits for it, a read is not worth executing.</summary>

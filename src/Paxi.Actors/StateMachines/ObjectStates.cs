@@ -27,6 +27,18 @@ public abstract class ObjectStates
     /// <param name="results">Takes the results, in the order of the commands; null where nobody waits.</param>
     public abstract void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results);
 
+    /// <summary>
+    /// Ends the commands without executing them, as <see cref="CommandStatus.Invalid"/>, and remembers that in the object's sessions, so that no later copy
+    /// takes effect. A command that the sessions know is answered as it ended before. Where this is not overridden, nothing is answered.
+    /// </summary>
+    /// <param name="key">The first object of the commands.</param>
+    /// <param name="batch">Decided.</param>
+    /// <param name="reason">For the client, in UTF-8; not empty.</param>
+    /// <param name="results">As for <see cref="Execute"/>.</param>
+    public virtual void Refuse(ObjectKey key, Batch batch, ReadOnlySpan<byte> reason, ResultBlocks? results)
+    {
+    }
+
     /// <summary>Answers read-only commands from the present state, as <see cref="ReplicatedState.Read"/>.</summary>
     public abstract IReadOnlyList<ResultBlock> Read(Batch batch);
 

@@ -83,6 +83,22 @@ public sealed class ReplicatedObjects : ObjectStates
         }
     }
 
+    public override void Refuse(ObjectKey key, Batch batch, ReadOnlySpan<byte> reason, ResultBlocks? results)
+    {
+        ArgumentOutOfRangeException.ThrowIfZero(reason.Length);
+        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        {
+            results?.Begin(reader.Session);
+            Open(key, reader.Session, reader.Lowest);
+            while (reader.NextCommand())
+            {
+                Write(key, in reader, results, reason);
+            }
+
+            Close(key);
+        }
+    }
+
     public override IReadOnlyList<ResultBlock> Read(Batch batch) => _runner.ReadAll(batch);
 
     public override void WriteObject(ObjectKey key, IBufferWriter<byte> state)
@@ -160,7 +176,7 @@ public sealed class ReplicatedObjects : ObjectStates
         _session = _large!.Use(id, lowest);
     }
 
-    private void Write(ObjectKey key, in BatchReader command, ResultBlocks? results)
+    private void Write(ObjectKey key, in BatchReader command, ResultBlocks? results, ReadOnlySpan<byte> refusal = default)
     {
         if (_session is null)
         {
@@ -168,7 +184,7 @@ public sealed class ReplicatedObjects : ObjectStates
         }
         else if (_runner.IsNew(_session, in command, results))
         {
-            var status = _runner.Run(command.Body.Span);
+            var status = refusal.IsEmpty ? _runner.Run(command.Body.Span) : _runner.Refuse(refusal);
             Record(key, command.Sequence, status);
             results?.Add(command.Sequence, status, _runner.Result);
         }

@@ -130,42 +130,40 @@ internal sealed class ObjectPhase1
     /// <param name="isTied">Whether a transaction begins in that slot.</param>
     public void Bury(long executed, bool isTied)
     {
-        for (var slot = executed + 1; isTied && slot <= _votes.Last; slot++)
-        {
-            BuryIf(slot, VoteIn(slot) is { } vote && vote.Decided < executed);
-        }
-
-        var last = executed;
+        var begun = new List<long>();
         for (var slot = executed + 1; slot <= _votes.Last; slot++)
         {
-            if (VoteIn(slot) is { Share.Ties: true })
+            if (VoteIn(slot) is not { } vote)
             {
-                BuryAround(slot);
+                continue;
             }
 
-            last = VoteIn(slot) is null ? last : slot;
-        }
-
-        _buried = last;
-    }
-
-    private void BuryAround(long begun)
-    {
-        for (var slot = begun + 1; slot <= _votes.Last; slot++)
-        {
-            if (VoteIn(slot) is { } vote && vote.Decided < begun)
+            // Only those that the vote does not know to be decided: no more than its proposer had under way.
+            var first = begun.BinarySearch(vote.Decided + 1);
+            var isDead = isTied && vote.Decided < executed;
+            for (var index = first < 0 ? ~first : first; !isDead && index < begun.Count; index++)
             {
-                BuryIf(slot, _ballots[slot] < _ballots[begun]);
-                BuryIf(begun, _ballots[slot] > _ballots[begun]);
+                isDead = _ballots[slot] < _ballots[begun[index]];
+                if (_ballots[slot] > _ballots[begun[index]])
+                {
+                    _votes[begun[index]] = null;
+                }
+            }
+
+            if (isDead)
+            {
+                _votes[slot] = null;
+            }
+            else if (vote.Share is { Ties: true })
+            {
+                begun.Add(slot);
             }
         }
-    }
 
-    private void BuryIf(long slot, bool isDead)
-    {
-        if (isDead)
+        _buried = Math.Max(_votes.Last, executed);
+        while (_buried > executed && VoteIn(_buried.Value) is null)
         {
-            _votes[slot] = null;
+            _buried--;
         }
     }
 

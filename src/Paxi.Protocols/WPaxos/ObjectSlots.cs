@@ -22,8 +22,8 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
 
     public int Open => (int)(Last - Decided);
 
-    /// <summary>Whether the last open proposal is the beginning of a transaction.</summary>
-    public bool IsLastTying => Last > Decided && _open[Last].Proposal is { Share.Ties: true };
+    /// <summary>The last slot in which a hold or a commit was proposed in this ballot; 0 when there is none.</summary>
+    public long LastTying { get; private set; }
 
     /// <summary>Of the open proposals.</summary>
     public long Bytes { get; private set; }
@@ -35,6 +35,7 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     {
         _open.Set(slot) = new Entry { Proposal = proposal, Requests = requests, IsOwn = isOwn };
         Bytes += proposal.Size;
+        LastTying = proposal.Share is { Ties: true } ? slot : LastTying;
     }
 
     /// <summary>A quorum has voted.</summary>

@@ -11,7 +11,7 @@ internal sealed partial class OwnerActor
     private const long MaxOpenBytes = 1 << 20;
 
     /// <summary>Slots that are proposed again at a time.</summary>
-    private const int LargestRecovery = 1024;
+    private const int LargestRecovery = 4096;
 
     private readonly List<OwnedRequest> _taken = [];
     private ObjectSlots? _slots;
@@ -40,16 +40,16 @@ internal sealed partial class OwnerActor
     {
         while (_state == State.Owning && !_isRecovering && HasRoom)
         {
-            if (_slots!.IsLastTying)
+            var found = HasRecovered ? _phase1!.VoteIn(_slots!.Last + 1) : null;
+            if (Math.Max(_slots!.Decided, found?.Decided ?? 0) < _slots.LastTying)
             {
-                // Behind the beginning of a transaction nothing is under way with it: so who finds votes later can tell which of them are dead.
+                // Behind a hold or commit goes only what knows it to be decided: so who finds votes later can tell which of them are dead.
                 break;
             }
 
             if (HasRecovered)
             {
-                var found = _phase1!.VoteIn(_slots!.Last + 1);
-                Offer(found?.Batch ?? Batch.NoOp, found?.Share, []);
+                Offer(found?.Batch ?? Batch.NoOp, found?.Share, [], decided: found?.Decided ?? 0);
             }
             else if (_reservation is not null)
             {
@@ -100,10 +100,11 @@ internal sealed partial class OwnerActor
         Offer(BatchWriter.Join(Array.ConvertAll(requests, static request => request.Batch)), null, requests, isOwn: true);
     }
 
-    private void Offer(Batch batch, Share? share, OwnedRequest[] requests, bool isOwn = false)
+    /// <param name="decided">What a vote that is proposed again knew to be decided.</param>
+    private void Offer(Batch batch, Share? share, OwnedRequest[] requests, bool isOwn = false, long decided = 0)
     {
         var slot = _slots!.Last + 1;
-        var proposal = WPaxosWire.Formed(new Proposal(new Place(_object, _slots.Ballot, slot), batch, share, _slots.Decided));
+        var proposal = WPaxosWire.Formed(new Proposal(new Place(_object, _slots.Ballot, slot), batch, share, Math.Max(decided, _slots.Decided)));
         _slots.Add(proposal, slot, requests, isOwn);
         Context.Parent.Tell(new Offer(proposal, requests.Length > 0), Self);
     }

@@ -42,22 +42,13 @@ internal static class Sanity
 
     private static bool IsShare(Share share, Proposal proposal)
     {
-        if (share.Places.Count < 2 || (share.States.Count != 0 && share.States.Count != share.Places.Count)
-            || (share.Kind is ShareKind.Hold or ShareKind.Commit && share.States.Count == 0)
-            || (share.Kind is ShareKind.Hold ? share.Command : proposal.Batch).Count != (share.Kind is ShareKind.Abandon ? 0 : 1)
-            || share.IndexOf(proposal.Place.Object) is var own && (share.Kind == ShareKind.Commit ? own != 0 : own < 1))
+        var (places, states, commands, own) = (share.Places, share.States.Count, proposal.Batch.Count, share.IndexOf(proposal.Place.Object));
+        return Enumerable.Range(1, Math.Max(0, places.Count - 1)).All(index => places[index - 1].Object < places[index].Object) && share.Kind switch
         {
-            return false;
-        }
-
-        for (var index = 1; index < share.Places.Count; index++)
-        {
-            if (share.Places[index].Object <= share.Places[index - 1].Object)
-            {
-                return false;
-            }
-        }
-
-        return true;
+            ShareKind.Hold => own > 0 && (share.IsBrief ? states <= 1 : share.Command.Count == 1 && states == places.Count),
+            ShareKind.Commit => own == 0 && commands == 1 && places.Count > 1 && states == places.Count,
+            ShareKind.Refusal => own == 0 && commands == 1 && share.States is [{ IsEmpty: false }],
+            _ => own > 0 && commands <= (share.Kind == ShareKind.Release ? 1 : 0),
+        };
     }
 }

@@ -45,12 +45,12 @@ namespace Paxi.Protocols.WPaxos;
 // A transaction over several objects T = {x < y < ...} is done by an owner of them all. It gathers them in ascending order, by phase 1 where it is not the owner, and lets what is under
 // way there be decided; meanwhile nothing else is proposed in them. Then, each step after the one before is decided:
 //
-//   slot j of y (and so on)   Hold      T, its home (slot i of x), and the states of the other objects before T
+//   slot j of y (and so on)   Hold      its home (slot i of x), and y after T; or T, and the states of the other objects before it
 //   slot i of x               Commit    T, and the states of the other objects: T has happened, and is answered
 //   slot j + 1 of y           Release   T takes effect on y; or Abandon: it does not
 //   slot i + 1 of x           a no-op   x is free again
 //
-// Every log stands by itself: the states that come along are all that is needed to execute T on one object, so objects are executed, written and copied independently, and no replica
+// Every log stands by itself: what comes along is all that is needed for the effect of T on one object, so objects are executed, written and copied independently, and no replica
 // can be left with half of a transaction that nobody has whole. One vote for all places at once, as in M2Paxos [3, section IV], would save a round and not have that.
 // An object whose last slot is a Hold or a Commit is tied: whoever takes it over gathers the objects of T and brings T to its end. The slot i of x tells how: T has happened when its
 // Commit was decided there, else that slot is filled with something else first. A slot after i is proposed only when all objects are released, so a tied object with x beyond i is

@@ -88,7 +88,7 @@ internal static partial class WPaxosWire
             return null;
         }
 
-        if (kind > ShareKind.Abandon)
+        if (kind > ShareKind.Refusal)
         {
             throw new WireFormatException($"{(byte)kind} is no kind of a share in a transaction");
         }

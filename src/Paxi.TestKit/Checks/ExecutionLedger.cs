@@ -124,6 +124,13 @@ public sealed class ExecutionLedger
         return buffer.WrittenMemory;
     }
 
+    private static ReadOnlySpan<byte> StateOf(IStateMachine machine, string name)
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        ((IObjectStateMachine)machine).WriteObject(new ObjectKey(name), buffer);
+        return buffer.WrittenSpan;
+    }
+
     internal void OrderEachObject()
     {
         OrdersEachObject?.Invoke();
@@ -150,6 +157,12 @@ public sealed class ExecutionLedger
         var chain = Chain(_chains.GetValueOrDefault(log), chained);
         _chains[log] = chain;
         _slots.Add((log, slot), (bodies, chain));
+        if (effects.Count == 0 && _halves.Any(half => half.Log == log) && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
+        {
+            // The object was given the state that the command makes of it, instead of the command.
+            _halves.RemoveWhere(half => half.Log == log);
+        }
+
         foreach (var (effect, isNew) in effects)
         {
             NoteHalves(effect, log, isNew);

@@ -21,18 +21,31 @@ public sealed class OwnersSizesTests() : OwnersSpec("retransmit-interval = 50ms,
         Own("x");
         Own("y");
         Propose("x,y=" + new string('v', 2_300_000));
-        Assert.Empty(Sent<Accepts>());
-        Assert.StartsWith("the transaction is too large with the names and states of its objects: 4300", Refusal(), StringComparison.Ordinal);
+        var refusal = Assert.Single(Assert.Single(Vote()).Proposals).Share!;
+        Assert.Equal(ShareKind.Refusal, refusal.Kind);
+        var reason = System.Text.Encoding.UTF8.GetString(refusal.States[0].Span);
+        Assert.StartsWith("the transaction is too large with the names and states of its objects: 4300", reason, StringComparison.Ordinal);
         Assert.Equal("0", Status("waiting"));
 
         Propose("x,y=" + new string('v', 2_150_000), sequence: 2);
-        foreach (var step in new[] { "y 2 Hold", "x 2 Commit", "y 3 Release", "x 3 " })
+        foreach (var step in new[] { "y 2 Hold", "x 3 Commit", "y 3 Release", "x 4 " })
         {
             var round = Assert.Single(Vote());
             var proposal = Assert.Single(round.Proposals);
             Assert.Equal(step, $"{proposal.Place.Object} {proposal.Place.Slot} {proposal.Share?.Kind}");
             Assert.InRange(round.SizeHint, 0, MostBytes);
         }
+    }
+
+    /// <summary>A held object goes to other replicas with its state and its hold, in one message.</summary>
+    [Fact]
+    public void A_hold_is_brief_only_where_the_states_before_and_after_fit_a_message()
+    {
+        StateOf = static key => new byte[key == Key("y") ? 2_000_000 : 10];
+        StateAfter = static key => new byte[key == Key("y") ? 2_500_000 : 20];
+        Array.ForEach(["x", "y", "z"], Own);
+        Propose("x,y,z=1");
+        Assert.Equal([false, true], Vote().SelectMany(static round => round.Proposals).Select(static hold => hold.Share!.IsBrief));
     }
 
     [Fact]

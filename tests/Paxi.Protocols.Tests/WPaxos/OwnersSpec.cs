@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -30,6 +31,12 @@ public abstract class OwnersSpec : ReplicaSpec
 
     /// <summary>What the learner says an object's state is.</summary>
     protected Func<ObjectKey, ReadOnlyMemory<byte>> StateOf { get; set; } = static key => key.Bytes;
+
+    /// <summary>And what a transaction makes of it.</summary>
+    protected Func<ObjectKey, ReadOnlyMemory<byte>> StateAfter { get; set; } = static _ => "after"u8.ToArray();
+
+    /// <summary>Whether the deployment has no id yet, as while a replica of 0.1.0 votes.</summary>
+    protected virtual bool IsBeingUpgraded => false;
 
     /// <summary>The learner has executed the object up to that slot, and this ties it.</summary>
     private protected void Execute(ObjectKey key, long slot, Share? tie = null) => _executed[key] = (slot, tie);
@@ -116,6 +123,7 @@ public abstract class OwnersSpec : ReplicaSpec
         {
             Self = Self,
             Quorums = Quorums,
+            Epoch = new Epoch(1, Quorums.Members) { Identity = IsBeingUpgraded ? null : new DeploymentIdentity(1, 1, []) },
             Links = new Wires(this),
             Store = Node.Store,
             Journal = system.ActorOf(Listener(static (_, _) => { })),
@@ -156,7 +164,9 @@ public abstract class OwnersSpec : ReplicaSpec
                 sender.Tell(new TieKnown(query.Object, Math.Max(place.Slot, Known.Decided), place.Tie));
                 break;
             case StatesQuery query:
-                sender.Tell(new StatesKnown(query.Number, [.. query.Places.Select(place => StateOf(place.Object))]));
+                ReadOnlyMemory<byte>[] before = [.. query.Places.Select(place => StateOf(place.Object))];
+                ReadOnlyMemory<byte>[]? after = query.Tried is null ? null : [.. query.Places.Select(place => StateAfter(place.Object))];
+                sender.Tell(new StatesKnown(query.Number, before.Sum(static state => state.Length) > query.MostBytes ? null : before, after));
                 break;
             case ExecuteDecided learn:
                 foreach (var proposal in learn.Proposals)

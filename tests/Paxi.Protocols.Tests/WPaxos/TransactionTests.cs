@@ -206,6 +206,103 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
         Assert.Equal("0", Status("waiting"));
     }
 
+    /// <summary>Else the hold of z would be taken for one whose commit is missing.</summary>
+    [Fact]
+    public void Who_finds_a_brief_hold_and_its_commit_releases_all_objects_before_the_home_is_free()
+    {
+        Place[] places = [.. Places, Places[1] with { Object = Key("z") }];
+        var hold = Share(ShareKind.Hold) with { Command = Batch.NoOp, States = [] };
+        Find(hold);
+        Found(new Proposal(places[0], s_command, Share(ShareKind.Commit) with { Places = places }));
+        Found(new Proposal(places[2], Batch.NoOp, hold with { Places = [places[0], places[2]] }));
+        Assert.Equal("y 2 Release, z 2 Release", Steps());
+        Assert.Equal("y 3, x 2", Steps());
+    }
+
+    /// <summary>The holds do not name each other, and none waits until another is abandoned.</summary>
+    [Fact]
+    public void Brief_holds_without_a_commit_are_abandoned_together()
+    {
+        Array.ForEach(["w", "x", "y", "z"], Own);
+        Propose("w,x,y,z=1");
+        var holds = Sent<Accepts>().Where(static sent => sent.To == Self).Select(static sent => sent.Message).ToList();
+        Assert.All(holds.SelectMany(static round => round.Proposals), static hold => Assert.True(hold.Share!.IsBrief));
+        Tell(new BallotSeen(Key("z"), Ballot(5, "2.1")));
+        foreach (var round in holds)
+        {
+            Accepted("1.1", round);
+            Accepted("1.2", round);
+        }
+
+        Advance(20);
+        Assert.Equal("w 2", Steps());
+        Assert.Equal("x 3 Abandon, y 3 Abandon", Steps());
+    }
+
+    /// <summary>A rival takes the home each time. Whoever came back at once would keep it from getting to the end, and be kept from it.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(150)]
+    public void A_settlement_that_fails_pauses_every_time_and_ever_longer(int lostAfter)
+    {
+        Find();
+        var (pauses, counter) = (new List<int>(), 10u);
+        for (var loss = 0u; loss < 16; loss++)
+        {
+            var pause = 0;
+            for (; Status("transactions") == "0"; pause += 5)
+            {
+                Assert.InRange(pause, 0, 700);
+                Advance(5);
+            }
+
+            pauses.Add(pause);
+            Advance(lostAfter);
+            while (Status("failed") == $"{loss}")
+            {
+                Tell(new BallotSeen(Key("x"), Ballot(counter += 10, "2.1")));
+                Advance(1);
+            }
+        }
+
+        Assert.DoesNotContain(0, pauses[1..]);
+        Assert.True(pauses[8..].Average() > 3 * pauses[1..3].Average(), string.Join(' ', pauses));
+    }
+
+    [Fact]
+    public void No_object_is_taken_for_a_settlement_while_phase_1_has_no_quorum()
+    {
+        Tell(new BallotSeen(Key("x"), Ballot(5, "2.1")));
+        Propose("y=1");
+        Assert.Equal("y", Asked());
+        Tell(new PeerLate(Replica("3.1"), IsLate: true));
+        Tell(new PeerLate(Replica("3.2"), IsLate: true));
+        Found(new Proposal(Places[1], Batch.NoOp, Share(ShareKind.Hold)));
+        Advance(1000);
+        Assert.Empty(Sent<Prepare>());
+        Tell(new PeerLate(Replica("3.1"), IsLate: false));
+        Advance(45);
+        Assert.Equal("x", Asked());
+    }
+
+    /// <summary>Each with what it knew, so that whoever finds them later buries none. The no-op for a gap knows nothing, and waits.</summary>
+    [Fact]
+    public void Votes_that_know_a_commit_to_be_decided_are_proposed_again_together_with_it()
+    {
+        Proposal In(long slot, long decided, Share? share = null) =>
+            new(Places[0] with { Slot = slot }, share is null ? Batch.NoOp : s_command, share, decided);
+        Propose("x=1");
+        foreach (var member in Quorums.Members.Where(static member => member.Node <= 2))
+        {
+            Promised(member.ToString(), "x", Ballot(1, "1.1"),
+                votes: [In(1, 0, Share(ShareKind.Commit)), In(2, 1), In(3, 2, Share(ShareKind.Commit)), In(5, 3)]);
+        }
+
+        var again = Vote().SelectMany(static round => round.Proposals);
+        Assert.Equal([(1, 0), (2, 1), (3, 2)], again.Select(static vote => ((int)vote.Place.Slot, (int)vote.Decided)));
+        Assert.StartsWith("x 4, x 5", Steps(), StringComparison.Ordinal);
+    }
+
     private static readonly Batch s_command = Block(5, 1, "x,y=1");
 
     /// <summary>Who began the transaction that is left: this replica, before it was started again.</summary>
@@ -223,16 +320,22 @@ public sealed class TransactionTests() : OwnersSpec("retransmit-interval = 50ms,
         Assert.Equal("x", Asked());
     }
 
-    private void Find()
+    private void Find(Share? hold = null)
     {
         Propose("y=1");
         Assert.Equal("y", Asked());
+        Found(new Proposal(Places[1], Batch.NoOp, hold ?? Share(ShareKind.Hold)));
+    }
+
+    /// <summary>Phase 1 finds the vote, and it is decided again.</summary>
+    private void Found(Proposal vote)
+    {
         foreach (var member in Quorums.Members.Where(static member => member.Node <= 2))
         {
-            Promised(member.ToString(), "y", Ballot(1, "1.1"), votes: new Proposal(Places[1], Batch.NoOp, Share(ShareKind.Hold)));
+            Promised(member.ToString(), vote.Place.Object.ToString(), Ballot(1, "1.1"), votes: vote);
         }
 
-        Assert.Equal("y 1 Hold", Steps());
+        Assert.Equal($"{vote.Place.Object} 1 {vote.Share!.Kind}", Steps());
         Advance(20);
     }
 

@@ -1,9 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Paxi.Actors;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -21,7 +18,11 @@ internal sealed partial class Coordinator
 
     private readonly List<Transaction> _toAsk = [];
 
-    private static Place PlaceOf(Reserved reserved, int after) => new(reserved.Object, reserved.Ballot, reserved.Decided + after);
+    /// <summary>Version 0.1.0 knows neither brief holds nor refusals; where the deployment has an id, none of its replicas takes part.</summary>
+    private bool AreAllUpgraded => router.Replica.Epoch.Identity is not null;
+
+    private static Place[] PlacesOf(Transaction transaction, int after) =>
+        [.. transaction.Reserved.Select(reserved => new Place(reserved.Object, reserved.Ballot, reserved.Decided + after))];
 
     private void AskStates(Transaction transaction)
     {
@@ -40,63 +41,61 @@ internal sealed partial class Coordinator
         _toAsk.Clear();
     }
 
+    /// <summary>Of two objects only one is held, and a brief hold would save nothing.</summary>
     private void AskLearner(Transaction transaction) => router.Tell(WPaxosRoles.Learner, transaction.Step == TransactionStep.Reading
-        ? new StatesQuery(transaction.Number, [.. transaction.Reserved.Select(static reserved => PlaceOf(reserved, 0))])
+        ? new StatesQuery(transaction.Number, PlacesOf(transaction, 0), MaxTransactionBytes,
+            Tried: transaction.Objects.Length > 2 && AreAllUpgraded ? transaction.Request!.Value.Batch : null)
         : new TieQuery(transaction.Objects[0], 0));
 
     private void OnStates(StatesKnown known)
     {
-        if (known.States is not { } states || !_transactions.TryGetValue(known.Number, out var transaction) || transaction.Step != TransactionStep.Reading)
+        if (!_transactions.TryGetValue(known.Number, out var transaction) || transaction.Step != TransactionStep.Reading)
         {
-            return;
-        }
-
-        if (states.Sum(static state => (long)state.Length) > MaxTransactionBytes)
-        {
-            Refuse(transaction, "the objects of the transaction are too large together; at most 2 MiB with their sessions");
-            return;
-        }
-
-        var places = Array.ConvertAll(transaction.Reserved, static reserved => PlaceOf(reserved, 1));
-        var share = new Share(ShareKind.Commit, new TransactionId(router.Start, transaction.Number), places, Batch.NoOp, states);
-        var size = share.Size + transaction.Request!.Value.Batch.Payload.Length + (2 * places.Max(static place => place.Object.Length));
-        if (size > LargestShare)
-        {
-            Refuse(transaction, string.Create(CultureInfo.InvariantCulture, $"the transaction is too large with the names and states of its objects: {size} bytes, at most {LargestShare}"));
             return;
         }
 
         Touch(transaction);
-        transaction.Share = share;
-        transaction.Step = TransactionStep.Holding;
+        var (command, places) = (transaction.Request!.Value.Batch, PlacesOf(transaction, 1));
+        var share = new Share(ShareKind.Commit, new TransactionId(router.Start, transaction.Number), places, Batch.NoOp, known.Before ?? []);
+        var names = 2 * places.Max(static place => place.Object.Length);
+        var size = share.Size + command.Payload.Length + names;
+        if (known.Before is not { } before || size > LargestShare)
+        {
+            Refuse(transaction, share, known.Before is null ? "the objects of the transaction are too large together; at most 2 MiB with their sessions"
+                : string.Create(CultureInfo.InvariantCulture,
+                    $"the transaction is too large with the names and states of its objects: {size} bytes, at most {LargestShare}"));
+            return;
+        }
+
+        (transaction.Share, transaction.Step) = (share, TransactionStep.Holding);
         for (var index = 1; index < places.Length; index++)
         {
-            Put(transaction, index, Batch.NoOp, Without(transaction.Share, index, ShareKind.Hold, transaction.Request!.Value.Batch));
+            var brief = known.After?[index] is not { } after ? null
+                : new Share(ShareKind.Hold, share.Id, [share.Home, places[index]], Batch.NoOp, after.Span.SequenceEqual(before[index].Span) ? [] : [after]);
+            var hold = brief?.Size + before[index].Length + names <= LargestShare ? brief! : Without(share, index, ShareKind.Hold, command);
+            transaction.Reserved[index] = transaction.Reserved[index] with { Tie = hold };
+            Put(transaction, index, Batch.NoOp, hold);
         }
     }
 
     /// <summary>The own state need not come along.</summary>
-    private static Share Without(Share share, int own, ShareKind kind, Batch command)
-    {
-        ReadOnlyMemory<byte>[] states = [.. share.States];
-        states[own] = default;
-        return share with { Kind = kind, Command = command, States = states };
-    }
+    private static Share Without(Share share, int own, ShareKind kind, Batch command) =>
+        share with { Kind = kind, Command = command, States = [.. share.States.Select((state, index) => index == own ? default : state)] };
 
-    private void Refuse(Transaction transaction, string reason)
+    /// <summary>In a slot of the home, or not at all: another copy may have taken effect, or would do so when the objects have become smaller.</summary>
+    private void Refuse(Transaction transaction, Share share, string reason)
     {
-        var results = new ResultBlocks(1);
-        for (var reader = new BatchReader(transaction.Request!.Value.Batch); reader.NextBlock();)
+        var command = transaction.Request!.Value.Batch;
+        if (AreAllUpgraded)
         {
-            results.Begin(reader.Session);
-            while (reader.NextCommand())
-            {
-                results.Add(reader.Sequence, CommandStatus.Invalid, Encoding.UTF8.GetBytes(reason));
-            }
+            transaction.Step = TransactionStep.Closing;
+            Put(transaction, 0, command, new Share(ShareKind.Refusal, share.Id, [share.Home], Batch.NoOp, [Encoding.UTF8.GetBytes(reason)]));
         }
-
-        End(transaction);
-        router.Tell(KernelRoles.Gateway, new Executed(0, Ballot.Zero, 0, results.ToBlocks()));
+        else
+        {
+            End(transaction);
+            router.Counts.Dropped.Add(command.Count);
+        }
     }
 
     private void Put(Transaction transaction, int index, Batch batch, Share? share)
@@ -167,19 +166,20 @@ internal sealed partial class Coordinator
     private void Release(Transaction transaction)
     {
         Touch(transaction);
-        var share = transaction.Share!;
         transaction.Step = TransactionStep.Releasing;
-        for (var index = 1; index < transaction.Objects.Count; index++)
+        for (var index = 1; index < transaction.Objects.Length; index++)
         {
-            var tie = transaction.Reserved[index].Tie;
-            if (transaction.Request is { } request)
+            if (transaction.Reserved[index].Tie is { Kind: ShareKind.Hold } hold && hold.Id == transaction.Share!.Id)
             {
-                Put(transaction, index, request.Batch, share.Of(ShareKind.Release));
+                var (batch, kind) = transaction.IsCommitted ? (hold.Command, ShareKind.Release) : (Batch.NoOp, ShareKind.Abandon);
+                Put(transaction, index, batch, hold.Of(kind));
             }
-            else if (tie is { Kind: ShareKind.Hold } && tie.Id == share.Id)
-            {
-                Put(transaction, index, transaction.IsCommitted ? tie.Command : Batch.NoOp, share.Of(transaction.IsCommitted ? ShareKind.Release : ShareKind.Abandon));
-            }
+        }
+
+        if (!transaction.IsCommitted)
+        {
+            // Each brief hold is abandoned by itself, and all look at the home first.
+            GiveBack(transaction, transaction.Objects[0]);
         }
 
         if (transaction.Open.Count == 0)
@@ -206,8 +206,6 @@ internal sealed partial class Coordinator
     private void BringToEnd(Transaction transaction)
     {
         var share = transaction.Share!;
-        var home = transaction.Reserved[0];
-        transaction.IsCommitted = home.Tie is { Kind: ShareKind.Commit } && home.Tie.Id == share.Id;
         for (var index = 1; transaction.IsCommitted && index < share.Places.Count; index++)
         {
             if (transaction.Reserved[index].Decided < share.Places[index].Slot)
@@ -220,7 +218,7 @@ internal sealed partial class Coordinator
         }
 
         Settled++;
-        Fence(transaction, home.Decided);
+        Fence(transaction, transaction.Reserved[0].Decided);
     }
 
     /// <param name="last">The last slot of the home.</param>

@@ -27,16 +27,12 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
     /// <summary>The commands of transactions that were begun here and are not over. Who asks again meanwhile would add one more to those that want the same objects, and get nothing by it.</summary>
     private readonly HashSet<(ulong Session, long Sequence)> _begun = [];
 
-    /// <summary>Transactions that are to be brought to their end, by another replica or by a later try of this one. Whoever meets one of their objects meanwhile need not begin with it.</summary>
-    private readonly HashSet<TransactionId> _settlingLater = [];
-
-    /// <summary>Objects of which the learner is asked whether they are tied still.</summary>
-    private readonly Dictionary<ObjectKey, Retry> _lookedAt = [];
+    /// <summary>Those that pause before another attempt. Of settlements there is at most one for each tied object.</summary>
+    private readonly List<Transaction> _pausing = [];
 
     /// <summary>Who waits for an object that is reserved.</summary>
     private readonly Dictionary<ObjectKey, Queue<long>> _queues = [];
     private long _lastTransaction;
-    private int _retries;
 
     /// <summary>Transactions under way.</summary>
     public int Count => _transactions.Count;
@@ -68,7 +64,7 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
                 OnTied(tied);
                 return true;
             case Retry retry:
-                OnRetry(retry);
+                OnRetry(retry.Transaction);
                 return true;
             default:
                 return false;
@@ -94,28 +90,25 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
         {
             routes.PassOn(owner, request);
         }
-        else if (_transactions.Count >= MaxTransactions || (!router.Neighbours.CanPrepare && Array.Exists(objects, IsOfAnother)))
+        else if (_transactions.Count >= MaxTransactions || !MayGather(objects))
         {
-            // Phase 1 without a quorum would take objects from owners that still commit.
             router.Counts.Dropped.Add(request.Batch.Count);
         }
         else
         {
             owners.Waiting += request.Batch.Count;
+            _begun.Add(CommandOf(request));
             Begin(new Transaction(++_lastTransaction, objects) { Request = request, Failures = failures, Since = since ?? router.Now });
         }
     }
 
-    private bool IsOfAnother(ObjectKey key) => owners.Table[key] is { IsOwned: false } row && !row.Ballot.IsZero && row.Ballot.Owner != router.Self;
+    /// <summary>Phase 1 without a quorum would take objects from owners that still commit.</summary>
+    private bool MayGather(ObjectKey[] objects) => router.Neighbours.CanPrepare
+        || Array.TrueForAll(objects, key => owners.Table[key] is var row && (row.IsOwned || row.Ballot.IsZero || row.Ballot.Owner == router.Self));
 
     private void Begin(Transaction transaction)
     {
         _transactions.Add(transaction.Number, transaction);
-        if (transaction.Request is { } request)
-        {
-            _begun.Add(CommandOf(request));
-        }
-
         Gather(transaction);
     }
 
@@ -133,7 +126,7 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
     private void Gather(Transaction transaction)
     {
         Touch(transaction);
-        var key = transaction.Objects[transaction.Gathered];
+        var key = transaction.Objects[transaction.Reserved.Count];
         if (!_holders.TryAdd(key, transaction))
         {
             ref var queue = ref CollectionsMarshal.GetValueRefOrAddDefault(_queues, key, out _);
@@ -141,18 +134,18 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
             return;
         }
 
-        owners.Claim(key).Tell(new Reserve(transaction.Number, IsFirst: transaction.Gathered == 0), router.Actor);
+        owners.Claim(key).Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
     }
 
     private void OnReserved(Reserved reserved)
     {
         if (!_transactions.TryGetValue(reserved.Number, out var transaction) || transaction.Step != TransactionStep.Gathering
-            || transaction.Objects[transaction.Gathered] != reserved.Object)
+            || transaction.Objects[transaction.Reserved.Count] != reserved.Object)
         {
             return;
         }
 
-        transaction.Reserved[transaction.Gathered] = reserved;
+        transaction.Reserved.Add(reserved);
         if (transaction.Request is not null && reserved.Tie is { } tie)
         {
             // That one first.
@@ -161,8 +154,13 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
             return;
         }
 
-        transaction.Gathered++;
-        if (transaction.Gathered < transaction.Objects.Count)
+        if (reserved.Tie is { Kind: ShareKind.Commit } commit && commit.Id == transaction.Share?.Id)
+        {
+            // The home is let go only when all are released, and a brief hold does not name them.
+            (transaction.Share, transaction.Objects, transaction.IsCommitted) = (commit, commit.Objects(), true);
+        }
+
+        if (transaction.Reserved.Count < transaction.Objects.Length)
         {
             Gather(transaction);
         }
@@ -190,28 +188,27 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
     /// <param name="met">The object that was found tied.</param>
     private void Settle(ObjectKey met, Share share, int failures = 0)
     {
-        if (_settlingLater.Contains(share.Id))
+        if (_transactions.Values.Concat(_pausing.Where(static other => other.Request is null))
+            .Any(other => other.Share?.Id == share.Id && other.Objects.Contains(met)))
         {
             return;
         }
 
-        foreach (var (_, transaction) in _transactions)
-        {
-            if (transaction.Share?.Id == share.Id)
-            {
-                return;
-            }
-        }
-
-        var own = new Transaction(++_lastTransaction, [.. share.Places.Select(static place => place.Object)]) { Share = share, Met = met, Failures = failures, Since = router.Now };
-        if (failures == 0 && _retries < MaxTransactions && routes.Settler(share.Home.Object, share.Home.Ballot) is var settler && settler != router.Self)
+        var objects = share.Objects();
+        var mayGather = MayGather(objects);
+        var own = new Transaction(++_lastTransaction, objects) { Share = share, Met = met, Failures = mayGather ? failures : 0 };
+        if (failures == 0 && routes.Settler(share.Home.Object, share.Home.Ballot) is var settler && settler != router.Self)
         {
             router.Replica.Links.Send(settler, new Handover(router.Self, share.Home.Object, owners.Table[share.Home.Object].Ballot));
             RetryLater(own);
         }
-        else
+        else if (mayGather)
         {
             Begin(own);
+        }
+        else
+        {
+            RetryLater(own);
         }
     }
 
@@ -255,69 +252,67 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
         }
     }
 
-    /// <summary>It is tried again after a while, some times; then the client asks again, and objects that are still tied are told of by the learner.</summary>
+    /// <summary>
+    /// A request is tried again some times, unless its commit may be decided yet; then its client asks again. A settlement is never given up: the
+    /// objects would tell of their ties at once, and it would begin anew without a pause.
+    /// </summary>
     private void Fail(Transaction transaction)
     {
         Failed++;
         End(transaction);
-        var mayRetry = transaction.Failures + 1 < MaxAttempts && router.Now - transaction.Since < router.Options.MaxWait && _retries < MaxTransactions;
-        if (!mayRetry || (transaction.Request is not null && transaction.Step > TransactionStep.Holding))
+        if (transaction.Request is not { } request)
         {
-            // Its commit may be decided yet; that is found out like that of any other.
-            router.Counts.Dropped.Add(transaction.Request?.Batch.Count ?? 0);
-            return;
+            RetryLater(transaction);
         }
-
-        RetryLater(transaction);
+        else if (transaction.Step <= TransactionStep.Holding && transaction.Failures + 1 < MaxAttempts
+            && router.Now - transaction.Since < router.Options.MaxWait && _pausing.Count < MaxTransactions)
+        {
+            _begun.Add(CommandOf(request));
+            RetryLater(transaction);
+        }
+        else
+        {
+            router.Counts.Dropped.Add(request.Batch.Count);
+        }
     }
 
     /// <summary>Whoever has taken the objects needs them for some round trips. Two replicas would take them from each other for ever, if they came back sooner.</summary>
     private void RetryLater(Transaction transaction)
     {
-        _retries++;
-        if (transaction.Request is { } request)
-        {
-            _begun.Add(CommandOf(request));
-        }
-        else
-        {
-            _settlingLater.Add(transaction.Share!.Id);
-        }
-
-        var failures = transaction.Failures + 1;
+        _pausing.Add(transaction);
         var meanwhile = RoundTrips * router.Neighbours.LongestRoundTrip;
-        var longest = (1 << Math.Min(failures, LargestTransactionBackOff)) * (meanwhile > router.Options.HeartbeatInterval ? meanwhile : router.Options.HeartbeatInterval);
-        var retry = new Retry(transaction, failures);
-        router.Timers.StartSingleTimer(retry, retry, meanwhile + TimeSpan.FromTicks(router.Random.NextInt64(TimeSpan.TicksPerMillisecond, longest.Ticks + TimeSpan.TicksPerMillisecond)));
+        var longest = Neighbours.LongestPause(Math.Min(transaction.Failures + 1, LargestTransactionBackOff), router.Options.HeartbeatInterval, meanwhile);
+        var retry = new Retry(transaction);
+        router.Timers.StartSingleTimer(retry, retry, meanwhile + TimeSpan.FromTicks(TimeSpan.TicksPerMillisecond + router.Random.NextInt64(longest.Ticks)));
     }
 
-    private void OnRetry(Retry retry)
+    private void OnRetry(Transaction transaction)
     {
-        _retries--;
-        if (retry.Transaction.Request is { } request)
+        if (transaction.Request is { } request)
         {
+            _pausing.Remove(transaction);
             _begun.Remove(CommandOf(request));
-            RouteTransaction([.. retry.Transaction.Objects], request, retry.Failures, retry.Transaction.Since);
+            RouteTransaction(transaction.Objects, request, transaction.Failures + 1, transaction.Since);
         }
         else
         {
-            _settlingLater.Remove(retry.Transaction.Share!.Id);
-            _lookedAt[retry.Transaction.Met] = retry;
-            router.Tell(WPaxosRoles.Learner, new TieQuery(retry.Transaction.Met, 0));
+            transaction.Step = TransactionStep.Looking;
+            router.Tell(WPaxosRoles.Learner, new TieQuery(transaction.Met, 0));
         }
     }
 
     /// <summary>Somebody else may have settled it meanwhile. The owner actor that has found the tie does not know.</summary>
     private void SettleIfTied(TieKnown known)
     {
-        if (!_lookedAt.Remove(known.Object, out var retry))
+        if (_pausing.Find(other => other.Step == TransactionStep.Looking && other.Met == known.Object) is not { } looking)
         {
             return;
         }
 
-        if (known.Tie is { } tie && tie.Id == retry.Transaction.Share!.Id)
+        _pausing.Remove(looking);
+        if (known.Tie is { } tie && tie.Id == looking.Share!.Id)
         {
-            Settle(known.Object, tie, retry.Failures);
+            Settle(known.Object, tie, looking.Failures + 1);
         }
         else
         {
@@ -336,29 +331,19 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
 
     public void FailOverdue()
     {
-        var now = router.Now;
-        List<Transaction>? overdue = null;
-        foreach (var (_, transaction) in _transactions)
+        foreach (var transaction in _transactions.Values.ToArray())
         {
-            if (transaction.Until < now)
+            if (transaction.Until < router.Now)
             {
-                (overdue ??= []).Add(transaction);
+                Fail(transaction);
             }
             else if (transaction.Step is TransactionStep.Reading or TransactionStep.Executing)
             {
                 AskLearner(transaction);
             }
         }
-
-        foreach (var transaction in overdue ?? [])
-        {
-            if (_transactions.ContainsKey(transaction.Number))
-            {
-                Fail(transaction);
-            }
-        }
     }
 
-    /// <summary>A failed attempt that is to be made again.</summary>
-    private sealed record Retry(Transaction Transaction, int Failures) : INoSerializationVerificationNeeded;
+    /// <summary>The pause after a failed attempt is over.</summary>
+    private sealed record Retry(Transaction Transaction) : INoSerializationVerificationNeeded;
 }

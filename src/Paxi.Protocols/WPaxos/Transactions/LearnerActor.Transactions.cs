@@ -32,11 +32,19 @@ internal sealed partial class LearnerActor
             case ShareKind.Commit:
                 ExecuteApart(proposal, share, proposal.Batch, results);
                 break;
-            case ShareKind.Release when tie is not null:
+            case ShareKind.Release when tie is null:
+                throw new InvalidOperationException($"slot {proposal.Place.Slot} of object {key} releases it, and it is not held");
+            case ShareKind.Release when !tie.IsBrief:
                 ExecuteApart(proposal, tie, tie.Command, results: null);
                 break;
-            case ShareKind.Release:
-                throw new InvalidOperationException($"slot {proposal.Place.Slot} of object {key} releases it, and it is not held");
+            case ShareKind.Release when tie.States is [var after]:
+                _states.ReadObject(key, after);
+                Complete(proposal);
+                break;
+            case ShareKind.Refusal:
+                _states.Refuse(key, proposal.Batch, share.States[0].Span, results);
+                Complete(proposal);
+                break;
             case null:
                 _states.Execute([key], proposal.Batch, results);
                 Complete(proposal);
@@ -62,27 +70,28 @@ internal sealed partial class LearnerActor
     /// </summary>
     private void ExecuteApart(Proposal proposal, Share share, Batch command, ResultBlocks? results)
     {
-        var objects = new ObjectKey[share.Places.Count];
-        var own = new ReadOnlyMemory<byte>[objects.Length];
-        for (var index = 0; index < objects.Length; index++)
-        {
-            objects[index] = share.Places[index].Object;
-            if (objects[index] != proposal.Place.Object)
-            {
-                var writer = new WireWriter();
-                _states.WriteObject(objects[index], writer.Buffer);
-                own[index] = writer.WrittenMemory;
-                _states.ReadObject(objects[index], share.States[index]);
-            }
-        }
-
+        var objects = share.Objects();
+        var own = Array.ConvertAll(objects, key => key == proposal.Place.Object ? default : StateOf(key));
+        Replace(objects, share.States, but: proposal.Place.Object);
         _states.Execute(objects, command, results);
         Complete(proposal);
+        Replace(objects, own, but: proposal.Place.Object);
+    }
+
+    private ReadOnlyMemory<byte> StateOf(ObjectKey key)
+    {
+        var writer = new WireWriter();
+        _states.WriteObject(key, writer.Buffer);
+        return writer.WrittenMemory;
+    }
+
+    private void Replace(ObjectKey[] objects, IReadOnlyList<ReadOnlyMemory<byte>> states, ObjectKey? but = null)
+    {
         for (var index = 0; index < objects.Length; index++)
         {
-            if (objects[index] != proposal.Place.Object)
+            if (objects[index] != but)
             {
-                _states.ReadObject(objects[index], own[index]);
+                _states.ReadObject(objects[index], states[index]);
             }
         }
     }
@@ -170,23 +179,26 @@ internal sealed partial class LearnerActor
         }
     }
 
+    /// <summary>The command is tried: it is executed, and the objects have their states back afterwards.</summary>
     private void OnStatesQuery(StatesQuery query)
     {
-        var states = new List<ReadOnlyMemory<byte>>(query.Places.Count);
-        foreach (var place in query.Places)
+        if (query.Places.Any(place => _table.Executed(place.Object) != place.Slot))
         {
-            if (_table.Executed(place.Object) != place.Slot)
-            {
-                Sender.Tell(new StatesKnown(query.Number, null), Self);
-                return;
-            }
-
-            var writer = new WireWriter();
-            _states.WriteObject(place.Object, writer.Buffer);
-            states.Add(writer.WrittenMemory);
+            return;
         }
 
-        Sender.Tell(new StatesKnown(query.Number, states), Self);
+        ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
+        var room = query.MostBytes;
+        ReadOnlyMemory<byte>[] before = [.. objects.Select(StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
+        ReadOnlyMemory<byte>[]? after = null;
+        if (room >= 0 && query.Tried is { } command)
+        {
+            _states.Execute(objects, command, results: null);
+            after = Array.ConvertAll(objects, StateOf);
+            Replace(objects, before);
+        }
+
+        Sender.Tell(new StatesKnown(query.Number, room >= 0 ? before : null, after), Self);
     }
 
     private sealed class Tie(Share share)

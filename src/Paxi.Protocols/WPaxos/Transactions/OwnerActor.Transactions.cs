@@ -181,7 +181,7 @@ internal sealed partial class OwnerActor
         }
 
         (_putSlot, _putNumber, _share, _tie) = (_slots.Last + 1, put.Number, put.Share, TieState.Unknown);
-        Offer(put.Batch, put.Share, [], isOwn: put.Share is { Kind: ShareKind.Commit });
+        Offer(put.Batch, put.Share, [], isOwn: put.Share is { Kind: ShareKind.Commit or ShareKind.Refusal });
     }
 
     /// <summary>What ends a transaction frees the object only when it is decided: behind it there must be no vote for anything else before.</summary>

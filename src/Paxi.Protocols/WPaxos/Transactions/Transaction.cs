@@ -9,7 +9,7 @@ internal sealed class Transaction(long number, ObjectKey[] objects)
 {
     public long Number => number;
 
-    public IReadOnlyList<ObjectKey> Objects => objects;
+    public ObjectKey[] Objects { get; set; } = objects;
 
     /// <summary>Null when it is to be brought to its end.</summary>
     public OwnedRequest? Request { get; init; }
@@ -31,11 +31,8 @@ internal sealed class Transaction(long number, ObjectKey[] objects)
 
     public TransactionStep Step { get; set; } = TransactionStep.Gathering;
 
-    /// <summary>How many of the objects are reserved, from the first on.</summary>
-    public int Gathered { get; set; }
-
-    /// <summary>What is known of each reserved object.</summary>
-    public Reserved[] Reserved { get; } = new Reserved[objects.Length];
+    /// <summary>What is known of the objects that are reserved, from the first on; with the holds that were put since.</summary>
+    public List<Reserved> Reserved { get; } = [];
 
     /// <summary>Whether it has happened.</summary>
     public bool IsCommitted { get; set; }
@@ -64,6 +61,9 @@ internal enum TransactionStep : byte
 
     Releasing,
 
-    /// <summary>The home gets a slot after the commit, so that it is free.</summary>
+    /// <summary>The home gets its last slot: one after the commit, so that it is free, or the refusal.</summary>
     Closing,
+
+    /// <summary>After a pause the learner is asked whether there is still something to settle.</summary>
+    Looking,
 }

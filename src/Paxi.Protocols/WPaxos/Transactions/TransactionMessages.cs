@@ -39,8 +39,10 @@ internal sealed record TieQuery(ObjectKey Object, long Slot) : INoSerializationV
 /// <param name="Tie">The hold or commit that is in that slot, or null.</param>
 internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie) : INoSerializationVerificationNeeded;
 
-/// <summary>Router → learner: the states of the objects after these slots, for a transaction. Answered at once with <see cref="StatesKnown"/>.</summary>
-internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
+/// <summary>Router → learner: the states of the objects after these slots, for a transaction. Not answered while some object is not at that slot.</summary>
+internal sealed record StatesQuery(long Number, IReadOnlyList<Place> Places, int MostBytes, Batch? Tried) : INoSerializationVerificationNeeded;
 
-/// <param name="States">In the order of the places; null when some object is not at that slot.</param>
-internal sealed record StatesKnown(long Number, IReadOnlyList<ReadOnlyMemory<byte>>? States) : INoSerializationVerificationNeeded;
+/// <param name="Before">In the order of the places; null when they have more bytes together than were asked for.</param>
+/// <param name="After">What the command that was to be tried makes of them.</param>
+internal sealed record StatesKnown(long Number, IReadOnlyList<ReadOnlyMemory<byte>>? Before, IReadOnlyList<ReadOnlyMemory<byte>>? After)
+    : INoSerializationVerificationNeeded;

@@ -1,0 +1,105 @@
+using System.Buffers;
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos;
+using Paxi.TestKit.Simulation;
+using static Paxi.Protocols.Tests.Planted.CheckNames;
+
+namespace Paxi.Protocols.Tests.Planted;
+
+/// <summary>What is wrong with the refusals and the brief holds of WPaxos's transactions.</summary>
+internal static class TransactionBugs
+{
+    /// <summary>No bug: the learner finds the objects too large for one attempt of four, as if they grew and shrank between the copies of a command.</summary>
+    public static PlantedBug Refusals { get; } = InLearner("refusals", "", "", static (right, context) => Props.Create(() => new Cramped(right, context)));
+
+    public static ImmutableArray<PlantedBug> All { get; } =
+    [
+        InLearner("refusal outside the session", "a transaction whose objects are too large, here one of four, fails whatever became of its other copies",
+            "version 0.1.0", static (right, context) => Props.Create(() => new Cramped(right, WithoutSessions(context)))) with
+        {
+            Checks = [Failed],
+        },
+        InLearner("home freed before all are released", "who settles a committed transaction releases its first held object only",
+            "a coordinator that forgets a transaction before all have its outcome (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)",
+            static (right, context) => Props.Create(() => new ShortSighted(right, context))),
+        InLearner("hold with the state from before", "a brief hold does not have what the transaction makes of its object",
+            "a redo record that is taken before the update", static (right, context) => Props.Create(() => new Untried(right, context))),
+    ];
+
+    private static PlantedBug InLearner(string name, string what, string origin, Plant plant) => new(name, what, origin)
+    {
+        Checks = [Acknowledged, Monotonic, Linearizability, ExactlyOnce, StatesEqual, Liveness],
+        Protocol = WPaxosProtocol.WPaxos,
+        Options = Runs.Busy,
+        Seeds = 300,
+        Plans = new PlanChange("seeds with many transactions", static plan => plan.Focus == RunFocus.Transactions ? plan : null),
+        Plants = ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Learner, plant),
+    };
+
+    private static ReplicaContext WithoutSessions(ReplicaContext context) =>
+        context with { ObjectStates = (machine, limits) => new HastyStates(context.ObjectStates(machine, limits)) };
+
+    private sealed class Cramped(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    {
+        private readonly Random _random = context.Random("cramped");
+
+        protected override void OnReceive(object message) =>
+            Pass(message is StatesQuery query && _random.Next(4) == 0 ? query with { MostBytes = 0 } : message);
+    }
+
+    private sealed class HastyStates(ObjectStates right) : ObjectStates
+    {
+        public override void Refuse(ObjectKey key, Batch batch, ReadOnlySpan<byte> reason, ResultBlocks? results)
+        {
+            for (var reader = new BatchReader(batch); reader.NextBlock() && reader.NextCommand();)
+            {
+                results?.Begin(reader.Session);
+                results?.Add(reader.Sequence, CommandStatus.Invalid, reason);
+            }
+        }
+
+        public override void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results) => right.Execute(objects, batch, results);
+
+        public override IReadOnlyList<ResultBlock> Read(Batch batch) => right.Read(batch);
+
+        public override void WriteObject(ObjectKey key, IBufferWriter<byte> state) => right.WriteObject(key, state);
+
+        public override void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state) => right.ReadObject(key, state);
+    }
+
+    /// <summary>Tells of a commit as if it had two objects.</summary>
+    private sealed class ShortSighted(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    {
+        private readonly Dictionary<ObjectKey, IActorRef> _owners = [];
+
+        protected override void OnReceive(object message)
+        {
+            switch (message)
+            {
+                case TieQuery { Slot: > 0 } query:
+                    _owners[query.Object] = Sender;
+                    Role.Tell(query, Self);
+                    break;
+                case TieKnown known:
+                    _owners[known.Object].Tell(known.Tie is { Kind: ShareKind.Commit } commit
+                        ? known with { Tie = commit with { Places = [.. commit.Places.Take(2)] } }
+                        : known);
+                    break;
+                default:
+                    Pass(message);
+                    break;
+            }
+        }
+    }
+
+    /// <summary>Tries nothing in place of the command.</summary>
+    private sealed class Untried(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    {
+        protected override void OnReceive(object message) =>
+            Pass(message is StatesQuery { Tried: not null } query ? query with { Tried = Batch.NoOp } : message);
+    }
+}
