@@ -53,6 +53,7 @@ public static class NodeHost
         var clock = Stopwatch.StartNew();
         var first = arrival?.Epoch;
         RestSecurity.Check(deployment.Settings, replicas);
+        deployment.Settings.Tls?.Unusable += line => output.Error($"warning: {line}");
         var stores = NodeStores.Open(deployment, replicas);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting();
