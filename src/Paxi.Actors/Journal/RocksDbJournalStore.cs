@@ -20,6 +20,7 @@ public sealed class RocksDbJournalStore : IJournalStore
     private readonly RocksDb _database;
     private readonly WriteOptions _synced = new WriteOptions().SetSync(true);
     private readonly JournalWriter _writer;
+    private readonly BlobCollection _blobs;
     private readonly List<Iterator> _readers = [];
     private readonly KeyValuePair<string, object?> _tag;
     private ulong _commits;
@@ -48,6 +49,7 @@ public sealed class RocksDbJournalStore : IJournalStore
             throw;
         }
 
+        _blobs = new BlobCollection(_database);
         _writer = new JournalWriter($"journal {identity.Replica}", Write, SyncMark);
     }
 
@@ -187,6 +189,7 @@ public sealed class RocksDbJournalStore : IJournalStore
             _commits++;
             _records += (ulong)records;
             _mark.Write(_commits, _records);
+            _blobs.Count(bytes);
         }
         catch (Exception cause) when (cause is RocksDbSharpException or IOException)
         {

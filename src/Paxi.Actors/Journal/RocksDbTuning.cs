@@ -17,6 +17,12 @@ internal static class RocksDbTuning
     private const ulong SmallestBlob = 4 * 1024;
     private const ulong BlobFileSize = 16 * Mebibyte;
 
+    /// <summary>
+    /// With so many tables that wait for a compaction, writes are slowed; with twice as many, stopped. RocksDB's 20 are for
+    /// the sake of reads, and are reached during one compaction that moves a gigabyte.
+    /// </summary>
+    private const int WaitingTables = 128;
+
     /// <summary>The part of the blob files whose values compactions move: the oldest ones.</summary>
     private const double OldBlobs = 0.25;
 
@@ -42,6 +48,8 @@ internal static class RocksDbTuning
             .SetAllowConcurrentMemtableWrite(false)
             .SetMaxBackgroundFlushes(1)
             .SetMaxBackgroundCompactions(1)
+            .SetLevel0SlowdownWritesTrigger(WaitingTables)
+            .SetLevel0StopWritesTrigger(2 * WaitingTables)
             .SetMaxOpenFiles(OpenFiles)
             .SetMaxFileOpeningThreads(1)
             .SetCompression(Compression.No)
@@ -56,7 +64,8 @@ internal static class RocksDbTuning
         Native.Instance.rocksdb_options_set_min_blob_size(options.Handle, SmallestBlob);
         Native.Instance.rocksdb_options_set_blob_file_size(options.Handle, BlobFileSize);
 
-        // A file goes when none of its values is there any more. One that stays among votes that go would keep the room of all of them, so what is left in the oldest files is moved.
+        // A file goes when none of its values is there any more. One that stays among votes that go would keep the room of all of them, so what is left in the oldest files is moved
+        // (BlobCollection says when).
         Native.Instance.rocksdb_options_set_enable_blob_gc(options.Handle, 1);
         Native.Instance.rocksdb_options_set_blob_gc_age_cutoff(options.Handle, OldBlobs);
         Native.Instance.rocksdb_options_set_blob_gc_force_threshold(options.Handle, MostBlobGarbage);
