@@ -11,7 +11,7 @@ const TESTS = join(SPEC, '../tests/Paxi.Protocols.Tests/bin/Release/net10.0/Paxi
 /** These seeds draw majorities and flexible quorums; rows, fz = 0 and fz = 1. */
 const RUNS = [
   { algorithm: 'paxos', zones: 1, nodes: 5, first: 1, last: 3 },
-  { algorithm: 'wpaxos', zones: 3, nodes: 3, first: 21, last: 24 },
+  { algorithm: 'wpaxos', zones: 3, nodes: '3,3,3', first: 21, last: 24 },
 ]
 
 /** What StepExportTests writes, and the action that must be refused. */

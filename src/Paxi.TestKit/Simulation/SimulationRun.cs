@@ -75,7 +75,7 @@ public sealed partial class SimulationRun : IDisposable
             Trace = options.Trace,
             StateMachine = options.StateMachine,
             Invariant = options.Invariant,
-            MoreChecks = steps is null ? null : () => [steps],
+            MoreChecks = () => new Check?[] { steps, options.StateMachine is null ? new TransactionBytesCheck() : null }.OfType<Check>(),
         });
         steps?.Describe(_cluster, options, _workload);
         _injector = new FaultInjector(_cluster, _plan.Conditions);

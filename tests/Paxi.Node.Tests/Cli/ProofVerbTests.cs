@@ -28,6 +28,20 @@ public sealed class ProofVerbTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task ZonesMayDifferAndSettingsBeGiven()
+    {
+        var ran = await RunAsync("simulate --algorithm wpaxos --nodes 3,1,2 --ops 20 --clients 2 --faults none --set grid.fz=1");
+        Assert.Equal((0, ""), (ran.Status, ran.Error));
+        Assert.Matches("^wpaxos, zones of 3, 1, 2 replicas, .*, grid.fz=1\n", ran.Out);
+    }
+
+    [Theory]
+    [InlineData("3,0", "--nodes must be a whole number, 1 to 9, or one for each of up to 9 zones, as in 3,1,2; got '3,0'")]
+    [InlineData("3,1", "--nodes 3,1 are 2 zones, and --zones is 3; leave --zones out")]
+    public async Task WrongZonesAreNamed(string nodes, string message) => Assert.Contains(
+        message, await ErrorOfAsync("simulate", "--algorithm", "wpaxos", "--zones", "3", "--nodes", nodes), StringComparison.Ordinal);
+
+    [Fact]
     public async Task UnknownFaultsAreNamed()
     {
         var error = await ErrorOfAsync("simulate", "--algorithm", "paxos", "--faults", "earthquake");

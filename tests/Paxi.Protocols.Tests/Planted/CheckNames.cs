@@ -24,5 +24,7 @@ internal static class CheckNames
     public const string Monotonic = "monotonic reads";
     public const string Linearizability = SimulationRun.Linearizable;
     public const string Liveness = SimulationRun.Liveness;
+    public const string VotesBounded = SimulationRun.VotesBounded;
+    public const string TransactionBytes = "bytes of a transaction";
     public const string RolesFail = SimulationRun.RolesFail;
 }

@@ -98,5 +98,7 @@ internal static class Runs
 
     /// <summary>As on the command line.</summary>
     public static string Show(RunOptions options) => FormattableString.Invariant(
-        $"--zones {options.Zones} --nodes {options.Nodes} --ops {options.Operations} --clients {options.Clients} --faults {options.Faults}");
+        $"--zones {options.Zones} --nodes {ShowNodes(options)} --ops {options.Operations} --clients {options.Clients} --faults {options.Faults}");
+
+    private static string ShowNodes(RunOptions options) => string.Join(',', options.ZoneSizes.IsEmpty ? [options.Nodes] : options.ZoneSizes);
 }

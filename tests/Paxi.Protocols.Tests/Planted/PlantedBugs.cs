@@ -7,7 +7,8 @@ internal static class PlantedBugs
 {
     public static ImmutableArray<PlantedBug> All { get; } =
     [
-        .. AcceptorBugs.All, .. LeaderBugs.All, .. LearnerBugs.All, .. StateBugs.All, .. ReaderBugs.All, .. WPaxosBugs.All, .. EpochBugs.All,
+        .. AcceptorBugs.All, .. LeaderBugs.All, .. LearnerBugs.All, .. StateBugs.All, .. ReaderBugs.All, .. WPaxosBugs.All,
+        .. WPaxosEdgeBugs.All, .. EpochBugs.All,
         .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
         .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All,
     ];

@@ -2,12 +2,14 @@ using System.Collections.Immutable;
 using System.Numerics;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 
 namespace Paxi.Protocols.Tests.Planted;
@@ -15,6 +17,9 @@ namespace Paxi.Protocols.Tests.Planted;
 /// <summary>What is wrong with stealing, with the grid, and with transactions.</summary>
 internal static class WPaxosBugs
 {
+    internal static readonly PlanChange ManyTransactions =
+        new("seeds with many transactions", static plan => plan.Focus == RunFocus.Transactions ? plan : null);
+
     public static ImmutableArray<PlantedBug> All { get; } =
     [
         OfNine("thief that skips what was accepted", "who takes an object over proposes its own commands in slots that acceptors have reported votes for",
@@ -27,7 +32,7 @@ internal static class WPaxosBugs
         {
             Seeds = 300,
             Quorums = PrintedGrid,
-            Plans = new PlanChange("one zone may fail", static plan => plan with { Settings = $"{plan.Settings}grid.fz = 1\ngrid.rows = off\n" }),
+            Plans = new PlanChange("one zone may fail", static plan => plan with { Settings = $"{plan.Settings}grid.fz = 1\ngrid.fn = -1\ngrid.rows = off\n" }),
         },
         OfNine("stealing without the ballot check", "an acceptor promises, and votes, whatever ballot it has promised before",
             "Paxos Made Simple, section 2.2, P1a, for each object; Paxi's EPaxos ignores ballots altogether") with
@@ -52,6 +57,7 @@ internal static class WPaxosBugs
         {
             Checks = [Acknowledged, Monotonic, Linearizability, ExactlyOnce, StatesEqual],
             Seeds = 300,
+            Plans = ManyTransactions,
             Plants = Learner((right, context) => Props.Create(() => new HalfHearted(right, context))),
         },
     ];
@@ -60,14 +66,16 @@ internal static class WPaxosBugs
     {
         Checks = LostCommand,
         Protocol = WPaxosProtocol.WPaxos,
-        Options = Runs.Nine,
+
+        // Zones of one size, which the specification has, and the quorums of the paper.
+        Options = Runs.Nine with { ZoneSizes = [3, 3, 3] },
     };
 
-    private static ImmutableDictionary<string, Plant> Owners(Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Owners, plant);
+    internal static ImmutableDictionary<string, Plant> Owners(Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Owners, plant);
 
-    private static ImmutableDictionary<string, Plant> Acceptor(Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Acceptor, plant);
+    internal static ImmutableDictionary<string, Plant> Acceptor(Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Acceptor, plant);
 
-    private static ImmutableDictionary<string, Plant> Learner(Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Learner, plant);
+    internal static ImmutableDictionary<string, Plant> Learner(Plant plant) => ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Learner, plant);
 
     /// <summary>
     /// Of l = 3 replicas in each of Z zones, with fz = 1 and fn = 1: phase 1 takes (Z - fz) (fn + 1) votes of which no zone gives more than fn + 1, phase 2 takes (fz + 1) (l - fn) of which
@@ -226,13 +234,36 @@ internal static class WPaxosBugs
         }
     }
 
-    /// <summary>A release is taken for the end of a transaction that was not committed.</summary>
+    /// <summary>A release is taken for the end of a transaction that was not committed. It is reported as what it was: its effect must tell.</summary>
     private sealed class HalfHearted(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
     {
+        private readonly Dictionary<(string Log, long Slot), SlotShare?> _releases = [];
+
+        protected override ReplicaContext Change(ReplicaContext context) => context with { Observer = new AsDecided(context.Observer, _releases) };
+
         protected override void OnReceive(object message) => Pass(message is ExecuteDecided learn ? learn with { Proposals = [.. learn.Proposals.Select(Forget)] } : message);
 
-        private static Proposal Forget(Proposal proposal) => proposal.Share is { Kind: ShareKind.Release } share
-            ? proposal with { Share = share.Of(ShareKind.Abandon) }
-            : proposal;
+        private Proposal Forget(Proposal proposal)
+        {
+            if (proposal.Share is not { Kind: ShareKind.Release } share)
+            {
+                return proposal;
+            }
+
+            _releases[(Replica.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot)] = proposal.Observed;
+            return proposal with { Share = share.Of(ShareKind.Abandon) };
+        }
+    }
+
+    private sealed class AsDecided(IReplicaObserver observer, Dictionary<(string Log, long Slot), SlotShare?> shares)
+        : ObserverTap(observer), IReplicaObserver
+    {
+        private readonly IReplicaObserver _right = observer;
+
+        public void Decided(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share) =>
+            _right.Decided(replica, log, slot, batch, shares.GetValueOrDefault((log, slot), share));
+
+        public void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share) =>
+            _right.Executed(replica, log, slot, batch, shares.GetValueOrDefault((log, slot), share));
     }
 }

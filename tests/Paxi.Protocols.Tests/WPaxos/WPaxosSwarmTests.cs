@@ -7,6 +7,8 @@ namespace Paxi.Protocols.Tests.WPaxos;
 /// <summary>Random faults, settings (with them fz, rows and the policies) and workloads in grids of zones. More seeds: <c>paxi simulate</c>.</summary>
 public sealed class WPaxosSwarmTests
 {
+    private static readonly RunOptions s_small = new() { Zones = 1, Operations = 150, Clients = 6 };
+
     [Theory]
     [InlineData("wpaxos", 1, 12)]
     [InlineData("m2paxos", 1, 6)]
@@ -19,14 +21,67 @@ public sealed class WPaxosSwarmTests
         }
     }
 
+    [Theory]
+    [InlineData("wpaxos", "1")]
+    [InlineData("wpaxos", "3")]
+    [InlineData("wpaxos", "2,2")]
+    [InlineData("wpaxos", "1,1,1,1,1")]
+    [InlineData("wpaxos", "3,3,3,3,3")]
+    [InlineData("wpaxos", "3,1,2")]
+    [InlineData("m2paxos", "3,1,2")]
+    [InlineData("kpaxos", "3,1,2")]
+    public void Survives_transactions_in_every_shape(string algorithm, string zones)
+    {
+        var options = s_small with { ZoneSizes = [.. zones.Split(',').Select(static size => int.Parse(size, null))] };
+        var report = Run(algorithm, Seeds(algorithm, options, static plan => plan.Focus == RunFocus.Transactions).First());
+        Assert.InRange(report.Coverage["commits of transactions"], 1, long.MaxValue);
+    }
+
+    [Fact]
+    public void Who_does_a_transaction_dies_between_any_two_of_its_steps()
+    {
+        var coverage = new Coverage();
+        foreach (var options in Seeds("wpaxos", s_small with { Operations = 450 }, static plan => plan.Focus == RunFocus.Transactions).Take(5))
+        {
+            coverage.Add(Run("wpaxos", options).Coverage);
+        }
+
+        Assert.All(["crash when held", "crash when committed", "crash when released", "abandons"], name => Assert.True(coverage[name] > 0, name));
+    }
+
+    [Theory]
+    [InlineData(RunFocus.Restarts, "restarts in turn")]
+    [InlineData(RunFocus.LargeValues, "large values")]
+    public void Survives_much_of_one_thing(RunFocus focus, string counted) =>
+        Assert.InRange(Run("wpaxos", Seeds("wpaxos", s_small, plan => plan.Focus == focus).First()).Coverage[counted], 3, long.MaxValue);
+
+    [Theory]
+    [InlineData(LastingKind.Down, 1, "to the end: down")]
+    [InlineData(LastingKind.Disk, 1, "to the end: disk")]
+    [InlineData(LastingKind.Deaf, 0, "to the end: deaf")]
+    [InlineData(LastingKind.Mute, 0, "to the end: mute")]
+    [InlineData(LastingKind.Link, 0, "to the end: link")]
+    [InlineData(LastingKind.Zone, 0, "objects that outlived a zone")]
+    public void Serves_while_something_stays_broken(LastingKind kind, int zoneFaults, string counted)
+    {
+        var options = s_small with { ZoneSizes = [3, 3, 3], Settings = $"grid.fz = {zoneFaults}, grid.fn = 1" };
+        var seeds = Seeds("wpaxos", options, plan => plan.Lasting?.Kind == kind && (plan.Lasting.MeetsLeader || kind == LastingKind.Zone));
+        Assert.Contains(seeds.Take(4), seed => Run("wpaxos", seed).Coverage[counted] > 0);
+    }
+
     /// <summary>Nine replicas that all steal one key at once, one command a slot, and clients that ask again every 60 ms: they did phase 1 for ever.</summary>
     [Fact]
     public void Rivals_for_one_key_get_things_done() =>
         Run("wpaxos", new RunOptions { Seed = 151, Zones = 3, Nodes = 3, Operations = 1000, Clients = 16 });
 
-    private static void Run(string algorithm, RunOptions options)
+    /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
+    private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)
+        .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.DrawPlan(ProtocolList.Find(algorithm), run)));
+
+    private static RunReport Run(string algorithm, RunOptions options)
     {
         var report = SimulationRun.Run(ProtocolList.Find(algorithm), options);
         Assert.True(report.Violation is null, $"{algorithm}, seed {options.Seed}: {report.Violation}");
+        return report;
     }
 }

@@ -28,7 +28,7 @@ public sealed class FaultDrawTests
         var events = plans.SelectMany(plan => plan.Events).ToArray();
         Assert.Equal(15, events.Select(fault => fault.GetType()).Distinct().Count());
         var moments = events.OfType<CrashEvent>().Select(crash => crash.After).Distinct();
-        Assert.Equal(Enum.GetValues<Moment>().Length, moments.Count());
+        Assert.Equal(Enum.GetValues<Moment>().Count(static moment => moment < Moment.Held), moments.Count());
         Assert.Contains(events, fault => fault is CrashEvent { Target.Replica: null });
         Assert.Contains(events, fault => fault is PartitionEvent { Direction: CutDirection.In });
         Assert.Contains(events, fault => fault is LeaderPartitionEvent { Direction: CutDirection.Out });
@@ -103,7 +103,7 @@ public sealed class FaultDrawTests
             }
         }
 
-        Assert.Equal(Enum.GetValues<LastingKind>().Length, kinds.Count);
+        Assert.Equal(Enum.GetValues<LastingKind>().Count(static kind => kind <= LastingKind.Link), kinds.Count);
     }
 
     /// <summary>In about half of the runs in which the members change: some are out of reach for longer than the voters' patience.</summary>

@@ -67,6 +67,23 @@ public sealed class SimulateCommandTests
         Assert.Equal(1, error.Count(letter => letter == '\n'));
     }
 
+    [Fact]
+    public void The_command_that_repeats_a_seed_has_its_zones_and_settings() => Assert.Equal(
+        "paxi simulate --algorithm primary-copy --zones 3 --nodes 3,1,2 --seed 4 --ops 200 --clients 6 --faults swarm --set 'grid.fz = 1'",
+        (Small with { ZoneSizes = [3, 1, 2], Settings = "grid.fz = 1" }).Reproduce(4));
+
+    [Theory]
+    [InlineData("grid.fz = 1", "--set: fz = 1 must be from 0 to 0")]
+    [InlineData("grid.fx = 1", "--set: paxi.grid.fx is no known key")]
+    [InlineData("grid.fz = ${nothing}", "--set must be HOCON")]
+    public void Wrong_settings_end_with_2_and_one_line(string settings, string message)
+    {
+        var (status, output, error) = Run(Small with { Algorithm = "wpaxos", Settings = settings });
+        Assert.Equal((SimulateCommand.BadUsage, ""), (status, output));
+        Assert.StartsWith(message, error, StringComparison.Ordinal);
+        Assert.Equal(1, error.Count(letter => letter == '\n'));
+    }
+
     [Theory]
     [InlineData("7", 7, 7)]
     [InlineData("1..1000", 1, 1000)]

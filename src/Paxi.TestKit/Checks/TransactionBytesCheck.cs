@@ -1,0 +1,41 @@
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.TestKit.Checks;
+
+/// <summary>
+/// A transaction costs what its objects hold, and not that times their number: the slots of one that is committed have a few
+/// times the bytes of its largest, and a little for each. For state machines whose commands add to a state no more than they carry.
+/// </summary>
+public sealed class TransactionBytesCheck : Check
+{
+    /// <summary>The states before, the states after, and the command twice.</summary>
+    private const int Copies = 4;
+
+    /// <summary>For the names of objects and places.</summary>
+    private const int BytesPerSlot = 256;
+
+    private readonly HashSet<(string Log, long Slot)> _counted = [];
+    private readonly Dictionary<UInt128, (int Slots, long Bytes, int Largest, bool IsCommitted)> _attempts = [];
+
+    public override string Name => "bytes of a transaction";
+
+    public override string Source => "docs/wpaxos.md, Transactions";
+
+    public override void DecidedShare(ReplicaId replica, string log, long slot, SlotShare share)
+    {
+        if (!_counted.Add((log, slot)))
+        {
+            return;
+        }
+
+        var (slots, bytes, largest, isCommitted) = _attempts.GetValueOrDefault(share.Attempt);
+        (slots, bytes, largest) = (slots + 1, bytes + share.Bytes, Math.Max(largest, share.Bytes));
+        isCommitted |= share.Kind == SlotShareKind.Commit;
+        _attempts[share.Attempt] = (slots, bytes, largest, isCommitted);
+        if (isCommitted && bytes > ((long)Copies * largest) + (slots * BytesPerSlot))
+        {
+            Violate($"with slot {slot}{In(log)} a transaction has {bytes} bytes in {slots} slots, and the largest of them has {largest}");
+        }
+    }
+}
