@@ -8,9 +8,11 @@ namespace Banking;
 
 /// <summary>
 /// Accounts, each of which begins with <see cref="Opening"/>. Commands are text: <c>balance ann</c> and
-/// <c>transfer ann bob 30</c>; both answer with the balance of the first account.
+/// <c>transfer ann bob 30</c>, and from version 2 on <c>sweep ann bob</c>, which transfers all. Each answers with the balance
+/// of the first account. The accounts are the objects.
 /// </summary>
-public sealed class Bank : IObjectStateMachine
+/// <param name="version">A real program has one. This one can play its earlier release, for the simulator to upgrade.</param>
+public sealed class Bank(int version = 2) : IObjectStateMachine, IVersionedStateMachine
 {
     public const long Opening = 100;
 
@@ -20,11 +22,16 @@ public sealed class Bank : IObjectStateMachine
     /// <summary>What has been made or lost, over all accounts.</summary>
     public long Surplus => _accounts.Values.Sum(balance => balance - Opening);
 
+    public int Version => version;
+
+    public int VersionOf(ReadOnlySpan<byte> command) => Parse(command).Since;
+
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        var (account, to, amount) = Parse(command);
+        var (_, account, to, asked) = Parse(command);
         if (to is not null)
         {
+            var amount = asked ?? Balance(account);
             if (Balance(account) < amount)
             {
                 throw new InvalidCommandException($"{account} has only {Balance(account)}");
@@ -66,7 +73,7 @@ public sealed class Bank : IObjectStateMachine
 
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects)
     {
-        var (account, to, _) = Parse(command);
+        var (_, account, to, _) = Parse(command);
         foreach (var key in new SortedSet<ObjectKey> { new(account), new(to ?? account) })
         {
             objects.Add(key);
@@ -97,12 +104,13 @@ public sealed class Bank : IObjectStateMachine
 
     private long Balance(string account) => _accounts.GetValueOrDefault(account, Opening);
 
-    private static (string Account, string? To, long Amount) Parse(ReadOnlySpan<byte> command) =>
+    private (int Since, string Account, string? To, long? Amount) Parse(ReadOnlySpan<byte> command) =>
         Encoding.UTF8.GetString(command).Split(' ') switch
         {
-            ["balance", [_, ..] account] => (account, null, 0),
+            ["balance", [_, ..] account] => (1, account, null, null),
             ["transfer", [_, ..] from, [_, ..] to, var text] when uint.TryParse(text, NumberStyles.None, null, out var amount) =>
-                (from, to, amount),
-            _ => throw new InvalidCommandException("a command is 'balance ACCOUNT' or 'transfer FROM TO AMOUNT'"),
+                (1, from, to, amount),
+            ["sweep", [_, ..] from, [_, ..] to] when Version >= 2 => (2, from, to, null),
+            _ => throw new InvalidCommandException("the bank has no such command"),
         };
 }

@@ -20,9 +20,13 @@ for (var seed = 1UL; seed <= 6; seed++)
         Nodes = 1,
         Operations = 200,
         StateMachine = () => new Bank(),
-        Commands = random => Encoding.UTF8.GetBytes(random.Next(3) == 0
-            ? $"balance {accounts[random.Next(3)]}"
-            : $"transfer {accounts[random.Next(3)]} {accounts[random.Next(3)]} {random.Next(1, 80)}"),
+        UpgradeFrom = () => new Bank(version: 1),
+        Commands = random => Encoding.UTF8.GetBytes(random.Next(4) switch
+        {
+            0 => $"balance {accounts[random.Next(3)]}",
+            1 => $"sweep {accounts[random.Next(3)]} {accounts[random.Next(3)]}",
+            _ => $"transfer {accounts[random.Next(3)]} {accounts[random.Next(3)]} {random.Next(1, 80)}",
+        }),
         Invariant = state => ((Bank)state).Surplus == 0 ? null : "money was made or lost",
     });
     Console.WriteLine($"seed {seed}: {(report.Passed ? "passed" : report.Violation?.ToString() ?? report.Undecided)}");

@@ -29,6 +29,10 @@ internal static class Replies
             case CommandStatus.Invalid:
                 // The table refuses a number that is too far above the lowest one; another copy, with a higher lowest one, may have passed.
                 return Unknown($"one copy was invalid: {Encoding.UTF8.GetString(body.Span)}");
+            case CommandStatus.Refused when command.IsRead || command.Copies == 1:
+                return Failed($"refused: {Encoding.UTF8.GetString(body.Span)}");
+            case CommandStatus.Refused:
+                return Unknown($"one copy was refused, and another may take effect: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.AlreadyAnswered:
                 return Unknown("an earlier copy may have taken effect; the session keeps no result");
             case CommandStatus.ResultDropped:

@@ -36,4 +36,10 @@ public enum CommandStatus : byte
     /// Had no effect yet. The client sends it again, under the same sequence number, with the result in front of it (<see cref="Continuation"/>); what is chosen there holds for every further copy.
     /// </summary>
     Continue = 6,
+
+    /// <summary>
+    /// This copy was kept out of the log, and has no effect; the result is the reason, UTF-8. No session knows of that, so
+    /// another copy may take effect: only a write that was sent once has failed for certain.
+    /// </summary>
+    Refused = 7,
 }

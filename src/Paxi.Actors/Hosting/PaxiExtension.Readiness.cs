@@ -14,9 +14,7 @@ public sealed partial class PaxiExtension
     /// Else one line that says what is missing. Takes 3 s at most.
     /// </summary>
     public async Task<string?> WhyNotReadyAsync(CancellationToken cancellation = default) =>
-        await StatusAsync(cancellation).ConfigureAwait(false) is { } status ? status.WhyNotReady(_needsLeader)
-        : Replica is null ? "this actor system has started no replica"
-        : "the replica does not answer; it may be reading its journal";
+        WhyNotReady(await StatusAsync(cancellation).ConfigureAwait(false));
 
     /// <summary>
     /// Ends when the replica is ready. That needs other replicas, so wait for it after the host has started, not in its
@@ -48,7 +46,11 @@ public sealed partial class PaxiExtension
         }
     }
 
-    private async Task<ReplicaStatus?> StatusAsync(CancellationToken cancellation)
+    internal string? WhyNotReady(ReplicaStatus? status) => status is not null ? status.WhyNotReady(_needsLeader)
+        : Replica is null ? "this actor system has started no replica"
+        : "the replica does not answer; it may be reading its journal";
+
+    internal async Task<ReplicaStatus?> StatusAsync(CancellationToken cancellation)
     {
         try
         {

@@ -157,6 +157,7 @@ public sealed partial class PaxiExtension : IExtension
             Transport = _transport.Value,
             Registry = WireRegistry.Of(options.Protocol),
             StateMachine = machine,
+            OwnMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });
     }

@@ -3,6 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
 
@@ -29,7 +31,10 @@ public static class PaxiHealthChecks
             name, services => new DeploymentCheck(services.GetRequiredService<IPaxiClient>(), read), null, tags));
     }
 
-    /// <summary>Healthy while the replica of this process is ready, as <see cref="PaxiExtension.WhyNotReadyAsync"/> says.</summary>
+    /// <summary>
+    /// Healthy while the replica of this process is ready, as <see cref="PaxiExtension.WhyNotReadyAsync"/> says. Where its
+    /// state machine differs from that of another voter it is degraded, and fails where it differs from most of them.
+    /// </summary>
     /// <param name="checks">From <c>AddHealthChecks</c>.</param>
     /// <param name="name">Of the check.</param>
     /// <param name="tags">For choosing among checks.</param>
@@ -57,7 +62,19 @@ public static class PaxiHealthChecks
     private sealed class ReplicaCheck(ActorSystem system) : IHealthCheck
     {
         public async Task<HealthCheckResult> CheckHealthAsync(
-            HealthCheckContext context, CancellationToken cancellationToken = default) =>
-            Result(context, await PaxiExtension.Get(system).WhyNotReadyAsync(cancellationToken).ConfigureAwait(false));
+            HealthCheckContext context, CancellationToken cancellationToken = default)
+        {
+            var paxi = PaxiExtension.Get(system);
+            var status = await paxi.StatusAsync(cancellationToken).ConfigureAwait(false);
+            var fault = paxi.WhyNotReady(status);
+            if (fault is not null || status?.Find(KernelRoles.Machine, MachineActor.Differs) is not ({ } peers and not "none"))
+            {
+                return Result(context, fault);
+            }
+
+            // One replica that went astray must not take those that agree out of service.
+            var line = $"the state machine differs from that of {peers}";
+            return status.Find(KernelRoles.Machine, MachineActor.Outvoted) == "yes" ? Result(context, line) : HealthCheckResult.Degraded(line);
+        }
     }
 }

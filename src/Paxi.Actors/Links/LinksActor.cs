@@ -311,7 +311,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return _epochs;
         }
 
-        if (_roles is null)
+        if (_roles is null || (name == KernelRoles.Machine && _roles.Watch is null))
         {
             return null;
         }

@@ -26,6 +26,7 @@ public sealed partial class LogLearnerActor
     {
         (_executed, _ballot) = (header.Slot, header.Ballot);
         _context.Observer.Restored(_context.Self, "", header.Slot);
+        _hasher?.Executed(_executed);
     }
 
     /// <summary>Begins to write the state as it is now, instead of an older one that is being written.</summary>

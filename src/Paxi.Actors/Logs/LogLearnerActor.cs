@@ -4,6 +4,7 @@ using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -37,6 +38,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
 
     /// <summary>Until the start only: it holds on to the learner before.</summary>
     private KeptLearnerState? _last;
+    private StateHasher? _hasher;
     private long _executed;
     private Ballot _ballot;
     private long _readNumber;
@@ -103,6 +105,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
     /// <summary>Gives up snapshots that are under way.</summary>
     public void Dispose()
     {
+        _hasher?.Dispose();
         _arrival?.Dispose();
         _snapshots.Dispose();
     }
@@ -161,9 +164,12 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
                 break;
             case RolesStarted:
                 KeepAgain();
+                _hasher = StateHasher.Start(_context, _state, Context, Timers, _executed);
                 break;
             case CatchUpEntries or SnapshotChunk:
                 _refused.Add();
+                break;
+            case var _ when _hasher?.Handle(message) == true:
                 break;
             default:
                 Unhandled(message);
@@ -233,6 +239,8 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         {
             WriteSnapshot(isInstall: false);
         }
+
+        _hasher?.Executed(_executed);
     }
 
     private void TellResults(long slot, Ballot ballot, IReadOnlyList<ResultBlock> results)

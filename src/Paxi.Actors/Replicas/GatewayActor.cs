@@ -4,6 +4,7 @@ using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Replicas;
@@ -12,6 +13,7 @@ namespace Paxi.Actors.Replicas;
 /// Client requests in, replies out. Passes a block to the proposer when this replica leads, to the leader's gateway when another does, and holds
 /// it for a bounded time while nobody is known to lead. It never looks at single commands, except once to refuse a malformed block; exactly-once is
 /// the session table's work, so passing a block on twice is harmless. Where there is none, <see cref="FirstCopies"/> does it here.
+/// Commands of a user's own state machine pass <see cref="CommandGate"/>.
 /// </summary>
 public sealed class GatewayActor : UntypedActor, IWithTimers
 {
@@ -32,6 +34,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Null where the protocol, or its session table, takes copies.</summary>
     private readonly FirstCopies? _copies;
+
+    /// <summary>Null with the key-value store.</summary>
+    private readonly CommandGate? _gate;
     private int _nextVoter;
     private TimeSpan? _unansweredSince;
     private ReplicaId? _leader;
@@ -51,6 +56,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _held = new HeldRequests<IncomingBatch>(this, Context.System.Scheduler);
         _served = new ServedCommands(context.Self);
         _copies = protocol.Promises.TakesCopies ? null : new FirstCopies(context.Self, context.OwnStateMachine, context.Random("first copies"));
+        _gate = context.Watch is { } watch ? new CommandGate(context, watch, this, Take, KeepOut) : null;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -108,6 +114,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case LeaderChanged changed:
                 Follow(changed);
                 break;
+            case CommandGate.Waited waited:
+                _gate!.Take(waited);
+                break;
             case HeldDue:
                 RefuseExpired();
                 break;
@@ -140,7 +149,21 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
 
         _served.Take(batch, batch.Mode);
-        Take(batch);
+        if (_gate is null)
+        {
+            Take(batch);
+        }
+        else
+        {
+            _gate.Take(batch);
+        }
+    }
+
+    private void KeepOut(IncomingBatch batch, ResultBlock refusals)
+    {
+        _refused++;
+        var next = _keepsClients ? _context.Self : _leader ?? _context.Self;
+        Send(batch.Origin, new ClientReplies(batch.Session, next, 0, _ballot, 0, refusals.Count, refusals.Results));
     }
 
     private bool Offers(ReadMode mode)
@@ -280,6 +303,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
+        _gate?.Meet(forward.Batch);
         _taken += forward.Batch.Count;
         _served.Take(forward.Batch, ReadMode.Log);
         for (var reader = new BatchReader(forward.Batch); reader.NextBlock();)

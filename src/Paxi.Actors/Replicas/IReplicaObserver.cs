@@ -32,6 +32,10 @@ public interface IReplicaObserver
     /// <summary>That log is decided by other quorums than the epoch's; told before its roles start.</summary>
     void Placed(ReplicaId replica, string log, QuorumSystem quorums) { }
 
+    /// <summary>The replica has found, by their hashes, that the peer's state machine holds something else after the same commands.</summary>
+    /// <param name="where">The log and its slot, or the object.</param>
+    void Differs(ReplicaId replica, ReplicaId peer, string where) { }
+
     /// <summary>An acceptor's promise is durable.</summary>
     void Promised(ReplicaId replica, string log, Ballot ballot);
 

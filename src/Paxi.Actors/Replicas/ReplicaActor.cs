@@ -3,6 +3,8 @@ using Akka.Event;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Replicas;
 
@@ -54,6 +56,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(-1, Timeout.Infinite, failure =>
     {
+        if (failure.GetBaseException() is OutdatedMachineException outdated)
+        {
+            Self.Tell(new Outdated(outdated.Message));
+            return Directive.Stop;
+        }
+
         _log.Error(failure, "a role of replica {0} failed", _start.Self);
         Self.Tell(new RoleFailed(failure.Message));
         return Directive.Stop;
@@ -97,6 +105,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case RoleFailed failed when _state == ReplicaState.Running || _next is not null || _isWaiting:
                 Restart(failed.Reason);
+                break;
+            case Outdated outdated:
+                Fail(outdated.Reason);
                 break;
             case JournalFailed failed:
                 Fail(failed.Fault.Message);
@@ -232,6 +243,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         _starts++;
         var links = new ReplicaLinks(_start.Self, _links, _start.Registry, _starts);
         var context = MakeContext(_random.Fork($"start-{_starts}"), links, isNext);
+        context = _start.OwnMachine is { } own ? context.WatchedBy((isNext ? _context?.Watch : null) ?? NewWatch(own)) : context;
         _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);
         _links.Tell(new LinksActor.StartRoles(_starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members));
@@ -240,6 +252,13 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         var gateway = Child(GatewayActor.Props(context, _start.Protocol, _start.Transport), KernelRoles.Gateway);
         context.Add(KernelRoles.Gateway, gateway);
         _roles.Add(gateway);
+        if (context.Watch is { } watch)
+        {
+            watch.ForgetFull();
+            _roles.Add(watch.Role = Child(MachineActor.Props(context), KernelRoles.Machine));
+            context.Add(KernelRoles.Machine, watch.Role);
+        }
+
         foreach (var role in _start.Protocol.Roles)
         {
             var actor = Child(role.Props(context), role.Name);
@@ -258,6 +277,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
         _links.Tell(new LinksActor.AttachRoles(context));
         _state = ReplicaState.Running;
+    }
+
+    private MachineWatch NewWatch(IStateMachine own)
+    {
+        var (interval, clock) = (_start.Settings.GetTimeSpan("state-machine.compare-interval"), Context.System.Scheduler);
+        return new MachineWatch(own, interval, _random.Fork($"machine-{_starts}").NextUInt64(), () => clock.MonotonicClock);
     }
 
     private ReplicaContext MakeContext(SeededRandom random, ILinks links, bool isNext = false) => new()
@@ -396,6 +421,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     }
 
     private sealed record StoreReady(JournalException? Fault) : INoSerializationVerificationNeeded;
+
+    /// <summary>Roles that start again would meet the same.</summary>
+    private sealed record Outdated(string Reason) : INoSerializationVerificationNeeded;
 
     private sealed record RoleFailed(string Reason) : INoSerializationVerificationNeeded;
 

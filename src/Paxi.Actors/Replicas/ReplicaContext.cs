@@ -6,6 +6,7 @@ using Akka.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 
@@ -112,6 +113,12 @@ public sealed record ReplicaContext
         }
     }
 
+    /// <summary>Of the log that these roles keep, where a replica has several that each have a state of their own; else empty.</summary>
+    public string LogName { get; init; } = "";
+
+    /// <summary>Null with the key-value store.</summary>
+    internal MachineWatch? Watch { get; init; }
+
     /// <summary>Makes the sessions around a state machine; replaced where other rules than exactly-once are wanted.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } = static (machine, limits) => new ReplicatedState(machine, limits);
 
@@ -158,6 +165,16 @@ public sealed record ReplicaContext
         return next with { KeptBefore = Kept, OwnMachine = Kept.GetValueOrDefault(nameof(OwnStateMachine)) as StrongBox<IStateMachine?> ?? next.OwnMachine };
     }
 
+    /// <summary>A copy whose state machines are the user's own: they keep to their versions, and their states are compared.</summary>
+    internal ReplicaContext WatchedBy(MachineWatch watch) => this with
+    {
+        Watch = watch,
+        StateMachine = () => watch.Wrap(StateMachine()),
+        StateMachineOf = log => watch.Wrap(StateMachineOf(log)),
+        ReplicatedState = (machine, limits) => new ReplicatedState(machine, limits, watch),
+        ObjectStates = (machine, limits) => new ReplicatedObjects(machine, limits, watch),
+    };
+
     /// <summary>Before the roles are stopped for the next epoch.</summary>
     internal void EndEpoch() => Volatile.Write(ref _endsEpoch.Value, true);
 
@@ -188,6 +205,9 @@ public static class KernelRoles
 
     /// <summary>Who votes, and how that changes.</summary>
     public const string Epochs = "epochs";
+
+    /// <summary>Versions and hashes of a state machine of the user's; there is none with the key-value store.</summary>
+    public const string Machine = "machine";
 
     /// <summary>Heartbeats and suspicion, for protocols that elect; such a protocol lists it among its roles.</summary>
     public const string Detector = "detector";

@@ -59,6 +59,12 @@ public sealed record ReplicaStart
     /// <inheritdoc cref="ReplicaContext.StateMachineOf"/>
     public Func<string, IStateMachine>? StateMachineOf { get; init; }
 
+    /// <summary>
+    /// Where the state machine is the user's own: one more instance, which executes nothing and is asked about commands.
+    /// With it the replica keeps to its version and compares its state with that of the others. Null for the key-value store.
+    /// </summary>
+    public IStateMachine? OwnMachine { get; init; }
+
     /// <summary>Where all chance of this replica comes from.</summary>
     public required ulong Seed { get; init; }
 

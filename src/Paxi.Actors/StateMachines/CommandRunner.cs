@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.StateMachines;
@@ -10,20 +11,32 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>
 /// What becomes of one command, the same whether its session is one of <see cref="ReplicatedState"/> or of an object in <see cref="ObjectStates"/>.
 /// </summary>
-internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding)
+internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, MachineGuard? guard)
 {
     private readonly ArrayBufferWriter<byte> _result = new();
 
-    /// <summary>Of the last <see cref="Run"/>: the result, or the reason.</summary>
+    /// <summary>Of the last <see cref="Write"/>: the result, or the reason.</summary>
     public ReadOnlySpan<byte> Result => _result.WrittenSpan;
 
-    /// <summary>Executes one command; <see cref="Result"/> has what it gave, or why it was refused.</summary>
-    public CommandStatus Run(ReadOnlySpan<byte> body)
+    /// <param name="body">Not empty.</param>
+    /// <exception cref="OutdatedMachineException">The command is newer than this replica.</exception>
+    public bool IsRead(ReadOnlySpan<byte> body)
+    {
+        guard?.Meet(body);
+        return machine.IsReadOnly(body);
+    }
+
+    /// <summary>Executes one command that is no read; <see cref="Result"/> has what it gave, or why it was refused.</summary>
+    public CommandStatus Write(ReadOnlySpan<byte> body) => Run(body, guard);
+
+    private CommandStatus Run(ReadOnlySpan<byte> body, MachineGuard? ofWrite)
     {
         _result.ResetWrittenCount();
         try
         {
+            ofWrite?.BeforeWrite(body);
             machine.Execute(body, _result);
+            ofWrite?.AfterChange();
             return CommandStatus.Done;
         }
         catch (InvalidCommandException fault)
@@ -32,7 +45,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding)
         }
     }
 
-    /// <summary>In place of <see cref="Run"/>: <see cref="Result"/> has the reason.</summary>
+    /// <summary>In place of <see cref="Write"/>: <see cref="Result"/> has the reason.</summary>
     public CommandStatus Refuse(ReadOnlySpan<byte> reason)
     {
         _result.ResetWrittenCount();
@@ -48,7 +61,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding)
             return;
         }
 
-        var status = Run(body);
+        var status = Run(body, null);
         if (status == CommandStatus.Done && Result.Length > ResultBlocks.MaxResultBytes)
         {
             var reason = string.Create(CultureInfo.InvariantCulture,
@@ -70,7 +83,7 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding)
             while (reader.NextCommand())
             {
                 var body = reader.Body.Span;
-                if (!body.IsEmpty && machine.IsReadOnly(body))
+                if (!body.IsEmpty && IsRead(body))
                 {
                     Read(reader.Sequence, body, results);
                 }

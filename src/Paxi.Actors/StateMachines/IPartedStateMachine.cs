@@ -9,6 +9,22 @@ namespace Paxi.Actors.StateMachines;
 public interface IPartedStateMachine : IStateMachine
 {
     /// <summary>
+    /// About how many bytes the state has; asked at each write, so keep a count. A function of the state alone, the same in
+    /// every version and after a restore: replicas refuse by it. As it stands here, nothing is ever refused.
+    /// </summary>
+    long StateBytes => 0;
+
+    /// <summary>
+    /// Once <see cref="StateBytes"/> has reached it, commands that <see cref="MayGrow"/> are refused. The same on every
+    /// replica and in every version; to change it, keep it in the state and set it by a command. 8 GiB as it stands here.
+    /// </summary>
+    long MaxStateBytes => 8L << 30;
+
+    /// <summary>False for a write that never makes the state larger: it is executed beyond the bound too, as reads are. Never throws.</summary>
+    /// <remarks>Must look at the command alone: it may be asked of another instance.</remarks>
+    bool MayGrow(ReadOnlySpan<byte> command) => true;
+
+    /// <summary>
     /// Freezes the present state for reading: the parts, joined, are what <see cref="IStateMachine.WriteSnapshot"/> would have written now, whatever is executed meanwhile.
     /// </summary>
     /// <exception cref="InvalidOperationException">Another one was not disposed of yet: there is one at a time.</exception>

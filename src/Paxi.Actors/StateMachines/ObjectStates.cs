@@ -28,6 +28,12 @@ public abstract class ObjectStates
     public abstract void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results);
 
     /// <summary>
+    /// As <see cref="Execute"/>, for commands that are not decided: the caller gives the objects their states back. Replicas do not compare
+    /// what comes of it, since the same commands may be decided on other states.
+    /// </summary>
+    public virtual void Try(ReadOnlySpan<ObjectKey> objects, Batch batch) => Execute(objects, batch, results: null);
+
+    /// <summary>
     /// Ends the commands without executing them, as <see cref="CommandStatus.Invalid"/>, and remembers that in the object's sessions, so that no later copy
     /// takes effect. A command that the sessions know is answered as it ended before. Where this is not overridden, nothing is answered.
     /// </summary>

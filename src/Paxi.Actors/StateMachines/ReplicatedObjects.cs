@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -14,7 +15,9 @@ namespace Paxi.Actors.StateMachines;
 /// one that executes first.
 /// <code>
 /// object := sessions, state of the state machine, CRC-32C u32 over all before
+///         | sessions, state of the state machine, version u32, the complement of that CRC
 /// </code>
+/// The second form is written once a command of version 2 or later was executed (<see cref="IVersionedStateMachine"/>).
 /// Sessions as in <see cref="ObjectSessions"/>.
 /// </remarks>
 public sealed class ReplicatedObjects : ObjectStates
@@ -23,6 +26,8 @@ public sealed class ReplicatedObjects : ObjectStates
 
     private readonly IObjectStateMachine _machine;
     private readonly CommandRunner _runner;
+    private readonly MachineGuard? _guard;
+    private readonly ObjectHasher? _hasher;
     private readonly int _maxSessions;
 
     /// <summary>Packed (<see cref="PackedSessions"/>) or <see cref="ObjectSessions"/>.</summary>
@@ -35,15 +40,23 @@ public sealed class ReplicatedObjects : ObjectStates
     private byte[] _packed = PackedSessions.None;
     private PackedSessions.Place _place;
     private Session? _session;
+    private bool _isTrying;
 
     /// <param name="machine">Holds the objects; empty.</param>
     /// <param name="limits">The same on every replica.</param>
     /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
     public ReplicatedObjects(IObjectStateMachine machine, SessionLimits limits)
+        : this(machine, limits, null)
+    {
+    }
+
+    internal ReplicatedObjects(IObjectStateMachine machine, SessionLimits limits, MachineWatch? watch)
     {
         _machine = machine;
         machine.OrderEachObject();
-        _runner = new CommandRunner(machine, limits.Checked().MaxOutstanding);
+        _guard = watch is null ? null : MachineGuard.Of(machine, watch, hasOneOrder: false);
+        _hasher = watch?.CompareInterval > TimeSpan.Zero ? new ObjectHasher(machine, watch) : null;
+        _runner = new CommandRunner(machine, limits.Checked().MaxOutstanding, _guard);
         _maxSessions = Math.Min(limits.MaxSessions, MaxSessionsPerObject);
     }
 
@@ -60,7 +73,7 @@ public sealed class ReplicatedObjects : ObjectStates
                 {
                     results?.Add(reader.Sequence, CommandStatus.Done, default);
                 }
-                else if (_machine.IsReadOnly(body))
+                else if (_runner.IsRead(body))
                 {
                     _runner.Read(reader.Sequence, body, results);
                 }
@@ -72,7 +85,7 @@ public sealed class ReplicatedObjects : ObjectStates
                         isOpen = true;
                     }
 
-                    Write(objects[0], in reader, results);
+                    Write(objects, in reader, results);
                 }
             }
 
@@ -81,6 +94,13 @@ public sealed class ReplicatedObjects : ObjectStates
                 Close(objects[0]);
             }
         }
+    }
+
+    public override void Try(ReadOnlySpan<ObjectKey> objects, Batch batch)
+    {
+        _isTrying = true;
+        Execute(objects, batch, results: null);
+        _isTrying = false;
     }
 
     public override void Refuse(ObjectKey key, Batch batch, ReadOnlySpan<byte> reason, ResultBlocks? results)
@@ -92,7 +112,7 @@ public sealed class ReplicatedObjects : ObjectStates
             Open(key, reader.Session, reader.Lowest);
             while (reader.NextCommand())
             {
-                Write(key, in reader, results, reason);
+                Write([key], in reader, results, reason);
             }
 
             Close(key);
@@ -113,8 +133,16 @@ public sealed class ReplicatedObjects : ObjectStates
             _writer.Raw(PackedOf(key));
         }
 
+        var sessionBytes = _writer.Length;
         _machine.WriteObject(key, _writer.Buffer);
-        _writer.UInt32(JournalRecord.Checksum(_writer.WrittenSpan, default));
+        var isVersioned = _guard is { Version: > 1 } && _writer.Length > sessionBytes;
+        if (isVersioned)
+        {
+            _writer.UInt32((uint)_guard!.Version);
+        }
+
+        var checksum = JournalRecord.Checksum(_writer.WrittenSpan, default);
+        _writer.UInt32(isVersioned ? ~checksum : checksum);
         state.Write(_writer.WrittenSpan);
     }
 
@@ -126,7 +154,14 @@ public sealed class ReplicatedObjects : ObjectStates
         }
 
         var content = state[..^ChecksumBytes];
-        if (BinaryPrimitives.ReadUInt32LittleEndian(state.Span[^ChecksumBytes..]) != JournalRecord.Checksum(content.Span, default))
+        var difference = BinaryPrimitives.ReadUInt32LittleEndian(state.Span[^ChecksumBytes..]) ^ JournalRecord.Checksum(content.Span, default);
+        if (difference == uint.MaxValue && content.Length > sizeof(int))
+        {
+            var version = BinaryPrimitives.ReadInt32LittleEndian(content.Span[^sizeof(int)..]);
+            _guard?.Restore("the state of an object", Math.Max(version, _guard.Version));
+            content = content[..^sizeof(int)];
+        }
+        else if (difference != 0)
         {
             throw new WireFormatException("the state of an object is damaged: its checksum is another");
         }
@@ -134,6 +169,7 @@ public sealed class ReplicatedObjects : ObjectStates
         var reader = new WireReader(content);
         var sessions = ObjectSessions.Read(ref reader, _maxSessions);
         _machine.ReadObject(key, reader.Raw(reader.Remaining));
+        _guard?.AfterChange();
         _writer.Clear();
         sessions.Write(_writer.Buffer);
         if (_writer.WrittenSpan.SequenceEqual(PackedSessions.None))
@@ -176,7 +212,7 @@ public sealed class ReplicatedObjects : ObjectStates
         _session = _large!.Use(id, lowest);
     }
 
-    private void Write(ObjectKey key, in BatchReader command, ResultBlocks? results, ReadOnlySpan<byte> refusal = default)
+    private void Write(ReadOnlySpan<ObjectKey> objects, in BatchReader command, ResultBlocks? results, ReadOnlySpan<byte> refusal = default)
     {
         if (_session is null)
         {
@@ -184,8 +220,13 @@ public sealed class ReplicatedObjects : ObjectStates
         }
         else if (_runner.IsNew(_session, in command, results))
         {
-            var status = refusal.IsEmpty ? _runner.Run(command.Body.Span) : _runner.Refuse(refusal);
-            Record(key, command.Sequence, status);
+            var status = refusal.IsEmpty ? _runner.Write(command.Body.Span) : _runner.Refuse(refusal);
+            Record(objects[0], command.Sequence, status);
+            if (_hasher is not null && !_isTrying)
+            {
+                _hasher.AfterWrite(objects, command.Session, command.Sequence);
+            }
+
             results?.Add(command.Sequence, status, _runner.Result);
         }
     }

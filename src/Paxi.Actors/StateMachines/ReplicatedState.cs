@@ -1,5 +1,6 @@
 using System.Buffers;
 using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -24,9 +25,11 @@ namespace Paxi.Actors.StateMachines;
 /// </para>
 /// <code>
 /// snapshot := "PXS1", sessions, state machine, CRC-32C u32 over all before
+///           | "PXS2", version u32, and so on
 /// </code>
+/// The second form is that of a state which has executed a command of version 2 or later (<see cref="IVersionedStateMachine"/>).
 /// </summary>
-public class ReplicatedState(IStateMachine machine, SessionLimits limits)
+public class ReplicatedState
 {
     /// <summary>
     /// The most bytes of a snapshot of a state machine that is no <see cref="IPartedStateMachine"/>: it is made and read as a whole, in memory, while nothing is executed.
@@ -34,11 +37,43 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
     /// </summary>
     public const int MaxWholeSnapshotBytes = 1 << 30;
 
-    private readonly SessionLimits _limits = limits.Checked();
-    private readonly CommandRunner _runner = new(machine, limits.MaxOutstanding);
-    private SessionTable _sessions = new(limits);
+    private readonly SessionLimits _limits;
+    private readonly MachineGuard? _guard;
+    private readonly CommandRunner _runner;
+    private SessionTable _sessions;
+    private int _frozen;
 
-    internal static ReadOnlySpan<byte> Magic => "PXS1"u8;
+    /// <param name="machine">Empty.</param>
+    /// <param name="limits">The same on every replica.</param>
+    /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
+    public ReplicatedState(IStateMachine machine, SessionLimits limits)
+        : this(machine, limits, null)
+    {
+    }
+
+    internal ReplicatedState(IStateMachine machine, SessionLimits limits, MachineWatch? watch)
+    {
+        (Machine, _limits, _sessions) = (machine, limits.Checked(), new SessionTable(limits));
+        _guard = MachineGuard.Of(machine, watch, hasOneOrder: !limits.ForgetsFirstOpened);
+        _runner = new CommandRunner(machine, limits.MaxOutstanding, _guard);
+    }
+
+    internal IStateMachine Machine { get; }
+
+    internal MachineWatch? Watch => _guard?.Watch;
+
+    /// <summary>Whether a snapshot is being read in parts.</summary>
+    internal bool IsFrozen => _frozen > 0;
+
+    /// <summary>Bytes of the state machine's snapshot when it was last hashed, or written or read as a whole.</summary>
+    internal long KnownBytes { get; set; }
+
+    /// <summary>Who may have frozen the state machine for itself; disposed of before that is frozen or replaced here.</summary>
+    internal IDisposable? Yielding { get; set; }
+
+    private string Name => VersionedMachine.NameOf(Machine);
+
+    private byte[] Header => SnapshotPrefix.Of(_guard?.Version ?? 1);
 
     /// <summary>Executes the commands of all blocks, each at most once.</summary>
     /// <param name="batch">Decided; a no-op gives no blocks.</param>
@@ -58,7 +93,7 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
             while (reader.NextCommand())
             {
                 var body = reader.Body.Span;
-                if (!body.IsEmpty && machine.IsReadOnly(body))
+                if (!body.IsEmpty && _runner.IsRead(body))
                 {
                     _runner.Read(reader.Sequence, body, results);
                     continue;
@@ -98,7 +133,7 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
             while (reader.NextCommand())
             {
                 var body = reader.Body.Span;
-                if (!body.IsEmpty && machine.IsReadOnly(body))
+                if (!body.IsEmpty && _runner.IsRead(body))
                 {
                     _runner.Read(reader.Sequence, body, results);
                 }
@@ -125,10 +160,11 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
     /// <exception cref="SnapshotTooLargeException">It has more bytes.</exception>
     public virtual ReadOnlyMemory<byte> Snapshot()
     {
-        var writer = new SegmentWriter(machine.GetType().Name, Array.MaxLength);
-        writer.Write(Magic);
+        var writer = new SegmentWriter(Name, Array.MaxLength);
+        Yielding?.Dispose();
+        writer.Write(Header);
         _sessions.Write(writer);
-        machine.WriteSnapshot(writer);
+        Machine.WriteSnapshot(writer);
         var segments = writer.ToSegments();
         var checksum = new RunningChecksum();
         var snapshot = new ArrayBufferWriter<byte>((int)Math.Min(Array.MaxLength, segments.Sum(segment => (long)segment.Length) + RunningChecksum.Length));
@@ -163,10 +199,13 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
             return new WholeParts(Snapshot());
         }
 
+        Yielding?.Dispose();
         var sessions = _sessions.Freeze();
         try
         {
-            return new StateParts(sessions, machine is IPartedStateMachine parted ? parted.BeginSnapshot() : Whole());
+            var parts = Machine is IPartedStateMachine parted ? parted.BeginSnapshot() : Whole();
+            _frozen++;
+            return new StateParts(Header, sessions, parts, () => _frozen--);
         }
         catch
         {
@@ -180,20 +219,34 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
     /// whole.
     /// </summary>
     public virtual ISnapshotTarget BeginRestore() =>
-        IsOverridden(new Action<ReadOnlyMemory<byte>>(Restore)) ? new WholeTarget(machine.GetType().Name, Restore) : NewTarget();
+        IsOverridden(new Action<ReadOnlyMemory<byte>>(Restore)) ? new WholeTarget(Name, Restore) : NewTarget();
 
     private static bool IsOverridden(Delegate method) => method.Method.DeclaringType != typeof(ReplicatedState);
 
     private StateTarget NewTarget()
     {
-        var target = machine is IPartedStateMachine parted ? parted.BeginRestore() : new WholeTarget(machine.GetType().Name, machine.ReadSnapshot);
-        return new StateTarget(_limits, target, sessions => _sessions = sessions);
+        var target = Machine is IPartedStateMachine parted ? parted.BeginRestore() : new WholeTarget(Name, ReadWhole);
+        return new StateTarget(_limits, target, version => Watch?.Require("a snapshot", version), () => Yielding?.Dispose(), Restored);
+    }
+
+    private void ReadWhole(ReadOnlyMemory<byte> snapshot)
+    {
+        Machine.ReadSnapshot(snapshot);
+        KnownBytes = snapshot.Length;
+    }
+
+    private void Restored(SessionTable sessions, int version)
+    {
+        _sessions = sessions;
+        _guard?.Restore("a snapshot", version);
+        _guard?.AfterChange();
     }
 
     private WholeParts Whole()
     {
-        var writer = new SegmentWriter(machine.GetType().Name, MaxWholeSnapshotBytes);
-        machine.WriteSnapshot(writer);
+        var writer = new SegmentWriter(Name, MaxWholeSnapshotBytes);
+        Machine.WriteSnapshot(writer);
+        KnownBytes = writer.Length;
         return new WholeParts(writer.ToSegments());
     }
 
@@ -222,7 +275,7 @@ public class ReplicatedState(IStateMachine machine, SessionLimits limits)
         }
         else if (_runner.IsNew(session, in command, results))
         {
-            var status = _runner.Run(command.Body.Span);
+            var status = _runner.Write(command.Body.Span);
             _sessions.Record(session, command.Sequence, status, _runner.Result);
             results?.Add(command.Sequence, status, _runner.Result);
         }

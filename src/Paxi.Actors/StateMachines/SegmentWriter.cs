@@ -12,13 +12,14 @@ internal sealed class SegmentWriter(string machine, long mostBytes) : IBufferWri
     private readonly Queue<ReadOnlyMemory<byte>> _full = [];
     private byte[] _last = [];
     private int _used;
-    private long _length;
+
+    public long Length { get; private set; }
 
     public void Advance(int count)
     {
         _used += count;
-        _length += count;
-        if (_length > mostBytes)
+        Length += count;
+        if (Length > mostBytes)
         {
             throw new SnapshotTooLargeException(machine, mostBytes);
         }

@@ -3,13 +3,15 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>The snapshot of <see cref="ReplicatedState"/> in parts: sessions, then state machine, between the magic and the checksum.</summary>
-internal sealed class StateParts(ISnapshotParts sessions, ISnapshotParts machine) : ISnapshotParts
+/// <param name="ended">Told once, when it is disposed of.</param>
+internal sealed class StateParts(byte[] prefix, ISnapshotParts sessions, ISnapshotParts machine, Action ended) : ISnapshotParts
 {
     /// <summary>What was written by those two and not read yet: they may write more than they were asked for.</summary>
     private readonly ArrayBufferWriter<byte> _made = new();
     private readonly RunningChecksum _checksum = new();
     private int _read;
     private Stage _stage;
+    private Action? _ended = ended;
 
     private enum Stage
     {
@@ -46,6 +48,8 @@ internal sealed class StateParts(ISnapshotParts sessions, ISnapshotParts machine
 
     public void Dispose()
     {
+        _ended?.Invoke();
+        _ended = null;
         sessions.Dispose();
         machine.Dispose();
     }
@@ -60,7 +64,7 @@ internal sealed class StateParts(ISnapshotParts sessions, ISnapshotParts machine
         switch (stage)
         {
             case Stage.Magic:
-                _made.Write(ReplicatedState.Magic);
+                _made.Write(prefix);
                 _stage = Stage.Sessions;
                 break;
             case Stage.Sessions:

@@ -5,16 +5,19 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>Reads the snapshot of <see cref="ReplicatedState"/> in parts.</summary>
 /// <param name="limits">Of the sessions.</param>
 /// <param name="machine">Reads what is the state machine's.</param>
-/// <param name="take">Takes the sessions at the end, after the state machine has taken its part.</param>
-internal sealed class StateTarget(SessionLimits limits, ISnapshotTarget machine, Action<SessionTable> take) : ISnapshotTarget
+/// <param name="require">Told the version that the snapshot needs, before the state machine sees any of it.</param>
+/// <param name="replacing">Told right before the state machine takes its part.</param>
+/// <param name="take">Takes the sessions and the version at the end, after that.</param>
+internal sealed class StateTarget(
+    SessionLimits limits, ISnapshotTarget machine, Action<int> require, Action replacing, Action<SessionTable, int> take) : ISnapshotTarget
 {
     private readonly RunningChecksum _checksum = new();
+    private readonly SnapshotPrefix _prefix = new();
     private readonly PartReader _reader = new();
     private readonly SessionsReader _sessions = new(limits);
 
     /// <summary>The last bytes so far: they are the checksum if nothing follows.</summary>
     private byte[] _tail = [];
-    private int _magicRead;
     private bool _hasSessions;
     private bool _isBroken;
 
@@ -39,8 +42,9 @@ internal sealed class StateTarget(SessionLimits limits, ISnapshotTarget machine,
     {
         Refuse(_isBroken || !_hasSessions || !_checksum.Matches(_tail));
         _isBroken = true;
+        replacing();
         machine.Complete();
-        take(_sessions.Table);
+        take(_sessions.Table, _prefix.Version!.Value);
     }
 
     public void Dispose()
@@ -60,14 +64,8 @@ internal sealed class StateTarget(SessionLimits limits, ISnapshotTarget machine,
     private void Read(ReadOnlyMemory<byte> content)
     {
         _checksum.Add(content.Span);
-        for (; _magicRead < ReplicatedState.Magic.Length && !content.IsEmpty; _magicRead++, content = content[1..])
-        {
-            if (content.Span[0] != ReplicatedState.Magic[_magicRead])
-            {
-                throw new WireFormatException("the bytes are no snapshot, or of another format");
-            }
-        }
-
+        content = _prefix.Read(content);
+        require(_prefix.Version ?? 1);
         if (!_hasSessions)
         {
             _reader.Begin(content);

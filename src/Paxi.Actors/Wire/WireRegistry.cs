@@ -1,4 +1,5 @@
 using Paxi.Actors.Epochs;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Wire;
@@ -21,6 +22,7 @@ public sealed partial class WireRegistry
         var registry = new WireRegistry();
         GatewayWire.Register(registry);
         EpochWire.Register(registry);
+        MachineBeat.Register(registry);
         protocol.RegisterMessages(registry);
         return registry;
     }

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -21,6 +22,7 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
     private readonly LabelledSnapshots _snapshots;
     private readonly RoleCounter _commands;
     private ExecutionGraph _graph;
+    private StateHasher? _hasher;
 
     /// <summary>What the newest durable snapshot has.</summary>
     private Frontier _stored;
@@ -54,7 +56,11 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
 
     public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new LearnerActor(context));
 
-    public void Dispose() => _snapshots.Dispose();
+    public void Dispose()
+    {
+        _hasher?.Dispose();
+        _snapshots.Dispose();
+    }
 
     byte[] ILabelledState.Label() => _graph.Executed.ToBytes();
 
@@ -65,6 +71,7 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
     {
         _graph = GraphBehind(ExecutedSet.Read(label));
         _context.Observer.Restored(_context.Self, _graph.Executed.ToRanges());
+        _hasher?.Executed(_graph.Executed.Count);
         Instances.Tell(new Replay(_graph.Executed.Prefix));
     }
 
@@ -97,7 +104,7 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
             case Tick: _snapshots.AskAgain(); break;
             case RolesStarted: OnStarted(); break;
             case StatusQuery: Sender.Tell(Status()); break;
-            case var _ when _snapshots.Handle(message): break;
+            case var _ when _snapshots.Handle(message) || _hasher?.Handle(message) == true: break;
             default: Unhandled(message); break;
         }
 
@@ -111,6 +118,7 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
 
     private void OnStarted()
     {
+        _hasher = StateHasher.Start(_context, _state, Context, Timers, _graph.Executed.Count, () => _graph.Executed.ToBytes());
         Instances.Tell(new SnapshotStored(_stored, _stored));
         Instances.Tell(new Replay(_graph.Executed.Prefix));
     }
@@ -129,6 +137,8 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
             _isSnapshotDue = false;
             _snapshots.Write();
         }
+
+        _hasher?.Executed(_graph.Executed.Count);
     }
 
     private void Apply(Execute commit)

@@ -48,6 +48,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
             Links = _links,
             Store = new GroupStore(_number, outer.Store),
             Journal = Self,
+            LogName = log,
             StateMachine = () => outer.StateMachineOf(log),
             Random = name => outer.Random($"{log} {name}"),
             Observer = new GroupObserver(log, outer.Observer),

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
 
 namespace Paxi.TestKit.Checks;
 
@@ -38,7 +39,7 @@ public sealed class ExactlyOnceCheck : Check
         {
             while (next < bodies.Count && reader.NextCommand())
             {
-                if (BatchView.DigestOf(reader.Body.Span) != bodies[next])
+                if (BatchView.DigestOf(VersionStamp.Strip(reader.Body.Span)) != bodies[next])
                 {
                     continue;
                 }

@@ -46,6 +46,9 @@ public sealed class ExecutionLedger
     /// <summary>Where objects go from log to log: it follows each of them. Null elsewhere.</summary>
     internal ObjectHistoryCheck? Histories { get; init; }
 
+    /// <summary>Replicas that get another state machine than the reference, from their next start on.</summary>
+    internal SortedDictionary<ReplicaId, Func<IStateMachine>> Machines { get; } = [];
+
     /// <summary>Whether the protocol reports what it executes.</summary>
     public bool IsFollowed => _positions.Count > 0;
 
@@ -67,7 +70,7 @@ public sealed class ExecutionLedger
     /// <summary>The state machine of a replica that starts: an empty one, observed.</summary>
     public IStateMachine Create(ReplicaId replica)
     {
-        var execution = new ReplicaExecution(this, _machine());
+        var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _machine)());
         _replicas[replica] = execution;
         foreach (var part in _parts.Keys.Where(part => part.Replica == replica).ToArray())
         {
@@ -81,7 +84,7 @@ public sealed class ExecutionLedger
     /// <summary>The state machine of one log of a replica, which has one for each; made after <see cref="Create(ReplicaId)"/>, which tells that the replica starts anew.</summary>
     public IStateMachine Create(ReplicaId replica, string log)
     {
-        var execution = new ReplicaExecution(this, _machine());
+        var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _machine)());
         _parts[(log, replica)] = execution;
         if (!_references.ContainsKey(log))
         {

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -101,7 +102,8 @@ public sealed class InstanceBook(IStateMachine machine)
             {
                 if (!reader.Body.IsEmpty)
                 {
-                    commands.Add((reader.Body.ToArray(), machine.IsReadOnly(reader.Body.Span)));
+                    var command = VersionStamp.Strip(reader.Body.Span);
+                    commands.Add((command.ToArray(), machine.IsReadOnly(command)));
                 }
             }
         }

@@ -10,6 +10,12 @@ internal sealed class ObservedPartedStateMachine(ExecutionLedger ledger, Replica
     /// <summary>So short that a small state too comes in several.</summary>
     private const int PartBytes = 1000;
 
+    public long StateBytes => inner.StateBytes;
+
+    public long MaxStateBytes => inner.MaxStateBytes;
+
+    public bool MayGrow(ReadOnlySpan<byte> command) => inner.MayGrow(command);
+
     public ISnapshotParts BeginSnapshot() => new PartsBehindHeader(Header(), inner.BeginSnapshot());
 
     public ISnapshotTarget BeginRestore() => new Target(whole => Read(whole, Restore));

@@ -37,6 +37,9 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
+    public void Differs(ReplicaId replica, ReplicaId peer, string where) =>
+        cluster.Checks.Report(SimulationRun.HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
+
     public void Placed(ReplicaId replica, string log, QuorumSystem quorums)
     {
         if (!system.IsDead)

@@ -72,6 +72,12 @@ public sealed record RunOptions
     /// <summary>Makes an empty state machine of one's own, which needs <see cref="Commands"/>; null for the key-value store.</summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
+    /// <summary>
+    /// Makes an earlier version of <see cref="StateMachine"/>. All replicas begin with it, and are restarted with the new one,
+    /// one after another, during the first half of the operations. Null: all have the new one from the start.
+    /// </summary>
+    public Func<IStateMachine>? UpgradeFrom { get; init; }
+
     /// <summary>Draws the next command of a client for <see cref="StateMachine"/>, from that generator and nothing else.</summary>
     public Func<Random, ReadOnlyMemory<byte>>? Commands { get; init; }
 
@@ -126,9 +132,10 @@ public sealed record RunOptions
         Check(ZoneSizes.IsEmpty ? "--zones times --nodes" : "the sum of --nodes", Sizes.Sum(), 1, 25);
         Check("--ops", Operations, 1, 1_000_000);
         Check("--clients", Clients, 1, 256);
-        return (StateMachine is null) == (Commands is null) && (Invariant is null || StateMachine is not null)
+        return (StateMachine is null) == (Commands is null) && ((Invariant is null && UpgradeFrom is null) || StateMachine is not null)
             ? this
-            : throw new ArgumentException($"{nameof(StateMachine)} and {nameof(Commands)} go together, and {nameof(Invariant)} needs them");
+            : throw new ArgumentException(
+                $"{nameof(StateMachine)} and {nameof(Commands)} go together, and {nameof(Invariant)} and {nameof(UpgradeFrom)} need them");
     }
 
     private static void Check(string name, int value, int least, int most)

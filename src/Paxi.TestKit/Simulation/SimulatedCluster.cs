@@ -169,6 +169,12 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Replicas whose configuration lists other voters than <see cref="Replicas"/>, from their next start on.</summary>
     public IDictionary<ReplicaId, ImmutableArray<ReplicaId>> Files { get; } = new SortedDictionary<ReplicaId, ImmutableArray<ReplicaId>>();
 
+    /// <summary>
+    /// Replicas that run another state machine than that of the options, from their next start on: an earlier version of it.
+    /// The checks judge by that of the options.
+    /// </summary>
+    public IDictionary<ReplicaId, Func<IStateMachine>> Machines => Ledger.Machines;
+
     /// <summary>Starts every voter of the first epoch that is down.</summary>
     public void Start() => Start(Replicas);
 
@@ -429,6 +435,7 @@ public sealed class SimulatedCluster : IDisposable
         Registry = _registry,
         StateMachine = () => Ledger.Create(node.Id),
         StateMachineOf = log => Ledger.Create(node.Id, log),
+        OwnMachine = (Ledger.Machines.GetValueOrDefault(node.Id) ?? _options.StateMachine)?.Invoke() is { } own and not KeyValueStore ? own : null,
         Seed = World.Random.Fork($"replica {node.Id} start {node.Starts}").NextUInt64(),
         Observer = new NodeObserver(this, node.System),
     };

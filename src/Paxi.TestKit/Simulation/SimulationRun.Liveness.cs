@@ -30,6 +30,7 @@ public sealed partial class SimulationRun
         }
 
         _injector.HealAll();
+        EndUpgrade();
         Rejoin();
         _broken = _plan.Lasting is { } lasting ? _injector.Begin(lasting) : [];
         var patience = _options.LivenessBound + _workload.Timeout + LongWay;

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
@@ -10,6 +11,67 @@ public sealed partial class SimulationRun
 {
     /// <summary>In search of a write.</summary>
     private const int MostDraws = 100;
+
+    /// <summary>How long a replica is down for its upgrade.</summary>
+    private static readonly TimeSpan s_upgrade = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>Whose upgrade is not due yet.</summary>
+    private readonly Queue<ReplicaId> _outdated = new();
+
+    private void BeginOutdated()
+    {
+        if (_options.UpgradeFrom is not { } earlier)
+        {
+            return;
+        }
+
+        var random = new SeededRandom(_options.Seed).Fork("upgrade");
+        foreach (var replica in Shuffled(random))
+        {
+            _cluster.Machines[replica] = earlier;
+            _outdated.Enqueue(replica);
+        }
+    }
+
+    private void UpgradeWhenDue()
+    {
+        var replicas = _cluster.Replicas.Length;
+        if (_outdated.Count > 0 && 2L * _begun * replicas >= (long)_workload.Operations * (replicas - _outdated.Count + 1))
+        {
+            var replica = _outdated.Dequeue();
+            World.ScheduleOnce(TimeSpan.Zero, () => Upgrade(replica));
+        }
+    }
+
+    private void Upgrade(ReplicaId replica)
+    {
+        if (!_cluster.Machines.Remove(replica))
+        {
+            return;
+        }
+
+        _cluster.Coverage["replicas upgraded"]++;
+        if (_cluster.Node(replica) is not { IsUp: true } node)
+        {
+            return;
+        }
+
+        if (_injector.IsHealed)
+        {
+            node.Restart();
+        }
+        else
+        {
+            _injector.Crash(replica, s_upgrade, tears: false);
+        }
+    }
+
+    /// <summary>Faults may have kept the clients from getting so far.</summary>
+    private void EndUpgrade()
+    {
+        _outdated.Clear();
+        Array.ForEach([.. _cluster.Machines.Keys], Upgrade);
+    }
 
     /// <summary>Draws the commands; null where the run is one of the key-value store.</summary>
     /// <exception cref="ArgumentException">The protocol cannot replicate that state machine.</exception>
@@ -54,6 +116,6 @@ public sealed partial class SimulationRun
             Enumerable.Range(0, MostDraws).Select(_ => draw(random)).FirstOrDefault(command => !command.IsReadOnly) ?? draw(random);
 
         static bool IsRefused(Reply reply) =>
-            reply.Outcome == Outcome.Failed && reply.Error!.StartsWith("invalid:", StringComparison.Ordinal);
+            reply.Outcome == Outcome.Failed && reply.Error!.Split(':')[0] is "invalid" or "refused";
     }
 }

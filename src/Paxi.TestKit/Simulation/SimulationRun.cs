@@ -27,6 +27,9 @@ public sealed partial class SimulationRun : IDisposable
     /// <inheritdoc cref="Liveness"/>
     public const string RolesFail = "roles do not fail";
 
+    /// <inheritdoc cref="Liveness"/>
+    public const string HashesAgree = "hashes agree";
+
     /// <summary>More turns than any work takes: a role that sends to itself, or two to each other, or a timer that comes at once for ever.</summary>
     private const long MostStepsInAnInstant = 500_000;
 
@@ -159,6 +162,7 @@ public sealed partial class SimulationRun : IDisposable
 
     private void SafetyPhase()
     {
+        BeginOutdated();
         _cluster.Start();
         var random = new SeededRandom(_options.Seed).Fork("clients");
         var actors = new List<SimulatedClient>();
@@ -292,6 +296,7 @@ public sealed partial class SimulationRun : IDisposable
     {
         var isLeft = _begun < Math.Min(_workload.Operations, _options.StopAfter ?? int.MaxValue);
         _begun += isLeft ? 1 : 0;
+        UpgradeWhenDue();
         return isLeft;
     }
 

@@ -12,6 +12,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Tests.Clients;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit;
@@ -95,6 +97,46 @@ public sealed class ServicesTests
     }
 
     [Fact]
+    public async Task A_replica_whose_state_differs_from_most_is_unhealthy_and_the_others_are_degraded()
+    {
+        var addresses = FreePorts.Take(3).Select((port, index) =>
+            KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();
+        var counted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var metering = new MeterListener();
+        metering.InstrumentPublished = (instrument, listener) =>
+        {
+            if (instrument is { Meter.Name: "Paxi", Name: "paxi.machine.differences" })
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
+        metering.SetMeasurementEventCallback<long>((_, count, _, _) =>
+        {
+            if (count > 0)
+            {
+                counted.TrySetResult();
+            }
+        });
+        metering.Start();
+        using var first = Host(addresses, 0, static () => new CountingMachine());
+        using var second = Host(addresses, 1, static () => new CountingMachine());
+        using var astray = Host(addresses, 2, static () =>
+        {
+            var machine = new CountingMachine();
+            machine.Execute(CountingMachine.Add(1), new System.Buffers.ArrayBufferWriter<byte>());
+            return machine;
+        });
+        await Task.WhenAll(first.StartAsync(), second.StartAsync(), astray.StartAsync()).WaitAsync(Patience);
+        await first.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
+
+        await counted.Task.WaitAsync(Patience);
+        var report = await UntilAsync(first.Services, HealthStatus.Degraded);
+        Assert.StartsWith("the state machine differs from that of 1.3 in", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
+        await UntilAsync(astray.Services, HealthStatus.Unhealthy);
+        await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(Patience);
+    }
+
+    [Fact]
     public async Task Each_command_has_a_span_below_that_of_its_caller_and_a_duration()
     {
         await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"));
@@ -146,7 +188,8 @@ public sealed class ServicesTests
         services.GetRequiredService<IStartupValidator>().Validate();
     }
 
-    private static IHost Host(KeyValuePair<ReplicaId, Address>[] addresses, int index) => new HostBuilder().ConfigureServices(services => services
+    private static IHost Host(
+        KeyValuePair<ReplicaId, Address>[] addresses, int index, Func<IStateMachine>? machine = null) => new HostBuilder().ConfigureServices(services => services
         .AddAkka("shop", akka => akka
             .AddHocon(CounterHosts.Remoting(addresses[index].Value.Port!.Value), HoconAddMode.Prepend)
             .WithPaxi(new PaxiOptions
@@ -154,7 +197,8 @@ public sealed class ServicesTests
                 Self = addresses[index].Key,
                 Addresses = addresses,
                 Protocol = ProtocolList.Find("paxos"),
-                Settings = ConfigurationFactory.ParseString("journal = memory, client.timeout = 60s"),
+                StateMachine = machine,
+                Settings = ConfigurationFactory.ParseString("journal = memory, client.timeout = 60s, state-machine.compare-interval = 100ms"),
             }))
         .AddPaxiClient()
         .AddHealthChecks().AddPaxiReplica()).Build();

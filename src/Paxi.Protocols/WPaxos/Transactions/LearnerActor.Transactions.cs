@@ -193,7 +193,7 @@ internal sealed partial class LearnerActor
         ReadOnlyMemory<byte>[]? after = null;
         if (room >= 0 && query.Tried is { } command)
         {
-            _states.Execute(objects, command, results: null);
+            _states.Try(objects, command);
             after = Array.ConvertAll(objects, StateOf);
             Replace(objects, before);
         }

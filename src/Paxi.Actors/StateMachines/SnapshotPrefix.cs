@@ -1,0 +1,50 @@
+using System.Buffers.Binary;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.StateMachines;
+
+/// <summary>What a snapshot of <see cref="ReplicatedState"/> begins with: its format, and the version that it needs. Read in parts.</summary>
+internal sealed class SnapshotPrefix
+{
+    private readonly byte[] _bytes = new byte[8];
+    private int _read;
+
+    /// <summary>Null until all of it was read.</summary>
+    public int? Version { get; private set; }
+
+    private static ReadOnlySpan<byte> Plain => "PXS1"u8;
+
+    private static ReadOnlySpan<byte> Versioned => "PXS2"u8;
+
+    public static byte[] Of(int version)
+    {
+        if (version == 1)
+        {
+            return Plain.ToArray();
+        }
+
+        byte[] prefix = [.. Versioned, 0, 0, 0, 0];
+        BinaryPrimitives.WriteInt32LittleEndian(prefix.AsSpan(Versioned.Length), version);
+        return prefix;
+    }
+
+    /// <returns>What follows the prefix.</returns>
+    /// <exception cref="WireFormatException">The bytes begin no snapshot.</exception>
+    public ReadOnlyMemory<byte> Read(ReadOnlyMemory<byte> content)
+    {
+        for (; Version is null && !content.IsEmpty; content = content[1..])
+        {
+            _bytes[_read++] = content.Span[0];
+            var magic = _bytes.AsSpan(0, Math.Min(_read, Plain.Length));
+            Version = magic.SequenceEqual(Plain) ? 1
+                : _read == _bytes.Length ? BinaryPrimitives.ReadInt32LittleEndian(_bytes.AsSpan(Versioned.Length))
+                : null;
+            if (Version < 1 || !(Plain.StartsWith(magic) || Versioned.StartsWith(magic)))
+            {
+                throw new WireFormatException("the bytes are no snapshot, or of another format");
+            }
+        }
+
+        return content;
+    }
+}

@@ -1,0 +1,178 @@
+using System.Buffers;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.TestKit.Tests.OwnMachines;
+
+/// <summary>Replicas find by their hashes that one of them went astray, and find nothing where none did.</summary>
+public sealed class HashTests
+{
+    public static TheoryData<string> Ordering => OwnMachineTests.Ordering;
+
+    /// <summary>Without those whose zones keep their objects to themselves: with one replica in a zone nobody holds the same.</summary>
+    public static TheoryData<string> Sharing => [.. ((IEnumerable<string>)Ordering).Where(name => !ProtocolList.Find(name).Promises.MovesObjects)];
+
+    [Theory]
+    [MemberData(nameof(Sharing))]
+    public void One_write_that_went_otherwise_is_found(string algorithm)
+    {
+        using var files = new MachineCluster(algorithm, () => new PartedFiles(), third: () => new PartedFiles(padding: 1));
+        files.Do("put a 5");
+        files.Wait(5);
+        Assert.Matches(@"^3\.1 in (object 'a'|the state[^,]*)$", files.Of("1.1", "differs"));
+        Assert.Equal("no no yes", $"{files.Of("1.1", "outvoted")} {files.Of("2.1", "outvoted")} {files.Of("3.1", "outvoted")}");
+        Assert.Single(files.Errors, line => line.StartsWith("replicas 1.1 and 3.1 differ in ", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("vpaxos")]
+    [InlineData("wankeeper")]
+    public void So_it_is_within_a_zone(string algorithm)
+    {
+        using var cluster = new SimulatedCluster(
+            ProtocolList.Find(algorithm), new ClusterOptions { Zones = 2, Nodes = 3, StateMachine = () => new PartedFiles() });
+        cluster.Machines[new ReplicaId(1, 3)] = () => new PartedFiles(padding: 1);
+        cluster.Start();
+        cluster.AddClient().Execute(MachineCluster.Command("put a 5"));
+        cluster.World.Run(static () => false, TimeSpan.FromSeconds(3));
+        Assert.Equal("1.3 in object 'a'", cluster.StatusOf(new ReplicaId(1, 1))!.Find(KernelRoles.Machine, "differs"));
+    }
+
+    [Theory]
+    [InlineData("paxos", false)]
+    [InlineData("chain", true)]
+    [InlineData("paxos_groups", true)]
+    [InlineData("wpaxos", true)]
+    public void It_is_found_while_clients_never_rest(string algorithm, bool isParted)
+    {
+        using var files = new MachineCluster(algorithm, () => Make(0), () => Make(1), "snapshot.every-slots = 40");
+        var (client, count) = (files.Client("1.1"), 0);
+        Put();
+        files.Wait(6);
+        Assert.InRange(count, 100, int.MaxValue);
+        Assert.StartsWith("3.1 in", files.Of("1.1", "differs"), StringComparison.Ordinal);
+        Assert.DoesNotContain("2.1", files.Of("1.1", "differs"), StringComparison.Ordinal);
+        Assert.All(files.Errors, line => Assert.Contains("differ in", line, StringComparison.Ordinal));
+
+        Files Make(int padding) => isParted ? new PartedFiles(padding) : new Files(padding);
+
+        void Put() => client.Send(
+            MachineCluster.Command($"put f{count % 7} {++count}"), _ => files.Cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(20), Put));
+    }
+
+    [Fact]
+    public void A_state_machine_that_draws_chance_fails_a_run_by_its_hashes()
+    {
+        var made = 0;
+        var report = SimulationRun.Run(ProtocolList.Find("paxos"), new RunOptions
+        {
+            Nodes = 1,
+            Operations = 1000,
+            StateMachine = () => new Salted(++made),
+            Commands = static _ => "put a 5"u8.ToArray(),
+            Plan = FaultPlan.Calm with { Settings = "state-machine.compare-interval = 10ms" },
+        });
+        Assert.Equal(SimulationRun.HashesAgree, report.Violation?.Check);
+    }
+
+    [Fact]
+    public void The_alarm_ends_when_the_states_are_equal_again()
+    {
+        using var files = new MachineCluster("paxos", () => new Files(), third: () => new Files(padding: 1));
+        files.Do("put a 5");
+        files.Wait(5);
+        Assert.NotEqual("none", files.Of("1.1", "differs"));
+        files.Do("drop a");
+        files.Wait(5);
+        Assert.Equal("none none", $"{files.Of("1.1", "differs")} {files.Of("3.1", "differs")}");
+    }
+
+    [Fact]
+    public void Versions_may_write_the_same_state_in_different_forms()
+    {
+        using var files = new MachineCluster("paxos", () => new NewFiles(), third: () => new Salted(1));
+        files.Do("put a 5");
+        files.Wait(5);
+        Assert.Equal("0", files.Of("3.1", "compared"));
+        Assert.NotEqual("0", files.Of("1.1", "compared"));
+        Assert.Empty(files.Errors);
+    }
+
+    [Fact]
+    public void A_snapshot_takes_the_state_machine_from_a_hash_that_is_under_way()
+    {
+        var machine = new PartedFiles();
+        var state = new ReplicatedState(machine, new SessionLimits()) { Yielding = machine.BeginSnapshot() };
+        using (state.BeginSnapshot())
+        {
+            Assert.True(state.IsFrozen);
+        }
+
+        Assert.False(state.IsFrozen || machine.IsFrozen);
+    }
+
+    [Fact]
+    public void A_command_that_is_only_tried_leaves_no_hash()
+    {
+        var watch = new MachineWatch(new PartedFiles(), TimeSpan.FromSeconds(1), 1, static () => TimeSpan.Zero);
+        var objects = new ReplicatedObjects(new PartedFiles(), new SessionLimits(), watch);
+        objects.Try([new ObjectKey("a")], BatchWriter.Block(7, 1, [(1L, (ReadOnlyMemory<byte>)"put a 1"u8.ToArray())]));
+        objects.Execute([new ObjectKey("b")], BatchWriter.Block(7, 1, [(2L, (ReadOnlyMemory<byte>)"put b 1"u8.ToArray())]), null);
+        Assert.Equal("b", Assert.Single(watch.Hashes.Latest()).Point.Name);
+    }
+
+    [Fact]
+    public void A_large_state_is_hashed_in_parts_or_not_at_all()
+    {
+        var machines = new List<Files>();
+        using var parted = new MachineCluster("paxos", () => Keep(machines, new PartedFiles()), third: () => new PartedFiles(padding: 1));
+        using var whole = new MachineCluster("paxos", () => Keep(machines, new Files()));
+        foreach (var files in new[] { parted, whole })
+        {
+            files.Do("put a 3000000");
+            files.Do("put b 3000000");
+            files.Wait(15);
+        }
+
+        Assert.StartsWith("3.1 in", parted.Of("1.1", "differs"), StringComparison.Ordinal);
+        Assert.EndsWith("has more than 4194304 bytes and is no IPartedStateMachine", whole.Of("1.1", "hashing"), StringComparison.Ordinal);
+        Assert.All(machines, machine => Assert.InRange(machine.WholeSnapshots, 0, machine is PartedFiles ? 0 : 2));
+    }
+
+    [Fact]
+    public void Nothing_is_hashed_where_it_is_switched_off_and_the_store_has_no_such_role()
+    {
+        using var files = new MachineCluster("paxos", () => new Files(), () => new Files(1), "state-machine.compare-interval = 0");
+        files.Do("put a 5");
+        files.Wait(5);
+        Assert.Equal("off 0", $"{files.Of("1.1", "hashing")} {files.Of("1.1", "compared")}");
+
+        // A peer that was started with the wrong state machine is passed over.
+        using var store = new MachineCluster("paxos", () => new KeyValueStore(), third: () => new Files());
+        store.Wait(3);
+        Assert.Null(store.Of("1.1", "version"));
+        Assert.Empty(store.Errors);
+    }
+
+    private static Files Keep(List<Files> machines, Files machine)
+    {
+        machines.Add(machine);
+        return machine;
+    }
+
+    /// <summary>Its answers are right; only its state tells.</summary>
+    private sealed class Salted(int salt) : Files
+    {
+        public override void WriteSnapshot(IBufferWriter<byte> snapshot)
+        {
+            base.WriteSnapshot(snapshot);
+            snapshot.Write(System.Text.Encoding.UTF8.GetBytes($"{salt}"));
+        }
+    }
+}
