@@ -4,41 +4,53 @@ using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using static Paxi.Protocols.Tests.Planted.CheckNames;
 
 namespace Paxi.Protocols.Tests.Planted;
 
-/// <summary>What is wrong with the refusals and the brief holds of WPaxos's transactions.</summary>
+/// <summary>What is wrong with the refusals, the brief holds and the recovery of WPaxos's transactions.</summary>
 internal static class TransactionBugs
 {
     /// <summary>No bug: the learner finds the objects too large for one attempt of four, as if they grew and shrank between the copies of a command.</summary>
-    public static PlantedBug Refusals { get; } = InLearner("refusals", "", "", static (right, context) => Props.Create(() => new Cramped(right, context)));
+    public static PlantedBug Refusals { get; } = OfThree("refusals", "", "", static (right, context) => Props.Create(() => new Cramped(right, context)));
 
     public static ImmutableArray<PlantedBug> All { get; } =
     [
-        InLearner("refusal outside the session", "a transaction whose objects are too large, here one of four, fails whatever became of its other copies",
+        OfThree("refusal outside the session", "a transaction whose objects are too large, here one of four, fails whatever became of its other copies",
             "version 0.1.0", static (right, context) => Props.Create(() => new Cramped(right, WithoutSessions(context)))) with
         {
             Checks = [Failed],
         },
-        InLearner("home freed before all are released", "who settles a committed transaction releases its first held object only",
+        OfThree("home freed before all are released", "who settles a committed transaction releases its first held object only",
             "a coordinator that forgets a transaction before all have its outcome (Mohan, Lindsay and Obermarck, Transaction Management in R*, 1986)",
             static (right, context) => Props.Create(() => new ShortSighted(right, context))),
-        InLearner("hold with the state from before", "a brief hold does not have what the transaction makes of its object",
+        OfThree("hold with the state from before", "a brief hold does not have what the transaction makes of its object",
             "a redo record that is taken before the update", static (right, context) => Props.Create(() => new Untried(right, context))),
+        OfThree("recovered votes that know too much", "every vote that phase 1 finds is taken to know that the slot before it is decided",
+            "the simplest way to recover transactions together",
+            Seams.Hands(static context => context.Sending(static (_, message) => KnowAll(message))), WPaxosRoles.Acceptor) with
+        {
+            Checks = [RolesFail, .. LostCommand],
+            Seeds = 2_000,
+        },
     ];
 
-    private static PlantedBug InLearner(string name, string what, string origin, Plant plant) => new(name, what, origin)
+    private static PlantedBug OfThree(string name, string what, string origin, Plant plant, string role = WPaxosRoles.Learner) => new(name, what, origin)
     {
         Checks = [Acknowledged, Monotonic, Linearizability, ExactlyOnce, StatesEqual, Liveness],
         Protocol = WPaxosProtocol.WPaxos,
         Options = Runs.Busy,
         Seeds = 300,
         Plans = new PlanChange("seeds with many transactions", static plan => plan.Focus == RunFocus.Transactions ? plan : null),
-        Plants = ImmutableDictionary<string, Plant>.Empty.Add(WPaxosRoles.Learner, plant),
+        Plants = ImmutableDictionary<string, Plant>.Empty.Add(role, plant),
     };
+
+    private static IWireMessage KnowAll(IWireMessage message) => message is Promise promise
+        ? promise with { Votes = [.. promise.Votes.Select(static vote => vote with { Decided = vote.Place.Slot - 1 })] }
+        : message;
 
     private static ReplicaContext WithoutSessions(ReplicaContext context) =>
         context with { ObjectStates = (machine, limits) => new HastyStates(context.ObjectStates(machine, limits)) };
