@@ -13,7 +13,7 @@ namespace Paxi.Protocols.Paxos;
 /// Promises and votes. Both are in memory at once, so that what comes later is judged by them, and durable before they are answered; the journal answers in order, so the
 /// answers leave in order. It keeps the replica's log: its votes, and after a catch-up what was decided without its vote. It hands what is decided to the learner.
 /// </summary>
-internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
+internal sealed partial class AcceptorActor : RoleActor
 {
     private const string LeaseTimer = "lease";
 
@@ -47,10 +47,6 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
         _rejected = new RoleCounter(PaxosMetrics.Rejected, context.Self);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     public static Props Props(ReplicaContext context, PaxosOptions options) =>
         Akka.Actor.Props.Create(() => new AcceptorActor(context, options));
@@ -112,9 +108,6 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
             case RolesStarted:
                 _votes.Handle(message);
                 _context.Role(PaxosRoles.Leader).Tell(new AcceptorReady(_promised, _isNew), Self);
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             case DurableQuery:
                 OnLogLacks();
@@ -219,7 +212,7 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
 
     private bool IsSane(ReplicaId from, Ballot ballot) => ballot.Owner == from && IsMember(from) && ballot.Counter is > 0 and < Ballot.LargestCounter;
 
-    private RoleStatus Status() => new(PaxosRoles.Acceptor,
+    protected override RoleStatus Status() => new(PaxosRoles.Acceptor,
     [
         new("promised", _promised.ToString()),
         new("decided", _votes.Decided.ToString(CultureInfo.InvariantCulture)),

@@ -14,7 +14,7 @@ namespace Paxi.Protocols.Paxos;
 /// Takes what clients want and, when it leads, gets it decided: phase 1, batches, phase 2. In one of three states: following, standing for election (phase 1), leading
 /// (phase 2).
 /// </summary>
-internal sealed partial class LeaderActor : UntypedActor, IWithTimers
+internal sealed partial class LeaderActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly PaxosOptions _options;
@@ -54,10 +54,6 @@ internal sealed partial class LeaderActor : UntypedActor, IWithTimers
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
     }
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
     /// <summary>How long a question may be under way before it goes again: on a long link it would fill the link with copies otherwise.</summary>
     private TimeSpan Patience => _options.RetransmitInterval + _roundTrip;
 
@@ -91,9 +87,6 @@ internal sealed partial class LeaderActor : UntypedActor, IWithTimers
                 break;
             case BallotRaised raised:
                 OnHigherBallot(raised.Ballot);
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             default:
                 OnEvent(message);
@@ -355,7 +348,7 @@ internal sealed partial class LeaderActor : UntypedActor, IWithTimers
 
     private TimeSpan Draw(TimeSpan below) => TimeSpan.FromTicks(_random.NextInt64(Math.Max(1, below.Ticks)));
 
-    private RoleStatus Status()
+    protected override RoleStatus Status()
     {
         var slots = (_state as Leading)?.Slots;
         return new RoleStatus(PaxosRoles.Leader,
@@ -400,10 +393,5 @@ internal sealed partial class LeaderActor : UntypedActor, IWithTimers
     private sealed record PhaseTimeout : INoSerializationVerificationNeeded
     {
         public static readonly PhaseTimeout Instance = new();
-    }
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
     }
 }

@@ -15,7 +15,7 @@ namespace Paxi.Protocols.Paxos;
 /// Reads outside the log: by the leader under its lease, by a quorum of acceptors, or from whatever is executed here. The learner, which has the state, answers; this role
 /// finds out how far it must be.
 /// </summary>
-internal sealed class ReaderActor : UntypedActor, IWithTimers
+internal sealed class ReaderActor : RoleActor
 {
     /// <summary>Questions to acceptors that are under way at a time; reads that come meanwhile share the next one.</summary>
     private const int MaxRounds = 4;
@@ -52,10 +52,6 @@ internal sealed class ReaderActor : UntypedActor, IWithTimers
         _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadPatience);
     }
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
     public static Props Props(ReplicaContext context, PaxosOptions options) =>
         Akka.Actor.Props.Create(() => new ReaderActor(context, options));
 
@@ -91,9 +87,6 @@ internal sealed class ReaderActor : UntypedActor, IWithTimers
                 break;
             case LeasesDue:
                 OnLeasesDue();
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             case LeaseExtended or RolesStarted:
                 break;
@@ -257,7 +250,7 @@ internal sealed class ReaderActor : UntypedActor, IWithTimers
         StartRounds();
     }
 
-    private RoleStatus Status() => new(PaxosRoles.Reader,
+    protected override RoleStatus Status() => new(PaxosRoles.Reader,
     [
         new("reads", _reads.ToString()),
         new("waiting", _waitingCommands.ToString(CultureInfo.InvariantCulture)),

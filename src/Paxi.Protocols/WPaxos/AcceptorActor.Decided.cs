@@ -32,11 +32,7 @@ internal sealed partial class AcceptorActor
             }
         }
 
-        if (learned.Count > 0)
-        {
-            _context.Role(WPaxosRoles.Learner).Tell(new ExecuteDecided(learned, IsOwn: false), Self);
-        }
-
+        TellLearner(learned);
         if (missing is not null)
         {
             _context.Role(WPaxosRoles.Learner).Tell(new Missing(from, missing, IsWaitedFor: false), Self);
@@ -76,9 +72,14 @@ internal sealed partial class AcceptorActor
             learned.Add(_table.Rename(proposal));
         }
 
-        if (learned.Count > 0)
+        TellLearner(learned);
+    }
+
+    private void TellLearner(List<Proposal> decided)
+    {
+        if (decided.Count > 0)
         {
-            _context.Role(WPaxosRoles.Learner).Tell(new ExecuteDecided(learned, IsOwn: false), Self);
+            _context.Role(WPaxosRoles.Learner).Tell(new ExecuteDecided(decided, IsOwn: false), Self);
         }
     }
 
@@ -89,14 +90,6 @@ internal sealed partial class AcceptorActor
         if (place.Slot == row.Decided + 1)
         {
             _table.Decide(ref row, place.Slot);
-        }
-    }
-
-    private void OnRestored(IReadOnlyList<Place> places)
-    {
-        foreach (var place in places)
-        {
-            _table.Decide(ref _table.Row(place.Object), place.Slot);
         }
     }
 
@@ -135,9 +128,9 @@ internal sealed partial class AcceptorActor
         {
             votes.IsWatched = true;
             _watched.Enqueue(new Watched(key, row.Decided, row.Ballot, Patience()));
-            if (!Timers.IsTimerActive(Look.Instance))
+            if (!Timers.IsTimerActive(Tick.Instance))
             {
-                Timers.StartPeriodicTimer(Look.Instance, Look.Instance, _options.ElectionTimeout);
+                Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.ElectionTimeout);
             }
         }
     }
@@ -175,7 +168,7 @@ internal sealed partial class AcceptorActor
 
         if (_watched.Count == 0)
         {
-            Timers.Cancel(Look.Instance);
+            Timers.Cancel(Tick.Instance);
         }
     }
 }

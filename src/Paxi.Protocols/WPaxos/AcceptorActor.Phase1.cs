@@ -39,21 +39,7 @@ internal sealed partial class AcceptorActor
             return;
         }
 
-        var votes = new List<Proposal>();
-        var isLast = true;
-        if (row.Votes is { } known)
-        {
-            var room = ChunkBytes;
-            var index = known.CountUpTo(prepare.FirstSlot - 1);
-            for (; index < known.Count && (votes.Count == 0 || known[index].Proposal.Size <= room); index++)
-            {
-                votes.Add(known[index].Proposal);
-                room -= votes[^1].Size;
-            }
-
-            isLast = index == known.Count;
-        }
-
+        var (votes, isLast) = row.ReadVotes(prepare.FirstSlot - 1, ChunkBytes, atLeastOne: true);
         _context.Links.Send(prepare.From, new Promise(
             _self, prepare.Object, prepare.Ballot, prepare.FirstSlot, isLast, row.Truncated, row.Decided, votes));
     }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
@@ -12,7 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Promises and votes, by object. Both are in memory at once, so that what comes later is judged by them, and durable before they are answered; the journal answers in order, so the
 /// answers leave in order. It hands what is decided to the learner.
 /// </summary>
-internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
+internal sealed partial class AcceptorActor : RoleActor
 {
     /// <summary>A chunk of what is held ends before the vote that would take it past this, unless that is its first.</summary>
     public const int ChunkBytes = 512 * 1024;
@@ -54,13 +53,6 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
         _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
         _isObserved = context.Observer.Watches;
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
-    public static Props Props(ReplicaContext context, WPaxosOptions options) =>
-        Akka.Actor.Props.Create(() => new AcceptorActor(context, options));
 
     protected override void PreStart()
     {
@@ -147,22 +139,14 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
             case Checkpointed checkpointed:
                 OnCheckpointed(checkpointed.Places);
                 break;
-            case Restored restored:
-                OnRestored(restored.Places);
-                break;
             case HoldingsRequest request:
                 OnHoldingsRequest(request);
                 break;
             case Adopt adopt:
                 OnAdopt(adopt);
                 break;
-            case Look:
+            case Tick:
                 LookAfter();
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
-                break;
-            case RolesStarted:
                 break;
             case DecidedUpTo or Decided or Confirm:
                 _refused++;
@@ -228,7 +212,7 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
         var place = proposal.Place;
         var hasVoted = row.TryGetVote(place.Slot, out var vote);
         var isVoteAgain = hasVoted && vote.Ballot == place.Ballot;
-        if (isVoteAgain && !IsSame(vote.Proposal, proposal))
+        if (isVoteAgain && !vote.Proposal.HasContentOf(proposal))
         {
             _log.Error("refused: {0} sent two different proposals for slot {1} of object {2} in ballot {3}", from, place.Slot, place.Object, place.Ballot);
             _refused++;
@@ -285,8 +269,6 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
 
         return false;
     }
-
-    private static bool IsSame(Proposal one, Proposal other) => one.Place == other.Place && one.HasContentOf(other);
 
     private void Raise(ref AcceptorRow row, ObjectKey key, Ballot ballot, bool isPromise)
     {
@@ -379,26 +361,19 @@ internal sealed partial class AcceptorActor : UntypedActor, IWithTimers
 
     private bool IsMember(ReplicaId from) => _context.Quorums.IndexOf(from) >= 0;
 
-    private RoleStatus Status() => new(WPaxosRoles.Acceptor,
-    [
-        new("objects", _table.Objects.ToString(CultureInfo.InvariantCulture)),
-        new("votes", _table.Votes.ToString(CultureInfo.InvariantCulture)),
-        new("vote_bytes", _table.Bytes.ToString(CultureInfo.InvariantCulture)),
-        new("watched", _watched.Count.ToString(CultureInfo.InvariantCulture)),
-        new("unwritten", _unwritten.ToString(CultureInfo.InvariantCulture)),
-        new("rejected", _rejected.ToString(CultureInfo.InvariantCulture)),
-        new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
-        new("no_room", _noRoom.ToString(CultureInfo.InvariantCulture)),
-    ]);
+    protected override RoleStatus Status() => StatusOf(WPaxosRoles.Acceptor,
+        ("objects", _table.Objects),
+        ("votes", _table.Votes),
+        ("vote_bytes", _table.Bytes),
+        ("watched", _watched.Count),
+        ("unwritten", _unwritten),
+        ("rejected", _rejected),
+        ("refused", _refused),
+        ("no_room", _noRoom));
 
     /// <summary>A round on its way to the disk.</summary>
     private sealed record Voted(Accepts Accepts, IReadOnlyList<Refused> Refused);
 
     /// <summary>Whoever is in this state at that time is left alone by its proposer.</summary>
     private readonly record struct Watched(ObjectKey Object, long Decided, Ballot Ballot, TimeSpan Until);
-
-    private sealed record Look : INoSerializationVerificationNeeded
-    {
-        public static readonly Look Instance = new();
-    }
 }

@@ -172,10 +172,25 @@ internal struct AcceptorRow
         _decided &= ~1UL;
     }
 
+    /// <summary>The votes behind that slot as far as they fit into so many bytes, and whether those are all.</summary>
+    public readonly (List<Proposal> Votes, bool IsLast) ReadVotes(long after, int room, bool atLeastOne)
+    {
+        var (read, index, count) = (new List<Proposal>(), Votes?.CountUpTo(after) ?? 0, Votes?.Count ?? 0);
+        for (; index < count && (Votes![index].Proposal.Size <= room || (atLeastOne && read.Count == 0)); index++)
+        {
+            read.Add(Votes[index].Proposal);
+            room -= read[^1].Size;
+        }
+
+        return (read, index == count);
+    }
+
     public readonly bool TryGetVote(long slot, out Vote vote)
     {
-        vote = default;
-        return Votes is { } votes && votes.TryGet(slot, out vote);
+        var index = (Votes?.CountUpTo(slot) ?? 0) - 1;
+        var isThere = index >= 0 && Votes![index].Slot == slot;
+        vote = isThere ? Votes![index] : default;
+        return isThere;
     }
 }
 
@@ -194,19 +209,6 @@ internal sealed class ObjectVotes
     public int Count => _votes.Count;
 
     public Vote this[int index] => _votes[index];
-
-    public bool TryGet(long slot, out Vote vote)
-    {
-        var index = CountUpTo(slot) - 1;
-        if (index >= 0 && _votes[index].Slot == slot)
-        {
-            vote = _votes[index];
-            return true;
-        }
-
-        vote = default;
-        return false;
-    }
 
     /// <summary>The vote that was in that slot.</summary>
     public Vote? Put(Vote vote)

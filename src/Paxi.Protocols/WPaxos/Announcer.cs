@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
@@ -11,17 +12,19 @@ internal sealed class Announcer(RouterContext router)
     private const int MaxBytes = 256 << 10;
 
     private readonly List<(Proposal Proposal, bool IsOwn)> _decided = [];
-    private readonly List<Announcements> _announcements = [];
+
+    /// <summary>By who was asked for a vote.</summary>
+    private readonly Dictionary<VoteSet, Announcements> _announcements = [];
 
     public void OnDecided(DecidedInOrder decided)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
         router.QueueFlush();
-        var announcements = Find(decided.Told) ?? Add(decided.Told);
+        var announcements = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, decided.Told, out _) ??= new();
         announcements.Add(decided.Proposal, toOthers: decided.Told != router.Neighbours.All);
         if (announcements.Bytes >= MaxBytes)
         {
-            Announce(announcements);
+            Announce(decided.Told, announcements);
         }
         else if (!router.Timers.IsTimerActive(AnnounceDue.Instance))
         {
@@ -55,39 +58,19 @@ internal sealed class Announcer(RouterContext router)
 
     /// <summary>The places that ride on a round to these members. What does not fit into so many bytes is announced by itself.</summary>
     public IReadOnlyList<Place> TakeRiding(VoteSet targets, int room) =>
-        Find(targets) is { } announcements && announcements.PlaceBytes <= Math.Min(MaxBytes, room) ? announcements.TakePlaces() : [];
-
-    private Announcements? Find(VoteSet told)
-    {
-        foreach (var announcements in _announcements)
-        {
-            if (announcements.Told == told)
-            {
-                return announcements;
-            }
-        }
-
-        return null;
-    }
-
-    private Announcements Add(VoteSet told)
-    {
-        var added = new Announcements(told);
-        _announcements.Add(added);
-        return added;
-    }
+        _announcements.TryGetValue(targets, out var waiting) && waiting.PlaceBytes <= Math.Min(MaxBytes, room) ? waiting.TakePlaces() : [];
 
     public void AnnounceAll()
     {
-        foreach (var announcements in _announcements)
+        foreach (var (told, announcements) in _announcements)
         {
-            Announce(announcements);
+            Announce(told, announcements);
         }
 
         _announcements.Clear();
     }
 
-    private void Announce(Announcements announcements)
+    private void Announce(VoteSet told, Announcements announcements)
     {
         var places = announcements.TakePlaces();
         var proposals = announcements.TakeProposals();
@@ -95,13 +78,13 @@ internal sealed class Announcer(RouterContext router)
         for (var (from, count) = (0, 0); from < places.Count; from += count)
         {
             count = WPaxosWire.CountFitting(places, from, places.Count, VoteRounds.MaxBytes, WPaxosWire.SizeOf);
-            router.Send(announcements.Told.Without(self), new DecidedUpTo(router.Self, places.GetRange(from, count)));
+            router.Send(told.Without(self), new DecidedUpTo(router.Self, places.GetRange(from, count)));
         }
 
         for (var (from, count) = (0, 0); from < proposals.Count; from += count)
         {
             count = WPaxosWire.CountFitting(proposals, from, proposals.Count, VoteRounds.MaxBytes, static proposal => proposal.Size);
-            router.Send(router.Neighbours.All.Except(announcements.Told).Without(self), new Decided(router.Self, proposals.GetRange(from, count)));
+            router.Send(router.Neighbours.All.Except(told).Without(self), new Decided(router.Self, proposals.GetRange(from, count)));
         }
     }
 
@@ -114,19 +97,14 @@ internal sealed class Announcer(RouterContext router)
 /// <summary>
 /// What is decided and not announced to the peers: to those that were asked for a vote the places, which ride on the next round to them; to the others the proposals.
 /// </summary>
-/// <param name="told">Who was asked.</param>
-internal sealed class Announcements(VoteSet told)
+internal sealed class Announcements
 {
     private readonly Dictionary<ObjectKey, int> _indexes = [];
-
-    public VoteSet Told { get; } = told;
-
-    public List<Place> Places { get; private set; } = [];
+    private List<Place> _places = [];
+    private List<Proposal> _proposals = [];
 
     /// <summary>Of the places.</summary>
     public int PlaceBytes { get; private set; }
-
-    public List<Proposal> Proposals { get; private set; } = [];
 
     /// <summary>Of the proposals.</summary>
     public int Bytes { get; private set; }
@@ -138,23 +116,23 @@ internal sealed class Announcements(VoteSet told)
         Add(proposal.Place);
         if (toOthers)
         {
-            Proposals.Add(proposal);
+            _proposals.Add(proposal);
             Bytes += proposal.Size;
         }
     }
 
     public List<Place> TakePlaces()
     {
-        var places = Places;
-        (Places, PlaceBytes) = ([], 0);
+        var places = _places;
+        (_places, PlaceBytes) = ([], 0);
         _indexes.Clear();
         return places;
     }
 
     public List<Proposal> TakeProposals()
     {
-        var proposals = Proposals;
-        (Proposals, Bytes) = ([], 0);
+        var proposals = _proposals;
+        (_proposals, Bytes) = ([], 0);
         return proposals;
     }
 
@@ -163,12 +141,12 @@ internal sealed class Announcements(VoteSet told)
     {
         if (_indexes.TryGetValue(place.Object, out var index))
         {
-            Places[index] = place;
+            _places[index] = place;
         }
         else
         {
-            _indexes.Add(place.Object, Places.Count);
-            Places.Add(place);
+            _indexes.Add(place.Object, _places.Count);
+            _places.Add(place);
             PlaceBytes += WPaxosWire.SizeOf(place);
         }
     }

@@ -127,7 +127,12 @@ internal sealed partial class LearnerActor
     private void Want(ObjectKey key, long slot, ReplicaId peer, TimeSpan after)
     {
         _fetch.Want(key, slot, peer, Now + after);
-        if (_fetch.Count > 0 && !Timers.IsTimerActive(Tick.Instance))
+        TickIfBusy();
+    }
+
+    private void TickIfBusy()
+    {
+        if ((_fetch.Count > 0 || _comparison is not null) && !Timers.IsTimerActive(Tick.Instance))
         {
             Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval / 2);
         }

@@ -30,10 +30,7 @@ internal sealed partial class LearnerActor
         {
             _comparison = new Comparison(peer) { AskedAt = Now };
             _context.Links.Send(peer, new TableRequest(_self, -1, default));
-            if (!Timers.IsTimerActive(Tick.Instance))
-            {
-                Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval / 2);
-            }
+            TickIfBusy();
         }
     }
 

@@ -14,7 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// Executes what is decided, each object in the order of its slots and independently of the others; writes checkpoints; answers reads from the state; gives other replicas
 /// the state of objects, and fetches from them what it lacks. What it has executed is decided, so one number for an object tells both.
 /// </summary>
-internal sealed partial class LearnerActor : UntypedActor, IWithTimers
+internal sealed partial class LearnerActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
@@ -35,20 +35,14 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
     private long _restored;
     private long _refused;
 
-    public LearnerActor(ReplicaContext context, WPaxosOptions options, ObjectStates states)
+    public LearnerActor(ReplicaContext context, WPaxosOptions options)
     {
-        (_context, _options, _states, _self) = (context, options, states, context.Self);
+        (_context, _options, _self) = (context, options, context.Self);
+        _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _random = context.Random(WPaxosRoles.Learner);
         _isObserved = context.Observer.Watches;
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
-    public static Props Props(ReplicaContext context, WPaxosOptions options, Func<ObjectStates> states) =>
-        Akka.Actor.Props.Create(() => new LearnerActor(context, options, states()));
 
     protected override void PreStart()
     {
@@ -119,11 +113,6 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
                 break;
             case Tick:
                 OnTick();
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
-                break;
-            case RolesStarted:
                 break;
             default:
                 OnPeer(message);
@@ -297,7 +286,7 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
 
         if (_passed.Count > 0)
         {
-            _context.Role(WPaxosRoles.Acceptor).Tell(new Restored([.. _passed]), Self);
+            _context.Role(WPaxosRoles.Acceptor).Tell(new DecidedHere([.. _passed]), Self);
             _passed.Clear();
         }
 
@@ -333,21 +322,14 @@ internal sealed partial class LearnerActor : UntypedActor, IWithTimers
         _context.Role(KernelRoles.Gateway).Tell(new Executed(last.Slot, last.Ballot, last.Slot, _states.Read(reads.Reads)), Self);
     }
 
-    private RoleStatus Status() => new(WPaxosRoles.Learner,
-    [
-        new("objects", _table.Objects.ToString(CultureInfo.InvariantCulture)),
-        new("commands", _commands.ToString(CultureInfo.InvariantCulture)),
-        new("digest", _table.Digest.ToString("x16", CultureInfo.InvariantCulture)),
-        new("waiting", _waiting.Count.ToString(CultureInfo.InvariantCulture)),
-        new("wanted", _fetch.Count.ToString(CultureInfo.InvariantCulture)),
-        new("restored", _restored.ToString(CultureInfo.InvariantCulture)),
-        new("tied", _ties.Count.ToString(CultureInfo.InvariantCulture)),
-        new("dirty", _dirty.Count.ToString(CultureInfo.InvariantCulture)),
-        new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
-    ]);
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    protected override RoleStatus Status() => StatusOf(WPaxosRoles.Learner,
+        ("objects", _table.Objects),
+        ("commands", _commands),
+        ("digest", _table.Digest.ToString("x16", CultureInfo.InvariantCulture)),
+        ("waiting", _waiting.Count),
+        ("wanted", _fetch.Count),
+        ("restored", _restored),
+        ("tied", _ties.Count),
+        ("dirty", _dirty.Count),
+        ("refused", _refused));
 }

@@ -6,7 +6,7 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Up to which slot each object is executed, and digests of that. An object costs a row of a table, 36 bytes and its name, and the number of that row in a bucket.
 /// <code>
-/// name    := FNV-1a (64 bits) of the object's bytes, mixed
+/// name    := StableHash of the object
 /// bucket  := the highest 8 bits of name
 /// digest  := the sum over the objects of mix(name + slot × odd constant); that of a bucket over its objects
 /// </code>
@@ -15,18 +15,10 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class LearnerTable
 {
     private readonly ObjectTable<LearnerRow> _rows = new();
-    private readonly Bucket[] _buckets = new Bucket[WPaxosWire.Buckets];
+    private readonly Bucket[] _buckets = [.. Enumerable.Range(0, WPaxosWire.Buckets).Select(static _ => new Bucket())];
 
     /// <summary>Of the buckets; beside one another, for each step of an object changes one of them.</summary>
     private readonly ulong[] _digests = new ulong[WPaxosWire.Buckets];
-
-    public LearnerTable()
-    {
-        for (var index = 0; index < _buckets.Length; index++)
-        {
-            _buckets[index] = new Bucket();
-        }
-    }
 
     public int Objects => _rows.Count;
 
@@ -47,7 +39,7 @@ internal sealed class LearnerTable
     {
         var number = _rows.GetOrAdd(place.Object, out var isKnown);
         ref var row = ref _rows[number];
-        var name = Name(place.Object.Span);
+        var name = StableHash.Of(place.Object);
         if (!isKnown)
         {
             _buckets[name >> 56].Add(number);
@@ -109,26 +101,7 @@ internal sealed class LearnerTable
         return low;
     }
 
-    private static ulong Name(ReadOnlySpan<byte> bytes)
-    {
-        var hash = 0xCBF2_9CE4_8422_2325;
-        foreach (var value in bytes)
-        {
-            hash = (hash ^ value) * 0x0000_0100_0000_01B3;
-        }
-
-        return Mix(hash);
-    }
-
-    private static ulong Hash(ulong name, long slot) => Mix(name + ((ulong)slot * 0x9E37_79B9_7F4A_7C15));
-
-    /// <summary>The finalizer of SplitMix64 (Steele, Lea, Flood, OOPSLA 2014).</summary>
-    private static ulong Mix(ulong value)
-    {
-        value = (value ^ (value >> 30)) * 0xBF58_476D_1CE4_E5B9;
-        value = (value ^ (value >> 27)) * 0x94D0_49BB_1331_11EB;
-        return value ^ (value >> 31);
-    }
+    private static ulong Hash(ulong name, long slot) => StableHash.Mix(name + ((ulong)slot * 0x9E37_79B9_7F4A_7C15));
 
     private readonly record struct LearnerRow(long Slot, Ballot Ballot, bool IsDirty)
     {

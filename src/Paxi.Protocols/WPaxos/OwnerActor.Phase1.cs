@@ -117,13 +117,8 @@ internal sealed partial class OwnerActor
 
     private void Drop()
     {
-        var commands = 0;
-        while (_waiting.TryDequeue(out var waiting))
-        {
-            commands += waiting.Request.Batch.Count;
-        }
-
-        Context.Parent.Tell(new Dropped(_object, commands), Self);
+        Context.Parent.Tell(new Dropped(_object, _waiting.Sum(static waiting => waiting.Request.Batch.Count)), Self);
+        _waiting.Clear();
         GiveBack([]);
     }
 

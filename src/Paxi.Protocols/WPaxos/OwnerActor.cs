@@ -82,9 +82,6 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
             case ObjectKnown known:
                 OnKnown(known);
                 break;
-            case Reject reject:
-                OnHigher(reject.Promised);
-                break;
             case BallotSeen seen:
                 OnHigher(seen.Ballot);
                 break;
@@ -146,7 +143,7 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         _roundTrip = serve.RoundTrip;
         if (_state == State.Gone || (_state == State.Idle && serve.Mode == ServeMode.IfOwned))
         {
-            Context.Parent.Tell(new Returned(_object, [request]), Self);
+            Context.Parent.Tell(new Returned(_object, request), Self);
             return;
         }
 
@@ -248,13 +245,9 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
 
     private void GiveBack(List<OwnedRequest> requests)
     {
-        var waited = 0;
-        while (_waiting.TryDequeue(out var waiting))
-        {
-            requests.Add(waiting.Request);
-            waited += waiting.Request.Batch.Count;
-        }
-
+        var waited = _waiting.Sum(static waiting => waiting.Request.Batch.Count);
+        requests.AddRange(_waiting.Select(static waiting => waiting.Request));
+        _waiting.Clear();
         (_state, _slots, _phase1, _isForced) = (State.Idle, null, null, false);
         (_tie, _share, _reservation, _isReservationTold, _isRecovering, _putSlot) = (TieState.Unknown, null, null, false, false, 0);
         Timers.CancelAll();

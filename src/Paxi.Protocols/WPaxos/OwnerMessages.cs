@@ -10,7 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 //
 //   Router (parent)        Owner (child)
 //     | Serve -------------> |
-//     | <------------ Solicit |    phase 1: the parent sends the Prepare, and hands on Promise and Reject
+//     | <------------ Solicit |    phase 1: the parent sends the Prepare, and hands on Promise, and of a Reject the ballot
 //     | <---------------- Won |
 //     | <-------------- Offer |    phase 2: the parent puts it into a round
 //     | <---------- OfferRead |    reads: the parent has them confirmed and answered
@@ -79,8 +79,8 @@ internal sealed record DecidedInOrder(Proposal Proposal, bool IsOwn, VoteSet Tol
 /// <param name="Waited">How many of the commands had not been offered.</param>
 internal sealed record Lost(ObjectKey Object, Ballot Highest, IReadOnlyList<OwnedRequest> Requests, int Waited) : INoSerializationVerificationNeeded;
 
-/// <summary>Child → parent: these were not proposed.</summary>
-internal sealed record Returned(ObjectKey Object, IReadOnlyList<OwnedRequest> Requests) : INoSerializationVerificationNeeded;
+/// <summary>Child → parent: this was not proposed.</summary>
+internal sealed record Returned(ObjectKey Object, OwnedRequest Request) : INoSerializationVerificationNeeded;
 
 /// <summary>Child → parent: so many commands were given up; their clients ask again.</summary>
 internal sealed record Dropped(ObjectKey Object, int Commands) : INoSerializationVerificationNeeded;

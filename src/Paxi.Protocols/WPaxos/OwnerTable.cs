@@ -76,6 +76,7 @@ internal sealed class OwnerTable
     private const int OnceShare = 16;
 
     private readonly ObjectTable<OwnerRow> _rows = new();
+    private readonly SortedDictionary<ReplicaId, int> _census = [];
     private readonly Dictionary<ObjectKey, LinkedListNode<ActiveOwner>> _active = [];
 
     /// <summary>Used once, and used again; each with those used longest ago first.</summary>
@@ -88,8 +89,9 @@ internal sealed class OwnerTable
     /// <summary>Objects owned by this replica.</summary>
     public int Owned { get; private set; }
 
-    /// <summary>Who owns how many.</summary>
-    public OwnerCensus Owners { get; } = new();
+    /// <summary>Who owns how many, as far as this replica has heard: <c>1.1=12 2.3=7</c>, ascending.</summary>
+    public string Owners =>
+        string.Join(' ', _census.Where(static owner => owner.Value > 0).Select(static owner => FormattableString.Invariant($"{owner.Key}={owner.Value}")));
 
     public int Active => _active.Count;
 
@@ -106,22 +108,23 @@ internal sealed class OwnerTable
         {
             ref var row = ref _rows[_rows.GetOrAdd(key, out _)];
             Owned += (value.IsOwned ? 1 : 0) - (row.IsOwned ? 1 : 0);
-            Owners.Move(row.Ballot, value.Ballot);
+            if (row.Ballot != value.Ballot)
+            {
+                Count(row.Ballot, -1);
+                Count(value.Ballot, 1);
+            }
+
             row = value;
         }
     }
 
     /// <summary>Somebody acts in the object with that ballot: whoever had it with a lower one has it no more.</summary>
-    /// <returns>False when a higher one, or this one, was seen before.</returns>
-    public bool See(ObjectKey key, Ballot ballot, TimeSpan now)
+    public void See(ObjectKey key, Ballot ballot, TimeSpan now)
     {
-        if (ballot <= this[key].Ballot)
+        if (ballot > this[key].Ballot)
         {
-            return false;
+            this[key] = OwnerRow.Seen(ballot, now);
         }
-
-        this[key] = OwnerRow.Seen(ballot, now);
-        return true;
     }
 
     public ActiveOwner? Find(ObjectKey key) => _active.TryGetValue(key, out var node) ? node.Value : null;
@@ -160,6 +163,14 @@ internal sealed class OwnerTable
         {
             node.List!.Remove(node);
             list.AddLast(node);
+        }
+    }
+
+    private void Count(Ballot ballot, int objects)
+    {
+        if (!ballot.IsZero)
+        {
+            _census[ballot.Owner] = _census.GetValueOrDefault(ballot.Owner) + objects;
         }
     }
 }

@@ -13,8 +13,10 @@ internal sealed class PartitionMap
 {
     private const int PointsPerZone = 64;
 
-    private readonly ImmutableArray<ReplicaId> _members;
     private readonly ushort[] _zones;
+
+    /// <summary>Of each of the zones.</summary>
+    private readonly ReplicaId[][] _members;
     private readonly List<(ulong Point, ushort Zone)> _ring = [];
     private readonly List<(ObjectKey First, ushort Zone)> _ranges = [];
 
@@ -23,8 +25,8 @@ internal sealed class PartitionMap
     /// <exception cref="ArgumentException">The ranges are none, or a zone is not there: the one line to show.</exception>
     public PartitionMap(ImmutableArray<ReplicaId> members, string ranges)
     {
-        _members = members;
         _zones = [.. members.Select(static member => member.Zone).Distinct()];
+        _members = Array.ConvertAll(_zones, zone => members.Where(member => member.Zone == zone).ToArray());
         if (ranges is not "" and not "hash")
         {
             ReadRanges(ranges);
@@ -47,58 +49,30 @@ internal sealed class PartitionMap
     {
         var hash = StableHash.Of(key);
         var start = Array.IndexOf(_zones, _ranges.Count > 0 ? InRange(key) : OnRing(hash));
-        ReplicaId? first = null;
         for (var step = 0; step < _zones.Length; step++)
         {
-            var zone = _zones[(start + step) % _zones.Length];
-            var size = _members.Count(member => member.Zone == zone);
-            var begin = 0;
-            while (_members[begin].Zone != zone)
+            var zone = _members[(start + step) % _zones.Length];
+            for (var node = 0; node < zone.Length; node++)
             {
-                begin++;
-            }
-
-            for (var node = 0; node < size; node++)
-            {
-                var replica = _members[begin + (int)((hash + (ulong)node) % (ulong)size)];
-                first ??= replica;
-                if (!isSuspected(replica))
+                if (zone[(hash + (ulong)node) % (ulong)zone.Length] is var replica && !isSuspected(replica))
                 {
                     return replica;
                 }
             }
         }
 
-        return first!.Value;
+        return _members[start][hash % (ulong)_members[start].Length];
     }
 
+    /// <summary>The zone of the first point that is not below the hash.</summary>
     private ushort OnRing(ulong hash)
     {
-        var (low, high) = (0, _ring.Count);
-        while (low < high)
-        {
-            var middle = (low + high) / 2;
-            (low, high) = _ring[middle].Point < hash ? (middle + 1, high) : (low, middle);
-        }
-
-        return _ring[low % _ring.Count].Zone;
+        var index = _ring.BinarySearch((hash, 0));
+        return _ring[(index < 0 ? ~index : index) % _ring.Count].Zone;
     }
 
-    private ushort InRange(ObjectKey key)
-    {
-        var zone = _ranges[0].Zone;
-        foreach (var range in _ranges)
-        {
-            if (range.First > key)
-            {
-                break;
-            }
-
-            zone = range.Zone;
-        }
-
-        return zone;
-    }
+    /// <summary>Keys before the first range belong to it.</summary>
+    private ushort InRange(ObjectKey key) => _ranges[Math.Max(0, _ranges.FindLastIndex(range => range.First <= key))].Zone;
 
     private void ReadRanges(string text)
     {

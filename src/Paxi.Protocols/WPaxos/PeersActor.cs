@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
@@ -11,7 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 /// happens. It suspects wrongly when a replica is slow: that costs a steal, never safety.
 /// <para>A replica that hears no quorum of phase 2 says that instead: who beats is sent requests, and here they would be lost.</para>
 /// </summary>
-internal sealed class PeersActor : UntypedActor, IWithTimers
+internal sealed class PeersActor : RoleActor
 {
     /// <summary>Tables that never stand still are compared after so long.</summary>
     private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
@@ -29,13 +28,6 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
         (_context, _options) = (context, options);
         _peers = [.. context.Members.Select(member => member == context.Self ? null : new Peer(member))];
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
-    public static Props Props(ReplicaContext context, WPaxosOptions options) =>
-        Akka.Actor.Props.Create(() => new PeersActor(context, options));
 
     protected override void OnReceive(object message)
     {
@@ -59,9 +51,6 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
                 break;
             case RolesStarted:
                 OnStarted();
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             default:
                 Unhandled(message);
@@ -181,13 +170,11 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
         }
     }
 
-    private RoleStatus Status() => new(WPaxosRoles.Peers,
-    [
-        new("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
-        new("hears-quorum", _hearsQuorum ? "yes" : "no"),
-        new("compared", _compared.ToString(CultureInfo.InvariantCulture)),
-        new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
-    ]);
+    protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
+        ("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
+        ("hears-quorum", _hearsQuorum ? "yes" : "no"),
+        ("compared", _compared),
+        ("refused", _refused));
 
     private sealed class Peer(ReplicaId id)
     {
@@ -208,10 +195,5 @@ internal sealed class PeersActor : UntypedActor, IWithTimers
         public TableKnown? OwnTable { get; set; }
 
         public TimeSpan? DiffersSince { get; set; }
-    }
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
     }
 }

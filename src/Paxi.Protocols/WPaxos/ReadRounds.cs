@@ -54,39 +54,26 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         foreach (var refused in confirmed.Refused)
         {
             owners.SeeBallot(refused.Object, refused.Promised);
-            if (refused.Index >= 0 && refused.Index < round.Count)
+            if (refused.Index >= 0 && refused.Index < round.Requests.Length && Take(round, refused.Index) is { } request)
             {
-                GiveBack(round, refused.Index);
+                // Another replica has the object, or wants it.
+                routes.Route(round.Places[refused.Index].Object, request, hasLost: true);
             }
         }
 
-        if (router.Quorums.IsPhase2Quorum(round.Answered))
+        if (!router.Quorums.IsPhase2Quorum(round.Answered))
         {
-            End(round);
-            router.QueueFlush();
+            return;
         }
-    }
 
-    private void End(ReadRound round)
-    {
         _rounds.End(round);
-        for (var index = 0; index < round.Count; index++)
+        router.QueueFlush();
+        for (var index = 0; index < round.Requests.Length; index++)
         {
-            if (round.Take(index) is { } request)
+            if (Take(round, index) is { } request)
             {
-                owners.Waiting -= request.Batch.Count;
-                _confirmed.Add((round.Confirm.Places[index], request.Batch));
+                _confirmed.Add((round.Places[index], request.Batch));
             }
-        }
-    }
-
-    /// <summary>Another replica has the object, or wants it.</summary>
-    private void GiveBack(ReadRound round, int index)
-    {
-        if (round.Take(index) is { } request)
-        {
-            owners.Waiting -= request.Batch.Count;
-            routes.Route(round.Confirm.Places[index].Object, request, hasLost: true);
         }
     }
 
@@ -108,44 +95,33 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         var now = router.Now;
         foreach (var round in _rounds.GiveUp(round => now - round.Began > ReadPatience * router.Options.ElectionTimeout))
         {
-            Drop(round);
+            for (var index = 0; index < round.Requests.Length; index++)
+            {
+                router.Counts.Dropped.Add(Take(round, index)?.Batch.Count ?? 0);
+            }
         }
 
         router.Counts.Resent += _rounds.AskAgain(now, router.Options.RetransmitInterval).Rounds;
     }
 
-    private void Drop(ReadRound round)
+    /// <summary>The read waits no more; null when it was taken before.</summary>
+    private OwnedRequest? Take(ReadRound round, int index)
     {
-        for (var index = 0; index < round.Count; index++)
-        {
-            if (round.Take(index) is { } request)
-            {
-                owners.Waiting -= request.Batch.Count;
-                router.Counts.Dropped.Add(request.Batch.Count);
-            }
-        }
-    }
-}
-
-/// <summary>Reads that are confirmed together. Whoever refuses a read ends it, so those that are left have the word of all who have answered.</summary>
-/// <param name="confirm">What the acceptors are asked.</param>
-/// <param name="requests">The reads, one for each place; null where the object was lost meanwhile.</param>
-internal sealed class ReadRound(Confirm confirm, OwnedRequest?[] requests, TimeSpan began) : Round(confirm.Round, confirm)
-{
-    public Confirm Confirm => confirm;
-
-    /// <summary>When the acceptors were asked first.</summary>
-    public TimeSpan Began => began;
-
-    public int Count => requests.Length;
-
-    public OwnedRequest? this[int index] => requests[index];
-
-    /// <summary>Takes a read out.</summary>
-    public OwnedRequest? Take(int index)
-    {
-        var request = requests[index];
-        requests[index] = null;
+        var request = round.Requests[index];
+        round.Requests[index] = null;
+        owners.Waiting -= request?.Batch.Count ?? 0;
         return request;
+    }
+
+    /// <summary>Reads that are confirmed together. Whoever refuses a read ends it, so those that are left have the word of all who have answered.</summary>
+    private sealed class ReadRound(Confirm confirm, OwnedRequest?[] requests, TimeSpan began) : Round(confirm.Round, confirm)
+    {
+        public IReadOnlyList<Place> Places => confirm.Places;
+
+        /// <summary>One for each place; null where the object was lost meanwhile.</summary>
+        public OwnedRequest?[] Requests => requests;
+
+        /// <summary>When the acceptors were asked first.</summary>
+        public TimeSpan Began => began;
     }
 }

@@ -45,12 +45,6 @@ internal sealed record ReadsConfirmed(IReadOnlyList<Place> Places, Batch Reads) 
 /// <param name="IsWaitedFor">An owner waits for them, and nobody sends them unasked; else they may be on their way.</param>
 internal sealed record Missing(ReplicaId Peer, IReadOnlyList<Place> Places, bool IsWaitedFor) : INoSerializationVerificationNeeded;
 
-/// <summary>
-/// Learner → acceptor: every slot up to these places is decided and executed here, which the acceptor may not know: the objects' states came from another replica, or slots were learned out of
-/// their order.
-/// </summary>
-internal sealed record Restored(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
-
 /// <summary>Learner → acceptor: the objects' states after these places are durable; votes up to there are not needed any more.</summary>
 internal sealed record Checkpointed(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
@@ -74,7 +68,10 @@ internal sealed record CheckpointWanted : INoSerializationVerificationNeeded
     public static readonly CheckpointWanted Instance = new();
 }
 
-/// <summary>Router → acceptor: what this replica proposed is decided up to these places; the learner knows it already.</summary>
+/// <summary>
+/// Router or learner → acceptor: every slot up to these places is decided, and the learner knows. This replica proposed them, or
+/// their states came from another one, or they were learned out of their order.
+/// </summary>
 internal sealed record DecidedHere(IReadOnlyList<Place> Places) : INoSerializationVerificationNeeded;
 
 /// <summary>

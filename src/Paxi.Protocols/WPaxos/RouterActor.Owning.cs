@@ -88,7 +88,11 @@ internal sealed partial class RouterActor
             }
         }
 
-        Reroute(lost.Object, lost.Requests);
+        foreach (var request in lost.Requests)
+        {
+            _routes.Route(lost.Object, request, hasLost: true);
+        }
+
         _coordinator.LoseReserved(lost.Object);
         _inheritance?.End(lost.Object, isOurs: false);
     }
@@ -107,16 +111,8 @@ internal sealed partial class RouterActor
 
     private void OnReturned(Returned returned)
     {
-        _owners.Unload(returned.Object, returned.Requests.Sum(static request => request.Batch.Count));
-        Reroute(returned.Object, returned.Requests);
-    }
-
-    private void Reroute(ObjectKey key, IReadOnlyList<OwnedRequest> requests)
-    {
-        foreach (var request in requests)
-        {
-            _routes.Route(key, request, hasLost: true);
-        }
+        _owners.Unload(returned.Object, returned.Request.Batch.Count);
+        _routes.Route(returned.Object, returned.Request, hasLost: true);
     }
 
     private void OnDropped(Dropped dropped)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -11,7 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 /// The role <c>owners</c>. Takes what clients want, splits it by object and finds who serves each: an owner actor here, or another
 /// replica. Parent of the owner actors: sends what they want sent, their proposals together in rounds, and counts the votes.
 /// </summary>
-internal sealed partial class RouterActor : UntypedActor, IWithTimers
+internal sealed partial class RouterActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
@@ -45,11 +44,6 @@ internal sealed partial class RouterActor : UntypedActor, IWithTimers
         _coordinator = new Coordinator(_router, _owners, _routes);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    public static Props Props(ReplicaContext context, WPaxosOptions options, PartitionMap? map) =>
-        Akka.Actor.Props.Create(() => new RouterActor(context, options, map));
 
     protected override void OnReceive(object message)
     {
@@ -143,9 +137,6 @@ internal sealed partial class RouterActor : UntypedActor, IWithTimers
             case Tick:
                 OnTick();
                 break;
-            case StatusQuery:
-                Sender.Tell(Status());
-                break;
             case RolesStarted:
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
                 _inheritance?.Begin();
@@ -214,38 +205,29 @@ internal sealed partial class RouterActor : UntypedActor, IWithTimers
         _router.Counts.ShowOwned(_owners.Table.Owned);
     }
 
-    private RoleStatus Status() => new(WPaxosRoles.Owners,
-    [
-        Fact("owned", _owners.Table.Owned),
-        Fact("steals-per-minute", _router.Counts.RecentSteals.Count(_router.Now)),
-        Fact("owners", _owners.Table.Owners),
-        Fact("objects", _owners.Table.Objects),
-        Fact("active", _owners.Table.Active),
-        Fact("waiting", _owners.Waiting),
-        Fact("rounds", _votes.Count),
-        Fact("targets", _context.Quorums.Show(_neighbours.Targets)),
-        Fact("proposed", _votes.Proposed),
-        Fact("reads", _reads.Answered),
-        Fact("commands", _commands),
-        Fact("first-touches", _router.Counts.FirstTouches),
-        Fact("steals", _router.Counts.Steals),
-        Fact("losses", _router.Counts.Losses),
-        Fact("handovers", _router.Counts.Handovers),
-        Fact("inherited", _router.Counts.Inherited),
-        Fact("transactions", _coordinator.Count),
-        Fact("committed", _coordinator.Committed),
-        Fact("settled", _coordinator.Settled),
-        Fact("failed", _coordinator.Failed),
-        Fact("passed-on", _router.Counts.PassedOn),
-        Fact("dropped", _router.Counts.Dropped),
-        Fact("resent", _router.Counts.Resent),
-        Fact("refused", _router.Counts.Refused),
-    ]);
-
-    private static KeyValuePair<string, string> Fact(string name, object value) => new(name, Convert.ToString(value, CultureInfo.InvariantCulture)!);
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    protected override RoleStatus Status() => StatusOf(WPaxosRoles.Owners,
+        ("owned", _owners.Table.Owned),
+        ("steals-per-minute", _router.Counts.RecentSteals.Count(_router.Now)),
+        ("owners", _owners.Table.Owners),
+        ("objects", _owners.Table.Objects),
+        ("active", _owners.Table.Active),
+        ("waiting", _owners.Waiting),
+        ("rounds", _votes.Count),
+        ("targets", _context.Quorums.Show(_neighbours.Targets)),
+        ("proposed", _votes.Proposed),
+        ("reads", _reads.Answered),
+        ("commands", _commands),
+        ("first-touches", _router.Counts.FirstTouches),
+        ("steals", _router.Counts.Steals),
+        ("losses", _router.Counts.Losses),
+        ("handovers", _router.Counts.Handovers),
+        ("inherited", _router.Counts.Inherited),
+        ("transactions", _coordinator.Count),
+        ("committed", _coordinator.Committed),
+        ("settled", _coordinator.Settled),
+        ("failed", _coordinator.Failed),
+        ("passed-on", _router.Counts.PassedOn),
+        ("dropped", _router.Counts.Dropped),
+        ("resent", _router.Counts.Resent),
+        ("refused", _router.Counts.Refused));
 }

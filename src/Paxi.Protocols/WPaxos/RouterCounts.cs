@@ -12,42 +12,28 @@ internal sealed class RouterCounts(ReplicaId self)
     private static readonly UpDownCounter<long> s_owned =
         s_meter.CreateUpDownCounter<long>("paxi.objects.owned", "{object}", "Objects that the replica owns");
 
-    private static readonly Counter<long> s_firstTouches = s_meter.CreateCounter<long>(
-        "paxi.objects.first.touches", "{object}", "Objects that the replica owns because nobody had owned them, or because it had before");
-
-    private static readonly Counter<long> s_steals = s_meter.CreateCounter<long>(
-        "paxi.objects.steals", "{object}", "Objects that the replica took over from another owner");
-
-    private static readonly Counter<long> s_losses = s_meter.CreateCounter<long>(
-        "paxi.objects.losses", "{ballot}", "Ballots of the replica for an object that a higher one of another replica ended");
-
-    private static readonly Counter<long> s_handovers = s_meter.CreateCounter<long>(
-        "paxi.objects.handovers", "{object}", "Times that the policy gave an object to the replica that asks for it most");
-
-    private static readonly Counter<long> s_inherited = s_meter.CreateCounter<long>(
-        "paxi.objects.inherited", "{object}", "Objects that the replica took over, unasked, because their owner is no voter any more");
-
-    private static readonly Counter<long> s_passedOn = s_meter.CreateCounter<long>(
-        "paxi.commands.passed.on", "{command}", "Commands that the replica passed on to the object's owner");
-
-    private static readonly Counter<long> s_dropped = s_meter.CreateCounter<long>(
-        "paxi.commands.dropped", "{command}", "Commands that were given up because no phase-1 quorum answered; their clients ask again");
-
     private int _shownOwned;
 
-    public RoleCounter FirstTouches { get; } = new(s_firstTouches, self);
+    public RoleCounter FirstTouches { get; } = Counter(self, "paxi.objects.first.touches", "{object}",
+        "Objects that the replica owns because nobody had owned them, or because it had before");
 
-    public RoleCounter Steals { get; } = new(s_steals, self);
+    public RoleCounter Steals { get; } = Counter(self, "paxi.objects.steals", "{object}",
+        "Objects that the replica took over from another owner");
 
-    public RoleCounter Losses { get; } = new(s_losses, self);
+    public RoleCounter Losses { get; } = Counter(self, "paxi.objects.losses", "{ballot}",
+        "Ballots of the replica for an object that a higher one of another replica ended");
 
-    public RoleCounter Handovers { get; } = new(s_handovers, self);
+    public RoleCounter Handovers { get; } = Counter(self, "paxi.objects.handovers", "{object}",
+        "Times that the policy gave an object to the replica that asks for it most");
 
-    public RoleCounter Inherited { get; } = new(s_inherited, self);
+    public RoleCounter Inherited { get; } = Counter(self, "paxi.objects.inherited", "{object}",
+        "Objects that the replica took over, unasked, because their owner is no voter any more");
 
-    public RoleCounter PassedOn { get; } = new(s_passedOn, self);
+    public RoleCounter PassedOn { get; } = Counter(self, "paxi.commands.passed.on", "{command}",
+        "Commands that the replica passed on to the object's owner");
 
-    public RoleCounter Dropped { get; } = new(s_dropped, self);
+    public RoleCounter Dropped { get; } = Counter(self, "paxi.commands.dropped", "{command}",
+        "Commands that were given up because no phase-1 quorum answered; their clients ask again");
 
     public MinuteWindow RecentSteals { get; } = new();
 
@@ -76,4 +62,8 @@ internal sealed class RouterCounts(ReplicaId self)
             _shownOwned = owned;
         }
     }
+
+    /// <summary>The meter hands out the same instrument for the same words, to every replica of the process.</summary>
+    private static RoleCounter Counter(ReplicaId self, string name, string unit, string description) =>
+        new(s_meter.CreateCounter<long>(name, unit, description), self);
 }

@@ -143,14 +143,8 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         _passing.Clear();
     }
 
-    private sealed class Passing(ReplicaId to, ReplicaId asked, byte hops)
+    private sealed record Passing(ReplicaId To, ReplicaId Asked, byte Hops)
     {
-        public ReplicaId To => to;
-
-        public ReplicaId Asked => asked;
-
-        public byte Hops => hops;
-
         public List<Batch> Batches { get; } = [];
 
         public long Bytes { get; private set; }

@@ -1,10 +1,12 @@
 using Akka.Actor;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Rounds;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Proposals that are voted for together: one message to each acceptor, one answer.</summary>
-internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet targets, TimeSpan sentAt)
+/// <param name="owners">Whose proposals they are.</param>
+internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet targets) : Round(accepts.Round, accepts)
 {
     /// <summary>A round with more bytes is sent again after a pause that doubles, so that copies do not pile up.</summary>
     private const int LargeBytes = 64 << 10;
@@ -16,20 +18,11 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet tar
 
     public Accepts Accepts { get; } = accepts;
 
-    /// <summary>Whose proposals they are.</summary>
-    public IReadOnlyList<IActorRef> Owners => owners;
-
     /// <summary>Whom it was sent to.</summary>
     public VoteSet Targets { get; set; } = targets;
 
-    public VoteSet Votes { get; private set; }
-
-    public TimeSpan SentAt { get; set; } = sentAt;
-
     /// <summary>How often it was sent again.</summary>
     public int Resent { get; set; }
-
-    public bool IsResent => Resent > 0;
 
     /// <summary>Proposals that are not decided.</summary>
     public int Left { get; private set; } = owners.Length;
@@ -38,17 +31,13 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet tar
     public TimeSpan Pause(TimeSpan interval) =>
         Resent == 0 || Accepts.SizeHint <= LargeBytes ? interval : (1 << Math.Min(Resent, LargestDoubling)) * interval;
 
-    public bool IsDecided(int index) => _isDecided[index];
+    /// <summary>Whether some proposal that is not decided is still wanted: this replica owns its object in the same ballot.</summary>
+    public bool IsWanted(OwnerTable table) => Accepts.Proposals.Where((_, index) => !_isDecided[index])
+        .Any(proposal => table[proposal.Place.Object] is { IsOwned: true } row && row.Ballot == proposal.Place.Ballot);
 
-    /// <summary>A member has voted for all proposals but those refused.</summary>
-    public void Vote(int member, IReadOnlyList<Refused> refused)
+    /// <summary>A member that has answered has voted for all proposals but these.</summary>
+    public void Refuse(int member, IReadOnlyList<Refused> refused)
     {
-        if (Votes.Contains(member))
-        {
-            return;
-        }
-
-        Votes = Votes.With(member);
         foreach (var refusal in refused)
         {
             if (refusal.Index >= 0 && refusal.Index < owners.Length)
@@ -59,21 +48,22 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet tar
         }
     }
 
-    /// <summary>Calls <paramref name="decide"/> with the index of each proposal that a quorum has voted for now.</summary>
-    public void Decide(QuorumSystem quorums, Action<VoteRound, int> decide)
+    /// <summary>Tells the owner of each proposal that a quorum has voted for now.</summary>
+    public void Decide(QuorumSystem quorums)
     {
-        if (!quorums.IsPhase2Quorum(Votes))
+        if (!quorums.IsPhase2Quorum(Answered))
         {
             return;
         }
 
         for (var index = 0; index < owners.Length; index++)
         {
-            if (!_isDecided[index] && (_refused is null || quorums.IsPhase2Quorum(Votes.Except(_refused.GetValueOrDefault(index)))))
+            if (!_isDecided[index] && (_refused is null || quorums.IsPhase2Quorum(Answered.Except(_refused.GetValueOrDefault(index)))))
             {
                 _isDecided[index] = true;
                 Left--;
-                decide(this, index);
+                var place = Accepts.Proposals[index].Place;
+                owners[index].Tell(new SlotDecided(place.Ballot, place.Slot, Targets), ActorRefs.NoSender);
             }
         }
     }

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Rounds;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -11,8 +12,7 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
     /// <summary>Proposals or reads in a round.</summary>
     public const int MaxItems = 1024;
 
-    private readonly SortedDictionary<long, VoteRound> _rounds = [];
-    private readonly List<long> _finished = [];
+    private readonly OpenRounds<VoteRound> _rounds = new(router.Replica);
     private readonly List<(Proposal Proposal, IActorRef Owner)> _offers = [];
 
     /// <summary>Rounds under way.</summary>
@@ -56,85 +56,49 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
         var targets = router.Neighbours.Targets;
         Proposed += count;
         var riding = announcer.TakeRiding(targets, WPaxosWire.LargestPart - bytes);
-        var round = new VoteRound(new Accepts(router.Self, router.Start, router.NextRound(), proposals, riding), proposers, targets, router.Now);
-        _rounds.Add(round.Accepts.Round, round);
-        router.Send(targets, round.Accepts);
+        var accepts = new Accepts(router.Self, router.Start, router.NextRound(), proposals, riding);
+        var round = new VoteRound(accepts, proposers, targets) { SentAt = router.Now };
+        _rounds.Add(round);
+        _rounds.Ask(round, targets);
     }
 
     public void OnAccepted(Accepted accepted)
     {
-        if (!router.IsFromMember(accepted.From) || accepted.Start != router.Start || !_rounds.TryGetValue(accepted.Round, out var round))
+        if (!router.IsFromMember(accepted.From) || accepted.Start != router.Start
+            || !_rounds.TryCount(accepted.Round, accepted.From, out VoteRound? round, out var isFirst))
         {
             return;
         }
 
-        if (!round.IsResent)
+        if (round.Resent == 0)
         {
             router.Neighbours.Measure(accepted.From, router.Now - round.SentAt);
         }
 
-        round.Vote(router.Quorums.IndexOf(accepted.From), accepted.Refused);
+        round.Refuse(router.Quorums.IndexOf(accepted.From), isFirst ? accepted.Refused : []);
         foreach (var refused in accepted.Refused)
         {
             owners.SeeBallot(refused.Object, refused.Promised);
         }
 
-        round.Decide(router.Quorums, TellDecided);
+        round.Decide(router.Quorums);
         if (round.Left == 0)
         {
-            _rounds.Remove(accepted.Round);
+            _rounds.End(round);
         }
-    }
-
-    private static void TellDecided(VoteRound round, int index)
-    {
-        var place = round.Accepts.Proposals[index].Place;
-        round.Owners[index].Tell(new SlotDecided(place.Ballot, place.Slot, round.Targets), ActorRefs.NoSender);
     }
 
     /// <summary>To every acceptor that has not voted, also those that were not asked at first.</summary>
     public void SendAgain()
     {
         var now = router.Now;
-        foreach (var (number, round) in _rounds)
+        _rounds.GiveUp(round => IsDue(round) && !round.IsWanted(owners.Table));
+        foreach (var round in _rounds.All.Where(IsDue))
         {
-            if (now - round.SentAt < round.Pause(router.Options.RetransmitInterval))
-            {
-                continue;
-            }
-
-            if (!IsAlive(round))
-            {
-                _finished.Add(number);
-                continue;
-            }
-
             (round.SentAt, round.Resent, round.Targets) = (now, round.Resent + 1, router.Neighbours.All);
-            var silent = round.Targets.Except(round.Votes);
-            router.Counts.Resent += silent.Count;
-            router.Send(silent, round.Accepts);
+            router.Counts.Resent += _rounds.Ask(round);
         }
 
-        foreach (var number in _finished)
-        {
-            _rounds.Remove(number);
-        }
-
-        _finished.Clear();
-    }
-
-    /// <summary>Whether some proposal that is not decided is still wanted: this replica owns its object in the same ballot.</summary>
-    private bool IsAlive(VoteRound round)
-    {
-        for (var index = 0; index < round.Owners.Count; index++)
-        {
-            var place = round.Accepts.Proposals[index].Place;
-            if (!round.IsDecided(index) && owners.Table[place.Object] is { IsOwned: true } row && row.Ballot == place.Ballot)
-            {
-                return true;
-            }
-        }
-
-        return false;
+        bool IsDue(VoteRound round) => now - round.SentAt >= round.Pause(router.Options.RetransmitInterval);
     }
 }

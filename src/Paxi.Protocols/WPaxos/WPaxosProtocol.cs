@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
+using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Policies;
 
@@ -21,11 +21,11 @@ public sealed class WPaxosProtocol : IProtocol
         (Name, _isPlaced, _quorums) = (name, isPlaced, quorums);
         Roles =
         [
-            new(WPaxosRoles.Owners, context => Owners(context)),
-            new(WPaxosRoles.Acceptor, static context => AcceptorActor.Props(context, WPaxosOptions.Create(context.Settings))),
-            new(WPaxosRoles.Learner, static context => Learner(context)),
-            new(WPaxosRoles.Peers, static context => PeersActor.Props(context, WPaxosOptions.Create(context.Settings))),
-            new(WPaxosRoles.Sync, static context => SyncActor.Props(context, WPaxosOptions.Create(context.Settings))),
+            Role(WPaxosRoles.Owners, (context, options) => Props.Create(() => new RouterActor(context, options, Map(context, options)))),
+            Role(WPaxosRoles.Acceptor, static (context, options) => Props.Create(() => new AcceptorActor(context, options))),
+            Role(WPaxosRoles.Learner, static (context, options) => Props.Create(() => new LearnerActor(context, options))),
+            Role(WPaxosRoles.Peers, static (context, options) => Props.Create(() => new PeersActor(context, options))),
+            Role(WPaxosRoles.Sync, static (context, options) => Props.Create(() => new SyncActor(context, options))),
         ];
     }
 
@@ -64,17 +64,8 @@ public sealed class WPaxosProtocol : IProtocol
         ProtocolCheck.RequireObjects(this, context);
     }
 
-    private Akka.Actor.Props Owners(ReplicaContext context)
-    {
-        var options = WPaxosOptions.Create(context.Settings);
-        return RouterActor.Props(context, options, Map(context, options));
-    }
-
-    private static Akka.Actor.Props Learner(ReplicaContext context)
-    {
-        var options = WPaxosOptions.Create(context.Settings);
-        return LearnerActor.Props(context, options, () => context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions));
-    }
+    private static RoleDefinition Role(string name, Func<ReplicaContext, WPaxosOptions, Props> props) =>
+        new(name, context => props(context, WPaxosOptions.Create(context.Settings)));
 
     private PartitionMap? Map(ReplicaContext context, WPaxosOptions options) => _isPlaced ? new PartitionMap(context.Members, options.Partition) : null;
 

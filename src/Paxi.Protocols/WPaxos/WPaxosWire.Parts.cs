@@ -10,6 +10,8 @@ internal static partial class WPaxosWire
     /// <summary>A form beside the commands costs memory for as long as there is a vote, so long ones have none.</summary>
     private const int LargestForm = 1024;
 
+    private delegate T ItemReader<out T>(ref WireReader reader);
+
     /// <summary>The proposal with its form, if it is a short one.</summary>
     public static Proposal Formed(Proposal proposal)
     {
@@ -73,11 +75,7 @@ internal static partial class WPaxosWire
         writer.VarInt(share.Id.Number);
         WritePlaces(share.Places, writer);
         WriteBatch(share.Command, writer);
-        writer.VarInt(share.States.Count);
-        for (var index = 0; index < share.States.Count; index++)
-        {
-            writer.Bytes(share.States[index].Span);
-        }
+        WriteList(share.States, writer, static (state, writer) => writer.Bytes(state.Span));
     }
 
     private static Share? ReadShare(ref WireReader reader)
@@ -96,14 +94,7 @@ internal static partial class WPaxosWire
         var id = new TransactionId(reader.UInt64(), reader.VarInt());
         var places = ReadPlaces(ref reader);
         var command = ReadBatch(ref reader);
-        var count = reader.Count();
-        ReadOnlyMemory<byte>[] states = count == 0 ? [] : new ReadOnlyMemory<byte>[count];
-        for (var index = 0; index < states.Length; index++)
-        {
-            states[index] = reader.Bytes();
-        }
-
-        return new Share(kind, id, places, command, states);
+        return new Share(kind, id, places, command, ReadList(ref reader, 1, static (ref reader) => reader.Bytes()));
     }
 
     public static void WriteObject(ObjectKey key, WireWriter writer) => writer.Bytes(key.Span);
@@ -118,52 +109,36 @@ internal static partial class WPaxosWire
         writer.VarInt(place.Slot);
     }
 
-    private static Place ReadPlace(ref WireReader reader)
-    {
-        var key = ReadObject(ref reader);
-        var ballot = reader.Ballot();
-        return new Place(key, ballot, reader.VarInt());
-    }
+    private static Place ReadPlace(ref WireReader reader) => new(ReadObject(ref reader), reader.Ballot(), reader.VarInt());
 
-    private static void WritePlaces(IReadOnlyList<Place> places, WireWriter writer)
+    private static void WritePlaces(IReadOnlyList<Place> places, WireWriter writer) => WriteList(places, writer, WritePlace);
+
+    private static Place[] ReadPlaces(ref WireReader reader) => ReadList(ref reader, LeastPlace, ReadPlace);
+
+    private static void WriteProposals(IReadOnlyList<Proposal> proposals, WireWriter writer) => WriteList(proposals, writer, WriteProposal);
+
+    private static Proposal[] ReadProposals(ref WireReader reader) => ReadList(ref reader, LeastProposal, ReadProposal);
+
+    private static void WriteList<T>(IReadOnlyList<T> items, WireWriter writer, Action<T, WireWriter> write)
     {
-        writer.VarInt(places.Count);
-        for (var index = 0; index < places.Count; index++)
+        writer.VarInt(items.Count);
+        for (var index = 0; index < items.Count; index++)
         {
-            WritePlace(places[index], writer);
+            write(items[index], writer);
         }
     }
 
-    private static Place[] ReadPlaces(ref WireReader reader)
+    /// <param name="least">Bytes of an item.</param>
+    private static T[] ReadList<T>(ref WireReader reader, int least, ItemReader<T> read)
     {
-        var count = reader.Count(LeastPlace);
-        var places = count == 0 ? [] : new Place[count];
-        for (var index = 0; index < places.Length; index++)
+        var count = reader.Count(least);
+        var items = count == 0 ? [] : new T[count];
+        for (var index = 0; index < items.Length; index++)
         {
-            places[index] = ReadPlace(ref reader);
+            items[index] = read(ref reader);
         }
 
-        return places;
-    }
-
-    private static void WriteProposals(IReadOnlyList<Proposal> proposals, WireWriter writer)
-    {
-        writer.VarInt(proposals.Count);
-        for (var index = 0; index < proposals.Count; index++)
-        {
-            WriteProposal(proposals[index], writer);
-        }
-    }
-
-    private static Proposal[] ReadProposals(ref WireReader reader)
-    {
-        var proposals = new Proposal[reader.Count(LeastProposal)];
-        for (var index = 0; index < proposals.Length; index++)
-        {
-            proposals[index] = ReadProposal(ref reader);
-        }
-
-        return proposals;
+        return items;
     }
 
     private static int Number(ref WireReader reader, int most) => reader.VarInt() is var value && value <= most

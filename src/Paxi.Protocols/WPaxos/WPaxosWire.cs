@@ -3,7 +3,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>The binary forms of the messages: here the list of them, in a file for each role the ones that it takes. The sender is not written: the envelope has it.</summary>
+/// <summary>
+/// The binary forms of the messages: each with its tag, the role that takes it, how it is written and how it is read.
+/// The sender is not written: the envelope has it.
+/// </summary>
 internal static partial class WPaxosWire
 {
     /// <summary>How many digests a table of objects has: <see cref="TableDigests"/>.</summary>
@@ -25,27 +28,116 @@ internal static partial class WPaxosWire
 
     public static void Register(WireRegistry registry)
     {
-        registry.Register(FirstTag, WPaxosRoles.Acceptor, WritePrepare, ReadPrepare);
-        registry.Register(FirstTag + 1, WPaxosRoles.Owners, WritePromise, ReadPromise);
-        registry.Register(FirstTag + 2, WPaxosRoles.Owners, WriteReject, ReadReject);
-        registry.Register(FirstTag + 3, WPaxosRoles.Acceptor, WriteAccepts, ReadAccepts);
-        registry.Register(FirstTag + 4, WPaxosRoles.Owners, WriteAccepted, ReadAccepted);
-        registry.Register(FirstTag + 5, WPaxosRoles.Acceptor, WriteDecidedUpTo, ReadDecidedUpTo);
-        registry.Register(FirstTag + 6, WPaxosRoles.Acceptor, WriteDecided, ReadDecided);
-        registry.Register(FirstTag + 7, WPaxosRoles.Learner, WriteStateRequest, ReadStateRequest);
-        registry.Register(FirstTag + 8, WPaxosRoles.Learner, WriteObjectState, ReadObjectState);
-        registry.Register(FirstTag + 9, WPaxosRoles.Peers, WriteBeat, ReadBeat);
-        registry.Register(FirstTag + 10, WPaxosRoles.Learner, WriteTableRequest, ReadTableRequest);
-        registry.Register(FirstTag + 11, WPaxosRoles.Learner, WriteTableDigests, ReadTableDigests);
-        registry.Register(FirstTag + 12, WPaxosRoles.Learner, WriteTableEntries, ReadTableEntries);
-        registry.Register(FirstTag + 13, WPaxosRoles.Owners, WriteHandover, ReadHandover);
-        registry.Register(FirstTag + 14, WPaxosRoles.Acceptor, WriteConfirm, ReadConfirm);
-        registry.Register(FirstTag + 15, WPaxosRoles.Owners, WriteConfirmed, ReadConfirmed);
-        registry.Register<NoQuorum>(FirstTag + 22, WPaxosRoles.Peers, static (message, writer) => writer.Bool(message.HearsYou),
-            static (ref reader, from) => new(from, reader.Bool()));
-        registry.Register(FirstTag + 20, WPaxosRoles.Acceptor, WriteHoldingsRequest, ReadHoldingsRequest);
-        registry.Register(FirstTag + 21, WPaxosRoles.Sync, WriteHoldings, ReadHoldings);
+        RegisterPhase1(registry);
+        RegisterPhase2(registry);
+        RegisterCatchingUp(registry);
+        RegisterSync(registry);
     }
+
+    private static void RegisterPhase1(WireRegistry registry)
+    {
+        registry.Register<Prepare>(FirstTag, WPaxosRoles.Acceptor,
+            static (message, writer) => WritePlace(new Place(message.Object, message.Ballot, message.FirstSlot), writer),
+            static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.VarInt()));
+        registry.Register<Promise>(FirstTag + 1, WPaxosRoles.Owners, static (message, writer) =>
+        {
+            WritePlace(new Place(message.Object, message.Ballot, message.FirstSlot), writer);
+            writer.Bool(message.IsLast);
+            writer.VarInt(message.Truncated);
+            writer.VarInt(message.Decided);
+            WriteProposals(message.Votes, writer);
+        }, static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.VarInt(),
+            reader.Bool(), reader.VarInt(), reader.VarInt(), ReadProposals(ref reader)));
+        registry.Register<Reject>(FirstTag + 2, WPaxosRoles.Owners, static (message, writer) =>
+        {
+            WriteObject(message.Object, writer);
+            writer.Ballot(message.Ballot);
+            writer.Ballot(message.Promised);
+        }, static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.Ballot()));
+        registry.Register<Handover>(FirstTag + 13, WPaxosRoles.Owners, static (message, writer) =>
+        {
+            WriteObject(message.Object, writer);
+            writer.Ballot(message.Ballot);
+        }, static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot()));
+    }
+
+    private static void RegisterPhase2(WireRegistry registry)
+    {
+        registry.Register<Accepts>(FirstTag + 3, WPaxosRoles.Acceptor, static (message, writer) =>
+        {
+            writer.UInt64(message.Start);
+            writer.VarInt(message.Round);
+            WriteProposals(message.Proposals, writer);
+            WritePlaces(message.Decided, writer);
+        }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadProposals(ref reader), ReadPlaces(ref reader)));
+        registry.Register<Accepted>(FirstTag + 4, WPaxosRoles.Owners,
+            static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
+            static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
+        registry.Register<DecidedUpTo>(FirstTag + 5, WPaxosRoles.Acceptor,
+            static (message, writer) => WritePlaces(message.Places, writer),
+            static (ref reader, from) => new(from, ReadPlaces(ref reader)));
+        registry.Register<Decided>(FirstTag + 6, WPaxosRoles.Acceptor,
+            static (message, writer) => WriteProposals(message.Proposals, writer),
+            static (ref reader, from) => new(from, ReadProposals(ref reader)));
+        registry.Register<Confirm>(FirstTag + 14, WPaxosRoles.Acceptor, static (message, writer) =>
+        {
+            writer.UInt64(message.Start);
+            writer.VarInt(message.Round);
+            WritePlaces(message.Places, writer);
+        }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
+        registry.Register<Confirmed>(FirstTag + 15, WPaxosRoles.Owners,
+            static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
+            static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
+    }
+
+    private static void RegisterCatchingUp(WireRegistry registry)
+    {
+        registry.Register<StateRequest>(FirstTag + 7, WPaxosRoles.Learner,
+            static (message, writer) => WritePlaces(message.Places, writer),
+            static (ref reader, from) => new(from, ReadPlaces(ref reader)));
+        registry.Register<ObjectState>(FirstTag + 8, WPaxosRoles.Learner, static (message, writer) =>
+        {
+            WritePlace(message.Place, writer);
+            writer.Bytes(message.State.Span);
+        }, static (ref reader, from) => new(from, ReadPlace(ref reader), reader.Bytes()));
+        registry.Register<Beat>(FirstTag + 9, WPaxosRoles.Peers, static (message, writer) =>
+        {
+            writer.VarInt(message.Objects);
+            writer.UInt64(message.Digest);
+        }, static (ref reader, from) => new(from, reader.VarInt(), reader.UInt64()));
+        registry.Register<NoQuorum>(FirstTag + 22, WPaxosRoles.Peers,
+            static (message, writer) => writer.Bool(message.HearsYou),
+            static (ref reader, from) => new(from, reader.Bool()));
+        registry.Register<TableRequest>(FirstTag + 10, WPaxosRoles.Learner, static (message, writer) =>
+        {
+            writer.VarInt(message.Bucket + 1);
+            WriteObject(message.After, writer);
+        }, static (ref reader, from) => new(from, Number(ref reader, Buckets) - 1, ReadObject(ref reader)));
+        registry.Register<TableDigests>(FirstTag + 11, WPaxosRoles.Learner,
+            static (message, writer) => WriteList(message.Buckets, writer, static (digest, writer) => writer.UInt64(digest)),
+            static (ref reader, from) => new(from, ReadList(ref reader, sizeof(ulong), static (ref reader) => reader.UInt64())));
+        registry.Register<TableEntries>(FirstTag + 12, WPaxosRoles.Learner, static (message, writer) =>
+        {
+            writer.VarInt(message.Bucket);
+            writer.Bool(message.IsLast);
+            WritePlaces(message.Places, writer);
+        }, static (ref reader, from) => new(from, Number(ref reader, Buckets - 1), reader.Bool(), ReadPlaces(ref reader)));
+    }
+
+    private static void WriteAnswer(ulong start, long round, IReadOnlyList<Refused> refused, WireWriter writer)
+    {
+        writer.UInt64(start);
+        writer.VarInt(round);
+        WriteList(refused, writer, static (one, writer) =>
+        {
+            writer.VarInt(one.Index);
+            WriteObject(one.Object, writer);
+            writer.Ballot(one.Promised);
+        });
+    }
+
+    private static Refused[] ReadRefused(ref WireReader reader) => ReadList(ref reader, LeastPlace,
+        static (ref reader) => new Refused(Number(ref reader, int.MaxValue), ReadObject(ref reader), reader.Ballot()));
 
     public static int SizeOf(IReadOnlyList<Proposal> proposals)
     {
@@ -86,15 +178,5 @@ internal static partial class WPaxosWire
 
     public static int SizeOf(Place place) => 20 + place.Object.Length;
 
-    public static int SizeOf(IReadOnlyList<Refused> refused)
-    {
-        const int Rest = 20;
-        var size = 0;
-        for (var index = 0; index < refused.Count; index++)
-        {
-            size += Rest + refused[index].Object.Length;
-        }
-
-        return size;
-    }
+    public static int SizeOf(IReadOnlyList<Refused> refused) => refused.Count == 0 ? 0 : refused.Sum(static one => 20 + one.Object.Length);
 }

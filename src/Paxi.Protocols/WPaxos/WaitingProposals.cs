@@ -9,7 +9,7 @@ internal sealed class WaitingProposals
     private const int MaxEntries = 1 << 16;
     private const long MaxBytes = 64 << 20;
 
-    private readonly Dictionary<ObjectKey, List<Entry>> _entries = [];
+    private readonly Dictionary<ObjectKey, SortedList<long, Entry>> _entries = [];
     private long _bytes;
 
     public int Count { get; private set; }
@@ -30,35 +30,25 @@ internal sealed class WaitingProposals
             _entries.Add(place.Object, entries = []);
         }
 
-        var index = entries.Count;
-        while (index > 0 && entries[index - 1].Slot > place.Slot)
+        if (!entries.TryGetValue(place.Slot, out var known))
         {
-            index--;
-        }
-
-        if (index == 0 || entries[index - 1].Slot != place.Slot)
-        {
-            entries.Insert(index, new Entry(place.Slot, proposal, isOwn));
             Count++;
             _bytes += proposal.Size;
         }
-        else if (!entries[index - 1].Proposal.HasContentOf(proposal))
+        else if (!known.Proposal.HasContentOf(proposal))
         {
             throw new InvalidOperationException(
-                $"slot {place.Slot} of object {place.Object} is decided twice and differently, in ballots {entries[index - 1].Proposal.Place.Ballot} and {place.Ballot}");
-        }
-        else if (isOwn)
-        {
-            entries[index - 1] = new Entry(place.Slot, proposal, isOwn);
+                $"slot {place.Slot} of object {place.Object} is decided twice and differently, in ballots {known.Proposal.Place.Ballot} and {place.Ballot}");
         }
 
+        entries[place.Slot] = known is null || isOwn ? new Entry(place.Slot, proposal, isOwn) : known;
         return true;
     }
 
     /// <summary>The first that waits in the object's log.</summary>
     public bool TryPeek(ObjectKey key, [NotNullWhen(true)] out Entry? first)
     {
-        first = _entries.TryGetValue(key, out var entries) ? entries[0] : null;
+        first = _entries.TryGetValue(key, out var entries) ? entries.GetValueAtIndex(0) : null;
         return first is not null;
     }
 
@@ -66,7 +56,7 @@ internal sealed class WaitingProposals
     public void Remove(ObjectKey key)
     {
         var entries = _entries[key];
-        _bytes -= entries[0].Proposal.Size;
+        _bytes -= entries.GetValueAtIndex(0).Proposal.Size;
         Count--;
         entries.RemoveAt(0);
         if (entries.Count == 0)

@@ -24,21 +24,21 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
 
         CrashAndStart();
         Assert.Empty(Told<CheckpointWanted>());
-        Tell(new Restored([new Place(s_key, s_ballot, 3)]));
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 3)]));
         Assert.Empty(Told<CheckpointWanted>());
-        Tell(new Restored([new Place(s_key, s_ballot, 5)]));
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 5)]));
         Assert.Single(Told<CheckpointWanted>());
 
         // Once, and again after a while only.
-        Tell(new Restored([new Place(s_key, s_ballot, 6)]));
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 6)]));
         Assert.Empty(Told<CheckpointWanted>());
         Advance(600);
-        Tell(new Restored([new Place(s_key, s_ballot, 7)]));
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 7)]));
         Assert.Single(Told<CheckpointWanted>());
         Tell(new Checkpointed([new Place(s_key, s_ballot, 7)]));
         Assert.Equal(("0", "0"), (Status("votes"), Status("vote_bytes")));
         Advance(600);
-        Tell(new Restored([new Place(s_key, s_ballot, 8)]));
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 8)]));
         Assert.Empty(Told<CheckpointWanted>());
     }
 
@@ -65,7 +65,7 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
             Vote(slot);
         }
 
-        Tell(new Restored([new Place(s_key, s_ballot, 32)]));
+        Tell(new DecidedHere([new Place(s_key, s_ballot, 32)]));
         Assert.Equal("0", Status("no_room"));
         var system = Node.System.ActorSystem;
         system.EventStream.Subscribe(system.ActorOf(Listener()), typeof(Warning));

@@ -93,7 +93,7 @@ public sealed class HoldingsTests() : RoleSpec("acceptor", protocol: WPaxosProto
         Tell(new Adopt(5, held));
         Advance(5);
         Assert.Equal(3, Assert.Single(Assert.Single(Told<Adopted>()).Uncovered).Slot);
-        Tell(new Restored([new Place(key, Ballot(9, Third), 3)]));
+        Tell(new DecidedHere([new Place(key, Ballot(9, Third), 3)]));
         Tell(new Adopt(6, held));
         Advance(5);
         Assert.Single(Assert.Single(Told<Adopted>()).Uncovered);

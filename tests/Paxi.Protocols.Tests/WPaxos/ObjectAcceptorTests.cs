@@ -18,7 +18,7 @@ public sealed class ObjectAcceptorTests() : RoleSpec("acceptor", protocol: WPaxo
         Vote(1, "first");
         Vote(2, "second");
         Receive(new Decided(Third, [Make(Ballot(2, Third), 1, "other")]));
-        Tell(new Restored([new Place(s_key, Ballot(2, Third), 2)]));
+        Tell(new DecidedHere([new Place(s_key, Ballot(2, Third), 2)]));
         Assert.Equal((0, 2, "1 2"), Promise(3));
         Tell(new Checkpointed([new Place(s_key, Ballot(2, Third), 1)]));
         Advance(5);

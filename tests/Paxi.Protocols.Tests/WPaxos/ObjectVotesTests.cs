@@ -53,7 +53,7 @@ public sealed class ObjectVotesTests
     {
         Assert.Equal(model.Count, votes.Count);
         Assert.Equal(model.Keys.Count(kept => kept <= slot), votes.CountUpTo(slot));
-        Assert.Equal(model.TryGetValue(slot, out var expected), votes.TryGet(slot, out var found));
+        Assert.Equal(model.TryGetValue(slot, out var expected), new AcceptorRow { Votes = votes }.TryGetVote(slot, out var found));
         Assert.Equal(expected, found);
     }
 

@@ -59,7 +59,7 @@ public sealed class OwnershipCountsTests
         table[Key("c")] = OwnerRow.Seen(Ballot.Zero.Next(Other), default);
         Assert.Equal(("1.1=1 2.1=2", 1), (table.Owners.ToString(), table.Owned));
 
-        Assert.True(table.See(Key("a"), Ballot.Zero.Next(Other).Next(Other), default));
+        table.See(Key("a"), Ballot.Zero.Next(Other).Next(Other), default);
         Assert.Equal(("2.1=3", 0), (table.Owners.ToString(), table.Owned));
 
         table[Key("b")] = OwnerRow.Seen(table[Key("b")].Ballot, TimeSpan.FromSeconds(7));

@@ -41,15 +41,21 @@ internal sealed partial class AcceptorActor
         while (index < _table.Objects && objects.Count < MaxHoldings)
         {
             var key = _table.KeyAt((int)index);
-            if (Hold(key, _table.Find(key), after, room, isFirst: objects.Count == 0) is not var (holding, more))
+            var (row, isFirst) = (_table.Find(key), objects.Count == 0);
+            var holding = new Holding(key, row.Ballot, row.Truncated, []);
+            var (votes, isLast) = row.ReadVotes(after, room - holding.Size, atLeastOne: isFirst);
+            holding = holding with { Votes = votes };
+            room -= holding.Size;
+
+            // Of the first object something goes, whatever the size.
+            if (!isFirst && (room < 0 || (votes.Count == 0 && !isLast)))
             {
                 break;
             }
 
             objects.Add(holding);
-            room -= holding.Size;
-            after = more;
-            if (more > 0)
+            after = isLast ? 0 : votes[^1].Place.Slot;
+            if (!isLast)
             {
                 break;
             }
@@ -59,25 +65,6 @@ internal sealed partial class AcceptorActor
 
         // An index past the end is one of an earlier start; the asker sees that by the start.
         _context.Links.Send(request.From, new Holdings(_self, request.Round, _start, request.Index, request.After, index, after, index >= _table.Objects, objects));
-    }
-
-    /// <param name="isFirst">In its chunk: then something of it goes, whatever the size.</param>
-    /// <returns>What there is of the object above a slot, as far as it fits, and the slot after which there is more; 0 when that was all. Null when nothing fits.</returns>
-    private static (Holding Holding, long More)? Hold(ObjectKey key, AcceptorRow row, long after, int room, bool isFirst)
-    {
-        var votes = new List<Proposal>();
-        var holding = new Holding(key, row.Ballot, row.Truncated, votes);
-        room -= holding.Size;
-        var count = row.Votes?.Count ?? 0;
-        var index = row.Votes?.CountUpTo(after) ?? 0;
-        for (; index < count && (row.Votes![index].Proposal.Size <= room || (isFirst && votes.Count == 0)); index++)
-        {
-            votes.Add(row.Votes[index].Proposal);
-            room -= votes[^1].Size;
-        }
-
-        var isMore = index < count;
-        return isFirst || (room >= 0 && (votes.Count > 0 || !isMore)) ? (holding, isMore ? votes[^1].Place.Slot : 0) : null;
     }
 
     private void OnAdopt(Adopt adopt)

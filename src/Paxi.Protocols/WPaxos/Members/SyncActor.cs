@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
@@ -12,7 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// protocol, and why that is enough. It reads as many voters as are enough, a chunk of each at a time, and the others too when that does not end soon: with all replicas at it at once, each table that
 /// need not be read is one less in the way of the clients.
 /// </summary>
-internal sealed class SyncActor : UntypedActor, IWithTimers
+internal sealed class SyncActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
@@ -31,16 +30,11 @@ internal sealed class SyncActor : UntypedActor, IWithTimers
         _sessions = new SyncSession?[_old.Members.Length];
     }
 
-    public ITimerScheduler Timers { get; set; } = null!;
-
     /// <summary>Whether this replica has something to catch up with: it will vote after the joint epoch, or wants to.</summary>
     private bool IsNeeded => _context.Epoch.IsJoint == _context.Epoch.Voters.Contains(_context.Self);
 
     /// <summary>(a) and (b) of the argument.</summary>
     private bool IsEnough => _old.IsPhase1Quorum(_done) && _old.BlocksPhase1(_done);
-
-    public static Props Props(ReplicaContext context, WPaxosOptions options) =>
-        Akka.Actor.Props.Create(() => new SyncActor(context, options));
 
     protected override void OnReceive(object message)
     {
@@ -63,10 +57,7 @@ internal sealed class SyncActor : UntypedActor, IWithTimers
             case CoverReached reached when Session(reached.Token) is { } session:
                 session.AdoptAgain();
                 break;
-            case StatusQuery:
-                Sender.Tell(Status());
-                break;
-            case Adopted or CoverReached or RolesStarted:
+            case Adopted or CoverReached:
                 break;
             default:
                 Unhandled(message);
@@ -154,16 +145,9 @@ internal sealed class SyncActor : UntypedActor, IWithTimers
         }
     }
 
-    private RoleStatus Status() => new(WPaxosRoles.Sync,
-    [
-        new("synced", _isSynced ? "yes" : "no"),
-        new("read", _old.Show(_done)),
-        new("objects", _objects.ToString(CultureInfo.InvariantCulture)),
-        new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
-    ]);
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    protected override RoleStatus Status() => StatusOf(WPaxosRoles.Sync,
+        ("synced", _isSynced ? "yes" : "no"),
+        ("read", _old.Show(_done)),
+        ("objects", _objects),
+        ("refused", _refused));
 }

@@ -61,19 +61,7 @@ public sealed record HoldingsRequest(ReplicaId From, long Round, long Index, lon
 public sealed record Holdings(
     ReplicaId From, long Round, ulong Start, long Index, long After, long NextIndex, long NextAfter, bool IsLast, IReadOnlyList<Holding> Objects) : IWireMessage
 {
-    public int SizeHint
-    {
-        get
-        {
-            var size = 64;
-            for (var index = 0; index < Objects.Count; index++)
-            {
-                size += Objects[index].Size;
-            }
-
-            return size;
-        }
-    }
+    public int SizeHint => 64 + Objects.Sum(static holding => holding.Size);
 }
 
 // Between the roles.
