@@ -250,7 +250,8 @@ internal sealed partial class AcceptorActor : RoleActor
     /// <summary>Whether there may be a vote more. One that is missing among others of its object is let in anyhow: until its slot is decided theirs are not, and they stay.</summary>
     private bool HasRoom(in AcceptorRow row, long slot)
     {
-        if (row.Votes is { Count: >= LargestLead } votes && votes.Count - votes.CountUpTo(row.Decided) >= LargestLead)
+        if (row.Votes is { Count: >= LargestLead } votes && votes.Count - votes.CountUpTo(row.Decided) >= LargestLead
+            && slot > row.Decided + LargestLead)
         {
             _refused++;
             return false;

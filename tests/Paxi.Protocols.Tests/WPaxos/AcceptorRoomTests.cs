@@ -79,6 +79,20 @@ public sealed class AcceptorRoomTests() : RoleSpec("acceptor", "snapshot.every-b
         Vote(7);
     }
 
+    /// <summary>After a restart no vote since the checkpoint is known to be decided, and they are decided again from the first on.</summary>
+    [Fact]
+    public void A_missing_vote_is_let_in_however_many_stand_behind_it()
+    {
+        var slots = Enumerable.Range(2, AcceptorActor.LargestLead);
+        Receive(new Accepts(Second, 1, 0, [.. slots.Select(static slot => Accepts(slot, 1).Proposals[0])], []));
+        Advance(5);
+        Assert.Single(Sent<Accepted>());
+        Receive(Accepts(AcceptorActor.LargestLead + 2));
+        Advance(5);
+        Assert.Empty(Sent<Accepted>());
+        Vote(1);
+    }
+
     /// <summary>No checkpoint makes room for them: three acceptors, each full of the votes of another object, would decide nothing any more.</summary>
     [Fact]
     public void Votes_of_unknown_end_have_64_MiB_however_soon_a_checkpoint_is_due()
