@@ -304,6 +304,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
+        public string? Obstacle => Security.RemoteAccess.Find(context.System)?.Obstacle;
+
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 
         public ulong ChooseSession(ulong floor) => SessionIds.Choose(context.System.Scheduler.Now, client._random, floor);

@@ -1,3 +1,4 @@
+using System.Text;
 using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Clients;
@@ -137,7 +138,11 @@ internal sealed partial class ClientSession
             else if (_window.Find(reader.Sequence) is { } command)
             {
                 longest = Math.Max(longest, now - command.SentAt);
-                if (reader.Status != CommandStatus.Continue)
+                if (Denials.IsOne(replies, reader.Status))
+                {
+                    Deny(command, Encoding.UTF8.GetString(reader.Body.Span));
+                }
+                else if (reader.Status != CommandStatus.Continue)
                 {
                     Finish(command, reader.Status, reader.Body, replies);
                 }
@@ -211,9 +216,39 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>Never sent: certainly without effect. Sent: nobody knows, unless it is answered.</summary>
-    private static Reply Ending(PendingCommand command, string reason) => command.Copies == 0
-        ? Replies.Failed($"{reason} before it was sent")
-        : Replies.Unknown($"{reason} before it was answered");
+    private Reply Ending(PendingCommand command, string reason)
+    {
+        var why = (command.Denial ?? _sink.Obstacle) is { } obstacle ? $"; {obstacle}" : "";
+        return command.Copies == 0
+            ? Replies.Failed($"{reason} before it was sent{why}")
+            : Replies.Unknown($"{reason} before it was answered{why}");
+    }
+
+    /// <summary>
+    /// One copy lacked a right. Each replica has rules of its own, so a write has failed when all its copies have; none is added.
+    /// </summary>
+    private void Deny(PendingCommand command, string reason)
+    {
+        var error = $"denied: {reason}";
+        // The copies of one that was continued are counted anew, and this may be an earlier one.
+        if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.Copies > 0))
+        {
+            (command.Denial, command.RetryAt) = ($"one copy was {error}", NeverAgain);
+            return;
+        }
+
+        _window.Remove(command);
+        EndTrial(command);
+        if (command.IsOpening)
+        {
+            Renew(0);
+            EndWaiting(error, isWhole: true);
+        }
+        else
+        {
+            End(command, Replies.Failed(error));
+        }
+    }
 
     private void Open(long now)
     {
@@ -304,13 +339,15 @@ internal sealed partial class ClientSession
         End(command, Ending(command, reason));
     }
 
-    private void EndWaiting(string reason)
+    /// <param name="reason">Why they end.</param>
+    /// <param name="isWhole">Whether it says all for those that were never sent.</param>
+    private void EndWaiting(string reason, bool isWhole = false)
     {
         foreach (var command in _waiting)
         {
             if (!command.IsOver)
             {
-                End(command, Ending(command, reason));
+                End(command, isWhole && command.Copies == 0 ? Replies.Failed(reason) : Ending(command, reason));
             }
         }
 
@@ -340,6 +377,9 @@ internal sealed partial class ClientSession
 /// <summary>What the sessions of a client need of it.</summary>
 internal interface IRequestSink
 {
+    /// <summary>Why no replica may answer, as far as the transport knows.</summary>
+    string? Obstacle => null;
+
     void Send(ReplicaId to, ClientRequests requests);
 
     /// <summary>An id for a new session, at least <paramref name="floor"/>.</summary>

@@ -92,10 +92,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var nearest = settings.Find(first ?? settings.Ids[0]);
         var own = SettingsOf(settings, nearest.Id);
         var config = SystemConfiguration.Client(settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
-        var system = loggers is null
-            ? ActorSystem.Create(SystemName, config)
-            : ActorSystem.Create(SystemName, BootstrapSetup.Create()
-                .WithConfig(ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
+        var system = ActorSystem.Create(SystemName, loggers is null
+            ? SystemConfiguration.Setup(settings, config)
+            : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
                 .And(new LoggerFactorySetup(loggers)));
         return new PaxiClient(StartActor(system, own, new AkkaTransport(system, settings), "client"), isLive: true, system);
     }

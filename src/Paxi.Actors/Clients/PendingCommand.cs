@@ -77,6 +77,9 @@ internal sealed class PendingCommand
     /// <summary>The client's span for it, if that is sampled.</summary>
     public Activity? Span { get; set; }
 
+    /// <summary>What a replica said that denied one of several copies.</summary>
+    public string? Denial { get; set; }
+
     public bool IsAccepted { get; private set; }
 
     public bool IsOver { get; private set; }

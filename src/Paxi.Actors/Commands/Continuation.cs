@@ -23,6 +23,9 @@ public static class Continuation
         return writer.ToArray();
     }
 
+    /// <summary>Whether a body begins as one that continues.</summary>
+    internal static bool Begins(ReadOnlySpan<byte> body) => body.StartsWith(s_mark);
+
     /// <summary>Takes a body apart.</summary>
     /// <returns>False when the command comes for the first time: then it is the whole body.</returns>
     /// <exception cref="WireFormatException">It begins as one that continues, and is none.</exception>

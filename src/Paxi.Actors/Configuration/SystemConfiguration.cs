@@ -1,9 +1,14 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
+using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.Remote.Transport.DotNetty;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Configuration;
 
@@ -36,8 +41,8 @@ public static class SystemConfiguration
     /// <c>new AkkaTransport(system, settings)</c>.
     /// </summary>
     /// <param name="host">An address of this machine that the replicas can reach.</param>
-    /// <exception cref="ConfigurationException">As <see cref="Check"/>.</exception>
-    public static Config Client(PaxiSettings settings, string host = "127.0.0.1") => Check(settings).Akka
+    /// <exception cref="ConfigurationException">As <see cref="Check"/>; or addresses, TLS and transport do not go together.</exception>
+    public static Config Client(PaxiSettings settings, string host = "127.0.0.1") => Secured(settings, isReplica: false)
         .WithFallback(ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "{{host}}", port = 0, dns-use-ipv6 = {{UsesIpv6(host)}} }
@@ -49,8 +54,8 @@ public static class SystemConfiguration
     /// <summary>
     /// For a node, without what differs from node to node (host, port, roles, seeds). Behind it belongs nothing but Akka's own reference.
     /// </summary>
-    /// <exception cref="ConfigurationException">As <see cref="Check"/>.</exception>
-    public static Config Node(PaxiSettings settings) => Check(settings).Akka
+    /// <exception cref="ConfigurationException">As <see cref="CheckNode"/>.</exception>
+    public static Config Node(PaxiSettings settings) => Secured(settings, isReplica: true)
         .WithFallback(Reference.Under("paxi", settings.Section))
         .WithFallback(ConfigurationFactory.ParseString(Cluster))
         .WithFallback(ConfigurationFactory.ParseString(Shared))
@@ -66,9 +71,57 @@ public static class SystemConfiguration
         return settings;
     }
 
+    /// <summary>What <see cref="Node"/> would refuse, before anything is started.</summary>
+    /// <exception cref="ConfigurationException">
+    /// As <see cref="Check"/>; or addresses, TLS, rules of access and transport do not go together.
+    /// </exception>
+    public static void CheckNode(PaxiSettings settings) => TransportCheck.Check(Check(settings), isReplica: true);
+
+    /// <summary>What gives <c>paxi.tls</c> to Akka's own transport, where the settings choose that one; else null.</summary>
+    public static DotNettySslSetup? TlsSetup(PaxiSettings settings) =>
+        TransportCheck.IsOnAkkas(Check(settings)) ? settings.Tls?.ForAkkasTransport() : null;
+
+    /// <summary>For <c>ActorSystem.Create</c>: a configuration that was made of these settings, with <see cref="TlsSetup"/>.</summary>
+    public static ActorSystemSetup Setup(PaxiSettings settings, Config config)
+    {
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config));
+        return TlsSetup(settings) is { } tls ? setup.And(tls) : setup;
+    }
+
     /// <summary>Whether the host is a literal IPv6 address, with or without brackets: the transport must be told to look among those.</summary>
     public static string UsesIpv6(string host) =>
         IPAddress.TryParse(host.Trim('[', ']'), out var ip) && ip.AddressFamily == AddressFamily.InterNetworkV6 ? "on" : "off";
+
+    /// <summary>The file's section <c>akka</c>, with what the transport needs to know of certificates, rules and the token.</summary>
+    private static Config Secured(PaxiSettings settings, bool isReplica)
+    {
+        TransportCheck.Check(Check(settings), isReplica);
+        var parts = new List<Config>();
+        if (settings.Tls is { } tls)
+        {
+            parts.AddRange(tls.Section, ConfigurationFactory.ParseString($"{TransportCheck.Section}.enable-ssl = on"));
+        }
+
+        if (settings.Access.OwnToken is { } token)
+        {
+            // Its file is not read again: it may be a pipe.
+            parts.Add(ConfigurationFactory.ParseString($$"""
+                paxi.access { token = "", token-file = "" }
+                {{TransportCheck.Section}}.{{Trust.TokenKey}} = "{{Convert.ToBase64String(Encoding.ASCII.GetBytes(token))}}"
+                """));
+        }
+
+        if (!isReplica && (parts.Count > 0 || settings.Access.IsOn))
+        {
+            parts.Add(Reference.Under("paxi", settings.Section));
+        }
+
+        parts.AddRange(settings.Akka, TransportCheck.IsOnAkkas(settings) ? AkkasTransport : Config.Empty);
+        return parts.Aggregate(static (front, next) => next.IsEmpty ? front : front.WithFallback(next));
+    }
+
+    private static readonly Config AkkasTransport = ConfigurationFactory.ParseString(
+        $"{TransportCheck.Section}.transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"");
 
     /// <summary>
     /// A peer that is down is tried again after 200 to 1,000 ms: what is sent in between is lost, which the protocols bear, and the wait bounds how

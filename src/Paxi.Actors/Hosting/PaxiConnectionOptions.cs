@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Hosting;
@@ -21,8 +22,8 @@ public sealed class PaxiConnectionOptions
 
     /// <summary>
     /// Each replica's id, as <c>1.1</c> or <c>1_1</c>, and where its actor system listens: <c>HOST:PORT</c>, or
-    /// <c>akka.tcp://NAME@HOST:PORT</c> for a system that is not called <c>paxi</c>. An empty address drops a
-    /// replica that an earlier source of configuration lists.
+    /// <c>akka.tcp://NAME@HOST:PORT</c> for a system that is not called <c>paxi</c>, with TLS
+    /// <c>akka.ssl.tcp://…</c>. An empty address drops a replica that an earlier source of configuration lists.
     /// </summary>
     public IDictionary<string, string> Replicas { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
@@ -37,6 +38,15 @@ public sealed class PaxiConnectionOptions
 
     /// <summary>How a read is answered that does not say; null for <c>read</c>, by the log.</summary>
     public ReadMode? Read { get; set; }
+
+    /// <summary>Turns TLS on, and goes in front of the file's <c>paxi.tls</c>.</summary>
+    public PaxiTlsOptions? Tls { get; set; }
+
+    /// <summary>What this client shows to replicas with rules of access; it goes in front of the file and <c>PAXI_TOKEN</c>.</summary>
+    public string? Token { get; set; }
+
+    /// <summary>The file that holds the token, instead of <see cref="Token"/>.</summary>
+    public string? TokenFile { get; set; }
 
     private IEnumerable<KeyValuePair<string, string>> Listed => Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
 
@@ -60,7 +70,8 @@ public sealed class PaxiConnectionOptions
             throw Wrong($"First = {First}: no such replica; it may be {string.Join(", ", settings.Ids)}");
         }
 
-        settings = Adjusted(settings);
+        settings = Secured(Adjusted(settings));
+        TransportCheck.Check(settings, isReplica: false);
         _ = PaxiClient.SettingsOf(settings, first);
         return (settings, first);
     }
@@ -83,17 +94,35 @@ public sealed class PaxiConnectionOptions
             : settings;
     }
 
+    private PaxiSettings Secured(PaxiSettings settings)
+    {
+        if (OwnTls() is { } tls)
+        {
+            settings = settings with { Tls = tls };
+        }
+
+        if (string.IsNullOrEmpty(Token) && string.IsNullOrEmpty(TokenFile))
+        {
+            return settings;
+        }
+
+        settings = With(settings, $"access {{ token = {SettingsLoader.Quote(Token ?? "")}, token-file = {SettingsLoader.Quote(TokenFile ?? "")} }}");
+        return settings with { Access = new AccessSection(settings.Section, Source).Read(null, null) };
+    }
+
+    private TlsFiles? OwnTls() => TlsFiles.Of(Tls?.ToHocon().GetConfig("paxi"));
+
     private static PaxiSettings With(PaxiSettings settings, string setting) =>
         settings with { Section = ConfigurationFactory.ParseString(setting).WithFallback(settings.Section) };
 
     private string Addresses()
     {
-        var text = new StringBuilder();
+        var (text, scheme) = (new StringBuilder(), OwnTls() is null ? ReplicaAddresses.Plain : ReplicaAddresses.Secure);
         foreach (var (id, address) in Listed)
         {
             var whole = address.Contains("://", StringComparison.Ordinal)
                 ? address
-                : $"akka.tcp://{PaxiSettings.SystemName}@{address.Trim()}";
+                : $"{scheme}://{PaxiSettings.SystemName}@{address.Trim()}";
             text.AppendLine(
                 CultureInfo.InvariantCulture,
                 $"paxi.address.\"{Id(nameof(Replicas), id)}\" = {SettingsLoader.Quote(whole)}");

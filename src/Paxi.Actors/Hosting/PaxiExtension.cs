@@ -120,6 +120,7 @@ public sealed partial class PaxiExtension : IExtension
     private ReplicaHandle Start(PaxiOptions options, PaxiSettings settings)
     {
         var address = settings.Find(options.Self);
+        TransportCheck.Check(_system, settings, isReplica: true);
         if (!address.Remote.Equals(_system.Provider.DefaultAddress))
         {
             throw new ConfigurationException(
@@ -204,6 +205,7 @@ public sealed partial class PaxiExtension : IExtension
 
     private PaxiClient StartClient()
     {
+        TransportCheck.Check(_system, _settings.Value, isReplica: false);
         var settings = _settings.Value;
         return PaxiClient.Start(
             PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]), _transport.Value,

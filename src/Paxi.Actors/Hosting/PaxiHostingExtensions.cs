@@ -50,6 +50,12 @@ public static class PaxiHostingExtensions
     private static AkkaConfigurationBuilder WithSettings(this AkkaConfigurationBuilder builder, PaxiClientOptions options)
     {
         var own = options.ToHocon();
+        if (own.HasPath("paxi") && Security.TlsFiles.Of(own.GetConfig("paxi")) is { } tls)
+        {
+            // For Akka's own transport; Paxi's reads the section itself.
+            builder.AddSetup(tls.ForAkkasTransport()).AddHocon($"{TransportCheck.Section}.enable-ssl = on", HoconAddMode.Prepend);
+        }
+
         var configured = own.IsEmpty ? builder : builder.AddHocon(own, HoconAddMode.Prepend);
         return configured.AddHocon(Reference.Whole, HoconAddMode.Append);
     }

@@ -11,11 +11,17 @@ namespace Paxi.Actors.Hosting;
 /// <summary>A client in a hosted actor system. What is null is left to the section <c>paxi</c> of the configuration.</summary>
 public class PaxiClientOptions
 {
-    /// <summary>Every replica and where its actor system listens, as <c>akka.tcp://NAME@HOST:PORT</c>; the same everywhere.</summary>
+    /// <summary>Every replica and where its actor system listens, as <c>akka.tcp://NAME@HOST:PORT</c>, with TLS <c>akka.ssl.tcp</c>; the same everywhere.</summary>
     public IReadOnlyList<KeyValuePair<ReplicaId, Address>>? Addresses { get; init; }
 
     /// <summary>Goes in front of the section <c>paxi</c>: its content, not the section itself.</summary>
     public Config? Settings { get; init; }
+
+    /// <summary>Turns TLS on for the system's whole remoting. Not for an application that has set up Akka's TLS itself: Paxi uses that.</summary>
+    public PaxiTlsOptions? Tls { get; init; }
+
+    /// <summary>What this process shows to replicas with rules of access. It needs Paxi's transport, <see cref="Remoting.SocketTransport"/>.</summary>
+    public string? Token { get; init; }
 
     /// <summary>The options as HOCON.</summary>
     internal Config ToHocon()
@@ -26,8 +32,14 @@ public class PaxiClientOptions
             text.AppendLine(CultureInfo.InvariantCulture, $"paxi.address.\"{id}\" = \"{address}\"");
         }
 
-        var addresses = text.Length == 0 ? Config.Empty : ConfigurationFactory.ParseString(text.ToString());
-        return Settings is null ? addresses : addresses.WithFallback(Paxi.Actors.Configuration.Reference.Under("paxi", Settings));
+        if (Token is not null)
+        {
+            text.AppendLine(CultureInfo.InvariantCulture, $"paxi.access.token = {Configuration.SettingsLoader.Quote(Token)}");
+        }
+
+        var own = text.Length == 0 ? Config.Empty : ConfigurationFactory.ParseString(text.ToString());
+        own = Tls?.ToHocon().WithFallback(own) ?? own;
+        return Settings is null ? own : own.WithFallback(Paxi.Actors.Configuration.Reference.Under("paxi", Settings));
     }
 }
 

@@ -10,6 +10,7 @@ internal sealed class FrameReader(int maxFrameBytes)
     public const int HeaderBytes = sizeof(uint);
 
     private const int UsualBytes = 16 << 10;
+    private const int LargeBytes = 256 << 10;
 
     private byte[] _buffer = new byte[UsualBytes];
     private int _from;
@@ -25,7 +26,9 @@ internal sealed class FrameReader(int maxFrameBytes)
     public Memory<byte> Room()
     {
         var held = _to - _from;
-        var needed = Math.Max(UsualBytes, held >= HeaderBytes ? HeaderBytes + (int)NextLength : 0);
+        // By what has come, not by what a length says: four bytes must not cost the room of the largest frame.
+        var earned = held < UsualBytes ? UsualBytes : held < LargeBytes ? LargeBytes : int.MaxValue;
+        var needed = Math.Clamp(held >= HeaderBytes ? HeaderBytes + (int)NextLength : 0, UsualBytes, earned);
         if (_buffer.Length < needed || (_buffer.Length > UsualBytes && needed == UsualBytes && held <= UsualBytes / 2))
         {
             // Large frames are rare, so the room for one is given back.

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Net.Security;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Dispatch;
@@ -15,8 +16,11 @@ namespace Paxi.Actors.Remoting;
 /// in one turn of the thread. It ends once, for whatever reason, and its listener is told.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "An operation may still end when the socket is closed; after that the arguments hold nothing but memory.")]
-internal sealed class SocketConnection : AssociationHandle
+internal sealed partial class SocketConnection : AssociationHandle
 {
+    /// <summary>A warning, with the peer's host.</summary>
+    public const string NoFrame = "refused what {0} sent to the port of Akka.Remote, which is no frame; the connection is closed";
+
     /// <summary>Bytes that may wait to be sent, beside one frame; past it Akka keeps what it has and tries again.</summary>
     public const int MaxWaitingBytes = 16 << 20;
 
@@ -66,6 +70,15 @@ internal sealed class SocketConnection : AssociationHandle
         _ = ReadHandlerSource.Task.ContinueWith(
             task => Listen(task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
+
+    /// <summary>Over the socket, with its handshake done; null without TLS. It is disposed of with the connection.</summary>
+    public SslStream? Tls { get; init; }
+
+    /// <summary>A frame that was read before the connection was made; the listener gets it first.</summary>
+    public ByteString? ReadAhead { get; init; }
+
+    /// <summary>Told the first frame that comes, or null when the connection ends without one.</summary>
+    public Action<ByteString?>? Answered { get; init; }
 
     /// <returns>False when it is closed, or too much waits.</returns>
     public override bool Write(ByteString payload)
@@ -141,6 +154,7 @@ internal sealed class SocketConnection : AssociationHandle
         }
 
         _socket.Dispose();
+        Tls?.Dispose();
         listener?.Notify(new Disassociated(reason));
     }
 
@@ -180,6 +194,7 @@ internal sealed class SocketConnection : AssociationHandle
     private void Listen(IHandleEventListener listener)
     {
         bool isClosed;
+        listener = Answered is null ? listener : new FirstEvent(this, listener);
         lock (_gate)
         {
             (_listener, isClosed) = (listener, _isClosed);
@@ -188,6 +203,17 @@ internal sealed class SocketConnection : AssociationHandle
         if (isClosed)
         {
             listener.Notify(new Disassociated(DisassociateInfo.Unknown));
+            return;
+        }
+
+        if (ReadAhead is { } frame)
+        {
+            listener.Notify(new InboundPayload(frame));
+        }
+
+        if (Tls is { } tls)
+        {
+            _ = ReceiveAsync(tls);
         }
         else
         {
@@ -239,9 +265,14 @@ internal sealed class SocketConnection : AssociationHandle
             return false;
         }
 
-        if (!_frames.TryTake(_receiving.BytesTransferred))
+        return Take(_receiving.BytesTransferred);
+    }
+
+    private bool Take(int bytes)
+    {
+        if (!_frames.TryTake(bytes))
         {
-            _log.Warning("refused what {0} sent to the port of Akka.Remote, which is no frame; the connection is closed", RemoteAddress.Host);
+            _log.Warning(NoFrame, RemoteAddress.Host);
             Close(DisassociateInfo.Unknown);
             return false;
         }
@@ -259,6 +290,12 @@ internal sealed class SocketConnection : AssociationHandle
     /// <summary>Sends what waits until nothing does, or the kernel has enough. One thread at a time is here, the one that has set <see cref="_isSending"/>.</summary>
     private void Send()
     {
+        if (Tls is { } tls)
+        {
+            _ = SendAsync(tls);
+            return;
+        }
+
         try
         {
             while (TakeWaiting())
@@ -318,6 +355,21 @@ internal sealed class SocketConnection : AssociationHandle
         if (IsSent())
         {
             Send();
+        }
+    }
+
+    /// <summary>Stands before the listener for one event, so that later frames pay nothing for it.</summary>
+    private sealed class FirstEvent(SocketConnection connection, IHandleEventListener listener) : IHandleEventListener
+    {
+        public void Notify(IHandleEvent ev)
+        {
+            lock (connection._gate)
+            {
+                connection._listener = listener;
+            }
+
+            connection.Answered!((ev as InboundPayload)?.Payload);
+            listener.Notify(ev);
         }
     }
 

@@ -12,12 +12,6 @@ internal sealed class SocketSettings
     /// <exception cref="ConfigurationException">A value that cannot be.</exception>
     public SocketSettings(Config config)
     {
-        if (config.GetBoolean("enable-ssl"))
-        {
-            throw new ConfigurationException(
-                "enable-ssl = on needs Akka's own transport: transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"");
-        }
-
         Host = config.GetString("hostname") is { Length: > 0 } host ? host : IPAddress.Any.ToString();
         Port = config.GetInt("port");
         PublicHost = Bracketed(config.GetString("public-hostname") is { Length: > 0 } publicHost ? publicHost : Host);

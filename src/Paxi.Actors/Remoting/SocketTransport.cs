@@ -6,6 +6,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
+using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Remoting;
 
@@ -16,17 +17,19 @@ namespace Paxi.Actors.Remoting;
 /// <code>
 /// frame := length u32 (little endian), a message of Akka's protocol
 /// </code>
-/// Chosen by <c>akka.remote.dot-netty.tcp.transport-class</c>, and set up by that section; TLS is left to DotNetty.
+/// Chosen by <c>akka.remote.dot-netty.tcp.transport-class</c>, and set up by that section. It has TLS where <c>paxi.tls</c> is set, and enforces
+/// <c>paxi.access</c>.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "Akka calls Shutdown, which closes the listener.")]
-public sealed class SocketTransport : Transport
+public sealed partial class SocketTransport : Transport
 {
-    private const string Scheme = "tcp";
-
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Between two looks at whether the peers' kernels answer.</summary>
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>Between two looks at the files of TLS.</summary>
+    private static readonly TimeSpan RereadInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// A connection takes a round trip, whatever the peer's process does. For one that is not there by now another is tried
@@ -37,19 +40,34 @@ public sealed class SocketTransport : Transport
     private readonly SocketSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<SocketConnection, byte> _connections = new();
+    private readonly CancellationTokenSource _shutdown = new();
     private ICancelable? _looking;
+    private ICancelable? _rereading;
     private Socket? _listener;
     private Address? _address;
     private volatile bool _isShutDown;
 
     /// <summary>Made by Akka.</summary>
     /// <exception cref="ConfigurationException">A setting has a value that cannot be.</exception>
+    /// <exception cref="Configuration.ConfigurationException">One of <c>paxi.tls</c> or <c>paxi.access</c> has.</exception>
     public SocketTransport(ActorSystem system, Config config)
     {
         (System, Config) = (system, config);
         _settings = new SocketSettings(config);
         _log = Logging.GetLogger(system, this);
-        SchemeIdentifier = Scheme;
+        _trust = new Trust(system, config);
+        if (_trust.Tls is null && config.GetBoolean("enable-ssl"))
+        {
+            throw new ConfigurationException(
+                "enable-ssl = on needs Akka's own transport: transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"; "
+                + "this one has its TLS from paxi.tls");
+        }
+
+        _access = RemoteAccess.Of(system);
+        _access.HasRules = _trust.Rules.IsOn;
+        Reception = new Reception(system, _trust, _settings.ConnectTimeout, _log);
+        _trust.Tls?.Unusable += line => _log.Warning("{0}", line);
+        SchemeIdentifier = _trust.Tls is null ? "tcp" : "ssl.tcp";
         MaximumPayloadBytes = _settings.MaxFrameBytes;
     }
 
@@ -78,7 +96,14 @@ public sealed class SocketTransport : Transport
             _looking = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(LookInterval, LookInterval, EndSilent);
         }
 
-        _address = new Address(Scheme, System.Name, _settings.PublicHost, _settings.PublicPort ?? ((IPEndPoint)listener.LocalEndPoint!).Port);
+        if (_trust.Tls is { } files)
+        {
+            // Connections last long: who has spoilt a file is told now, not when the next one is made.
+            _rereading = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
+                RereadInterval, RereadInterval, () => ThreadPool.QueueUserWorkItem(static files => files.Current(), files, preferLocal: false));
+        }
+
+        _address = new Address(SchemeIdentifier, System.Name, _settings.PublicHost, _settings.PublicPort ?? ((IPEndPoint)listener.LocalEndPoint!).Port);
         var ready = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = ready.Task.ContinueWith(
             task => AcceptAsync(listener, task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
@@ -88,10 +113,16 @@ public sealed class SocketTransport : Transport
     /// <exception cref="InvalidAssociationException">Nobody answers there.</exception>
     public override async Task<AssociationHandle> Associate(Address remoteAddress)
     {
+        if (remoteAddress.System.StartsWith(ClientConnection.AliasPrefix, StringComparison.Ordinal))
+        {
+            throw new InvalidAssociationException($"{remoteAddress}: that client has gone");
+        }
+
+        using var patience = new CancellationTokenSource(_settings.ConnectTimeout);
         try
         {
             var place = await _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0).ConfigureAwait(false);
-            return Open(await ConnectAsync(place).ConfigureAwait(false), remoteAddress);
+            return await GreetAsync(await ConnectAsync(place).ConfigureAwait(false), remoteAddress, patience.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -105,6 +136,8 @@ public sealed class SocketTransport : Transport
     {
         _isShutDown = true;
         _looking?.Cancel();
+        _rereading?.Cancel();
+        _ = _shutdown.CancelAsync();
         _listener?.Dispose();
         foreach (var connection in _connections.Keys)
         {
@@ -168,9 +201,8 @@ public sealed class SocketTransport : Transport
         }
     }
 
-    private SocketConnection Open(Socket socket, Address remote)
+    private SocketConnection Keep(SocketConnection connection)
     {
-        var connection = new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, closed => _connections.TryRemove(closed, out _), System, _log);
         _connections.TryAdd(connection, 0);
         if (_isShutDown)
         {
@@ -188,7 +220,7 @@ public sealed class SocketTransport : Transport
             try
             {
                 var socket = await listener.AcceptAsync().ConfigureAwait(false);
-                Welcome(socket, associations);
+                _ = WelcomeAsync(socket, associations);
             }
             catch (SocketException) when (_isShutDown)
             {
@@ -204,20 +236,6 @@ public sealed class SocketTransport : Transport
                 _log.Warning("cannot accept a connection: {0}", fault.Message);
                 await Task.Delay(AcceptPause).ConfigureAwait(false);
             }
-        }
-    }
-
-    private void Welcome(Socket socket, IAssociationEventListener associations)
-    {
-        try
-        {
-            _settings.Apply(socket);
-            var remote = (IPEndPoint)socket.RemoteEndPoint!;
-            associations.Notify(new InboundAssociation(Open(socket, new Address(Scheme, System.Name, SocketSettings.Bracketed(remote.Address.ToString()), remote.Port))));
-        }
-        catch (Exception gone) when (gone is SocketException or ObjectDisposedException)
-        {
-            socket.Dispose();
         }
     }
 }

@@ -55,5 +55,5 @@ public sealed class Refused(string port, Action<string> say)
     }
 
     /// <summary>What came from outside must neither break the lines of the log nor steer a terminal.</summary>
-    private static string Line(string text) => string.Concat(text.Take(MaxLength).Select(static one => char.IsControl(one) ? ' ' : one));
+    internal static string Line(string text) => string.Concat(text.Take(MaxLength).Select(static one => char.IsControl(one) ? ' ' : one));
 }

@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;
@@ -27,6 +28,18 @@ internal sealed class TlsPaths
         string? Text(string key) => section is { IsEmpty: false } && section.GetString($"tls.{key}") is { Length: > 0 } text ? text : null;
         string? File(string key) => Text(key) is { } path ? Path.GetFullPath(path) : null;
     }
+
+    /// <summary>As <c>paxi.tls { … }</c>.</summary>
+    public static Config ToConfig(string? certificate, string? key, string? password, string? authority) => ConfigurationFactory.ParseString($$"""
+        paxi.tls {
+          certificate = {{SettingsLoader.Quote(certificate ?? "")}}
+          key = {{SettingsLoader.Quote(key ?? "")}}
+          password = {{SettingsLoader.Quote(password ?? "")}}
+          authority = {{SettingsLoader.Quote(authority ?? "")}}
+        }
+        """);
+
+    public Config ToConfig() => ToConfig(Certificate, Key, Password, Authority);
 }
 
 /// <summary>The bytes of the files; none for a file that is not named. Times of change say too little: files are swapped by links.</summary>

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Security;
 /// They are read for every connection, so a new one uses what they hold then. While they hold something that cannot be
 /// used, the last that could stays in use. Thread-safe.
 /// </summary>
-public sealed class TlsFiles
+public sealed partial class TlsFiles
 {
     private readonly TlsPaths _paths;
     private readonly Lock _gate = new();
@@ -33,6 +33,9 @@ public sealed class TlsFiles
 
     /// <summary>Whether an authority is named. Without one servers are checked against the system's, and clients not at all.</summary>
     public bool HasAuthority => _paths.Authority is not null;
+
+    /// <summary>The section that names these files, as <c>paxi.tls { … }</c>.</summary>
+    internal Config Section => _paths.ToConfig();
 
     /// <summary>Reads the files that a section <c>paxi</c> names; null when it names neither a certificate nor an authority.</summary>
     /// <exception cref="ConfigurationException">A file is missing or holds something else: the one line to show.</exception>
@@ -87,7 +90,8 @@ public sealed class TlsFiles
     }
 
     /// <summary>What the files hold now, or held when they were last usable.</summary>
-    internal TlsCertificates Current()
+    /// <param name="say">Told what <see cref="Unusable"/> is.</param>
+    internal TlsCertificates Current(Action<string>? say = null)
     {
         string problem;
         TlsCertificates kept;
@@ -117,7 +121,7 @@ public sealed class TlsFiles
             }
         }
 
-        Unusable?.Invoke($"{problem}; what was read before stays in use");
+        (Unusable + say)?.Invoke($"{problem}; what was read before stays in use");
         return kept;
     }
 

@@ -42,6 +42,12 @@ internal static class Greeting
         await stream.WriteAsync(Frame(SystemName, here, local.Port), cancellation);
         var head = new byte[sizeof(int)];
         await stream.ReadExactlyAsync(head, cancellation);
+        if (head is [0x15, 0x03, _, _])
+        {
+            // An alert of TLS.
+            throw new System.Security.Authentication.AuthenticationException("it speaks TLS, and takes --authority, --certificate and --key");
+        }
+
         var length = BinaryPrimitives.ReadInt32LittleEndian(head);
         if (length is < 1 or > MaxFrameBytes)
         {

@@ -7,6 +7,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
@@ -165,13 +166,22 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         var system = _systems.GetOrAdd(here, _ => new Lazy<ActorSystem>(() =>
         {
             var settings = SharedSettings.Create(option, [new ReplicaAddress(new ReplicaId(1, 1), there.Remote, null)], [], own);
-            return ActorSystem.Create(Greeting.SystemName, AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, here)));
+            var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, here));
+            return ActorSystem.Create(Greeting.SystemName, SystemConfiguration.Setup(settings, config));
         })).Value;
 
-        // A node starts its roster before its replica, so a replica without one will never have one.
-        return await FindAsync(ReplicaHandle.ReplicaName) is null ? Starting
-            : await FindAsync(RosterActor.Name) is not { } roster ? TooOld
-            : Read(await roster.Ask<object>(RosterActor.Question, AskPatience, cancellation) as string ?? "");
+        try
+        {
+            // A node starts its roster before its replica, so a replica without one will never have one.
+            return await FindAsync(ReplicaHandle.ReplicaName) is null ? Starting
+                : await FindAsync(RosterActor.Name) is not { } roster ? TooOld
+                : Read(await roster.Ask<object>(RosterActor.Question, AskPatience, cancellation) as string ?? "");
+        }
+        catch (AskTimeoutException) when (SocketTransport.FindObstacle(system) is { } obstacle
+            && obstacle.StartsWith($"{there.Host}:{there.Port} ", StringComparison.Ordinal))
+        {
+            return new Answer(null, obstacle.Split(' ', 2)[1], IsFinal: true, IsDenied: true);
+        }
 
         async Task<IActorRef?> FindAsync(string name) => (await system.ActorSelection($"{there.Remote}/user/{name}")
             .Ask<object>(new Identify(name), AskPatience, cancellation) as ActorIdentity)?.Subject;

@@ -10,6 +10,7 @@ internal static class PortCheck
     /// <exception cref="ConfigurationException">A port in use, or an address that is not this machine's; one line that names the key.</exception>
     public static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas)
     {
+        SystemConfiguration.CheckNode(settings);
         var taken = new List<Socket>();
         try
         {

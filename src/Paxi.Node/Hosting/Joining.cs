@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 
@@ -24,7 +25,13 @@ internal static class Joining
     /// <exception cref="ConfigurationException">Nothing answers there.</exception>
     public static async Task<Epoch> AskEpochAsync(PaxiSettings settings, ReplicaAddress self, Address join, CancellationToken cancellation)
     {
-        using var system = ActorSystem.Create("paxi-join", AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, self.Remote.Host.Trim('[', ']'))));
+        if (join.Protocol != self.Remote.Protocol)
+        {
+            throw new ConfigurationException($"--join {join}: it must begin with {self.Remote.Protocol}://, as this replica's address does");
+        }
+
+        var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, self.Remote.Host.Trim('[', ']')));
+        using var system = ActorSystem.Create("paxi-join", SystemConfiguration.Setup(settings, config));
         try
         {
             for (var until = DateTime.UtcNow + Patience; DateTime.UtcNow < until;)
@@ -32,6 +39,11 @@ internal static class Joining
                 if (await AskAsync<EpochView>(system, join, EpochRequest.Instance, AskPatience, cancellation) is { } view)
                 {
                     return view.ToEpoch();
+                }
+
+                if (SocketTransport.FindObstacle(system) is { } obstacle)
+                {
+                    throw new ConfigurationException($"--join {join}: {obstacle}");
                 }
             }
         }

@@ -142,19 +142,19 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     [GeneratedRegex("^Disassociated|^Socket read operation aborted|Marking exiting node|^Coordinated shutdown phase .* timed out")]
     private static partial Regex Gone();
 
-    [GeneratedRegex(@"Member\(address = (akka\.tcp://[^,\s\]]+)")]
+    [GeneratedRegex(@"Member\(address = (akka(?:\.ssl)?\.tcp://[^,\s\]]+)")]
     private static partial Regex Member();
 
     [GeneratedRegex(@"Scheduled sending of heartbeat was delayed\. Previous heartbeat was sent \[(\d+)(?:[.,]\d+)?\] ms ago")]
     private static partial Regex HeartbeatDelayed();
 
-    [GeneratedRegex(@"heartbeat interval is growing too large for address \[?(akka\.tcp://[^\s\]/]+?)[:,.]?(?:\s|\]|/|$)")]
+    [GeneratedRegex(@"heartbeat interval is growing too large for address \[?(akka(?:\.ssl)?\.tcp://[^\s\]/]+?)[:,.]?(?:\s|\]|/|$)")]
     private static partial Regex HeartbeatLate();
 
-    [GeneratedRegex(@"\[(\d+)\] buffered messages in EndpointWriter for \[?(akka\.tcp://[^\s\]/]+)")]
+    [GeneratedRegex(@"\[(\d+)\] buffered messages in EndpointWriter for \[?(akka(?:\.ssl)?\.tcp://[^\s\]/]+)")]
     private static partial Regex Buffered();
 
-    [GeneratedRegex(@"(?:associate with unreachable remote address|Association (?:with|to)(?: remote system)?|No response from remote(?: for outbound association)?).*?\[?(akka\.tcp://[^\s\]/]+)")]
+    [GeneratedRegex(@"(?:associate with unreachable remote address|Association (?:with|to)(?: remote system)?|No response from remote(?: for outbound association)?).*?\[?(akka(?:\.ssl)?\.tcp://[^\s\]/]+)")]
     private static partial Regex PeerAway();
 
     /// <summary>In our transport's words, and in those of Akka's own.</summary>

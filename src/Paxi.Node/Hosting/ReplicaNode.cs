@@ -208,6 +208,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var settings = _deployment.Settings;
         var host = PortCheck.RemotingHost(settings, _self);
+        if (SystemConfiguration.TlsSetup(settings) is { } tls)
+        {
+            akka.AddSetup(tls);
+        }
+
         akka.AddHocon(SystemConfiguration.Node(settings), HoconAddMode.Prepend)
             .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)

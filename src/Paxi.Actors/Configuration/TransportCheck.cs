@@ -1,0 +1,115 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Remote.Transport.DotNetty;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Security;
+
+namespace Paxi.Actors.Configuration;
+
+/// <summary>
+/// Whether addresses, TLS, rules of access and transport go together. What does not would time out without a word, or look
+/// protected and be open.
+/// </summary>
+internal static class TransportCheck
+{
+    public const string Section = "akka.remote.dot-netty.tcp";
+
+    private const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Actors\"";
+
+    /// <summary>Whether a program of Paxi's with these settings runs on Akka's transport: its file says so, or has Akka's TLS alone.</summary>
+    public static bool IsOnAkkas(PaxiSettings settings) => !settings.Akka.IsEmpty && settings.Akka.HasPath($"{Section}.transport-class")
+        ? !NamesOurs(settings.Akka)
+        : settings.Tls is null && ReplicaAddresses.HasAkkasTls(settings.Akka);
+
+    /// <summary>For a program of Paxi's, before its actor system starts.</summary>
+    /// <exception cref="ConfigurationException">The one line to show.</exception>
+    public static void Check(PaxiSettings settings, bool isReplica)
+    {
+        RequireScheme(settings, settings.Tls is not null || ReplicaAddresses.HasAkkasTls(settings.Akka));
+        RequireBothSides(settings.Tls, settings.Source);
+        if (IsOnAkkas(settings))
+        {
+            RequireNoRules(settings, isReplica);
+        }
+    }
+
+    /// <summary>For an application's actor system, which runs.</summary>
+    /// <inheritdoc cref="Check(PaxiSettings, bool)"/>
+    public static void Check(ExtendedActorSystem system, PaxiSettings settings, bool isReplica)
+    {
+        var (config, own) = (system.Settings.Config, system.Provider.DefaultAddress);
+        if (!own.HasGlobalScope)
+        {
+            return;
+        }
+
+        if (isReplica)
+        {
+            settings.Access.RequireTokens();
+        }
+
+        var isOurs = RemoteAccess.Find(system) is not null;
+        var hasSetup = system.Settings.Setup.Get<DotNettySslSetup>().HasValue;
+        if (!isOurs && settings.Tls is not null && !(hasSetup && own.Protocol == ReplicaAddresses.Secure))
+        {
+            throw new ConfigurationException(
+                $"paxi.tls is set, and Akka's own transport does not read it: give it as the option Tls, or set {Ours} ({settings.Source})");
+        }
+
+        if (own.Protocol is ReplicaAddresses.Plain or ReplicaAddresses.Secure && system.Provider is Akka.Remote.IRemoteActorRefProvider remote)
+        {
+            // A system may have a transport of each kind.
+            RequireScheme(settings, own.Protocol == ReplicaAddresses.Secure, [.. remote.Transport.Addresses.Select(static one => one.Protocol)]);
+        }
+
+        if (!isOurs || config.GetStringList("akka.remote.enabled-transports").Count > 1)
+        {
+            RequireNoRules(settings, isReplica);
+        }
+
+        if (!isOurs && isReplica && !hasSetup && own.Protocol == ReplicaAddresses.Secure
+            && (config.GetBoolean($"{Section}.ssl.suppress-validation") || !config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)))
+        {
+            system.Log.Warning(
+                "{0}.ssl checks no certificate of who dials (suppress-validation, require-mutual-authentication): everybody may do everything",
+                Section);
+        }
+    }
+
+    /// <exception cref="ConfigurationException">TLS is on, and one of the two files is not named.</exception>
+    public static void RequireBothSides(TlsFiles? tls, string source)
+    {
+        if (tls is { HasCertificate: false } or { HasAuthority: false })
+        {
+            throw new ConfigurationException($"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
+                + $"on Akka.Remote both sides show a certificate, and check the other's against the authority ({source})");
+        }
+    }
+
+    private static bool NamesOurs(Config config) =>
+        config.GetString($"{Section}.transport-class").StartsWith(typeof(SocketTransport).FullName!, StringComparison.Ordinal);
+
+    private static void RequireScheme(PaxiSettings settings, bool hasTls, string[]? others = null)
+    {
+        var scheme = hasTls ? ReplicaAddresses.Secure : ReplicaAddresses.Plain;
+        if (settings.Replicas.FirstOrDefault(replica => replica.Remote.Protocol != scheme && others?.Contains(replica.Remote.Protocol) != true) is { } odd)
+        {
+            throw new ConfigurationException($"paxi.address.\"{odd.Id}\" = {odd.Remote}: " + (hasTls
+                ? $"TLS is on here, so it must begin with {scheme}://"
+                : "that is an address with TLS, which is off here; set paxi.tls.certificate, key and authority") + $" ({settings.Source})");
+        }
+    }
+
+    /// <summary>A client may have the replicas' rules in its file; they are not its own to enforce.</summary>
+    private static void RequireNoRules(PaxiSettings settings, bool isReplica)
+    {
+        if (isReplica ? settings.Access.IsOn : settings.Access.OwnToken is not null)
+        {
+            throw new ConfigurationException((isReplica
+                ? "paxi.access.users cannot be enforced on Akka's own transport, where a valid certificate may do everything"
+                : $"Akka's own transport shows no token (paxi.access.token, {AccessRules.TokenVariable}), only a certificate")
+                + $"; take it out, or set {Ours} ({settings.Source})");
+        }
+    }
+}

@@ -1,0 +1,70 @@
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+using Akka.Remote.Transport;
+
+namespace Paxi.Actors.Remoting;
+
+/// <content>Reading and writing through TLS. Both go on on the thread on which the socket's operation ends, as without it.</content>
+internal sealed partial class SocketConnection
+{
+    private static bool IsEnd(Exception fault) =>
+        fault is IOException or InvalidOperationException or AuthenticationException or CryptographicException or NotSupportedException;
+
+    private static DisassociateInfo Reason(Exception fault) =>
+        fault.InnerException is SocketException cause ? Reason(cause.SocketErrorCode) : DisassociateInfo.Unknown;
+
+    private async Task ReceiveAsync(SslStream tls)
+    {
+        try
+        {
+            for (var run = 0; ;)
+            {
+                while (_backlog.IsTooMuch() && !Volatile.Read(ref _isClosed))
+                {
+                    await Task.Delay(BacklogPause).ConfigureAwait(false);
+                }
+
+                var reading = tls.ReadAsync(_frames.Room());
+                run = reading.IsCompleted ? run + 1 : 0;
+                var bytes = await reading.ConfigureAwait(false);
+                if (bytes == 0)
+                {
+                    Close(DisassociateInfo.Unknown);
+                }
+
+                if (bytes == 0 || !Take(bytes))
+                {
+                    return;
+                }
+
+                if (run == LongestRun)
+                {
+                    run = 0;
+                    await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                }
+            }
+        }
+        catch (Exception fault) when (IsEnd(fault))
+        {
+            Close(Reason(fault));
+        }
+    }
+
+    /// <inheritdoc cref="Send"/>
+    private async Task SendAsync(SslStream tls)
+    {
+        try
+        {
+            while (TakeWaiting())
+            {
+                await tls.WriteAsync(_leaving.Written).ConfigureAwait(false);
+            }
+        }
+        catch (Exception fault) when (IsEnd(fault))
+        {
+            Close(Reason(fault));
+        }
+    }
+}

@@ -1,0 +1,143 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+using Akka.Remote.Transport;
+using Google.Protobuf;
+using Paxi.Actors.Security;
+
+namespace Paxi.Actors.Remoting;
+
+/// <content>From a socket to a connection with a peer that is known, and held to its rights.</content>
+public sealed partial class SocketTransport
+{
+    /// <summary>Of callers that have shown nothing, where the rules give those a right.</summary>
+    private const int MaxAnonymous = 1024;
+
+    private const int MaxAnonymousOfOne = 256;
+
+    private readonly Trust _trust;
+    private readonly RemoteAccess _access;
+    private readonly Places _anonymous = new(MaxAnonymous, MaxAnonymousOfOne);
+    private long _aliases;
+
+    internal Reception Reception { get; }
+
+    /// <summary>
+    /// Why the peer that a system dialled last was refused, or refuses it: a certificate, a token, a right. It begins with the peer's
+    /// <c>HOST:PORT</c>; null when nothing of the kind is known. For who has waited in vain for an answer.
+    /// </summary>
+    public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.Obstacle;
+
+    private async Task WelcomeAsync(Socket socket, IAssociationEventListener associations)
+    {
+        try
+        {
+            _settings.Apply(socket);
+            if (await Reception.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false) is { } entrant)
+            {
+                associations.Notify(new InboundAssociation(Open(socket, entrant)));
+            }
+        }
+        catch (Exception gone) when (gone is SocketException or ObjectDisposedException or IOException)
+        {
+            socket.Dispose();
+        }
+    }
+
+    private AssociationHandle Open(Socket socket, Entrant entrant)
+    {
+        var peer = entrant.From.Address.ToString();
+        var remote = new Address(SchemeIdentifier, System.Name, SocketSettings.Bracketed(peer), entrant.From.Port);
+        IDisposable? place = null;
+        var connection = new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
+        {
+            Tls = entrant.Tls,
+            ReadAhead = entrant.Frame,
+        };
+        if (_trust.Rules.IsOn && entrant.Tls is null && entrant.Caller == _trust.Rules.Anonymous)
+        {
+            place = _anonymous.Take(entrant.From.Address, () =>
+            {
+                _access.Refused.Report(peer, "too many connections without a token", "limit");
+                connection.Close(DisassociateInfo.Shutdown);
+            });
+        }
+
+        Keep(connection);
+        return !_trust.IsCaller(entrant.Caller, entrant.Handshake) ? connection : new ClientConnection(
+            connection, new ClientFilter(System, _access, entrant.Caller, peer),
+            remote.WithSystem(FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}")),
+            entrant.Handshake.Origin);
+
+        void Closed(SocketConnection closed)
+        {
+            Forget(closed);
+            place?.Dispose();
+        }
+    }
+
+    private void Forget(SocketConnection closed) => _connections.TryRemove(closed, out _);
+
+    /// <exception cref="InvalidAssociationException">The peer is refused, or refuses; the socket is closed then.</exception>
+    [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
+    private async Task<AssociationHandle> GreetAsync(Socket socket, Address remote, CancellationToken patience)
+    {
+        var peer = FormattableString.Invariant($"{remote.Host}:{remote.Port}");
+        SslStream? tls = null;
+        string? objection = null;
+        try
+        {
+            if (_trust.Tls is { } files)
+            {
+                var raw = new StrangerStream(socket);
+                tls = new SslStream(raw);
+                await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                await tls.AuthenticateAsClientAsync(files.ClientOptions(remote.Host, reason => objection = reason), patience).ConfigureAwait(false);
+                raw.Admit();
+            }
+
+            var certificate = tls?.RemoteCertificate as X509Certificate2;
+            var (caller, token) = _trust.Dialled(remote, certificate);
+            if (caller is null)
+            {
+                objection = $"it is at a replica's address, and its certificate {certificate?.Subject} is of no user who may replicate";
+                throw new AuthenticationException(objection);
+            }
+
+            var connection = Keep(new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
+            {
+                Tls = tls,
+                Answered = frame => _access.Obstacle = ObstacleIn(frame, peer),
+            });
+            return !caller.May(Rights.Replicate) ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer), remote, remote)
+                : token is null ? connection
+                : new TokenConnection(connection, token);
+        }
+        catch (Exception fault) when (fault is AuthenticationException or IOException or OperationCanceledException)
+        {
+            socket.Dispose();
+            if (tls is not null)
+            {
+                await tls.DisposeAsync().ConfigureAwait(false);
+            }
+
+            if (objection is not null)
+            {
+                _access.Refused.Report(peer, objection);
+            }
+
+            var reason = objection is not null ? $"{peer} is refused: {objection}" : $"{peer} did not finish the handshake of TLS: {fault.GetBaseException().Message}";
+            _access.Obstacle = Refused.Line(reason);
+            throw new InvalidAssociationException(Refused.Line(reason), fault);
+        }
+    }
+
+    /// <summary>In TLS 1.3 the handshake is over for who dials before its certificate is looked at.</summary>
+    private string? ObstacleIn(ByteString? first, string peer) =>
+        first is null ? _trust.Tls is null ? null : $"{peer} closed the connection at once; it may refuse paxi.tls.certificate, and says why in its log"
+        : AkkaHandshake.Find(first.Memory) is { Cookie: { Length: > 0 } warning } ? Refused.Line($"{peer} says: {warning}")
+        : null;
+}

@@ -1,0 +1,221 @@
+using System.Runtime.Serialization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Akka.Actor;
+using Akka.Serialization;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Security;
+
+/// <summary>
+/// What a client sends, and the right that each needs. The list is closed: nothing else is even deserialized.
+/// <code>
+/// commands                     read or write, each by what the replica's state machine says of it
+/// traces, Identify             any right
+/// status, epoch, the handout   read
+/// a change of the members      members
+/// a fault                      faults
+/// </code>
+/// </summary>
+/// <param name="system">That is asked.</param>
+/// <param name="access">Of that system.</param>
+/// <param name="caller">Who asks; null for a token that nobody has.</param>
+/// <param name="peer">Its host, for the log.</param>
+internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess access, Caller? caller, string peer)
+{
+    public const string UnknownToken = "the token is that of no user in paxi.access.users";
+
+    // Akka's numbers of its serializers.
+    private const int Selections = 6;
+    private const int Miscellaneous = 16;
+    private const int Primitives = 17;
+
+    private const int MaxPathLength = 512;
+
+    private Rights Rights => caller?.Rights ?? Rights.None;
+
+    /// <summary>For a caller whose questions will go unanswered; else empty.</summary>
+    public string Warning => Rights.HasFlag(Rights.Read) ? "" : Refusal(Rights.Read);
+
+    /// <returns>What Akka is given, with the path of its recipient; and what the sender is told of the rest.</returns>
+    /// <exception cref="WireFormatException">No client sends that; the message says what it was.</exception>
+    public ((string Path, AkkaPayload Payload)? Passed, AkkaPayload? Answer) Judge(AkkaMessage message)
+    {
+        var (path, payload) = Unwrap(message);
+        var sender = AkkaMessage.PathOf(message.Sender);
+        if (message.Sequence != AkkaMessage.NoSequence)
+        {
+            throw new WireFormatException("a system message");
+        }
+
+        if (path.Length > MaxPathLength || sender.Length > MaxPathLength || !Recipient().IsMatch(path) || !Sender().IsMatch(sender))
+        {
+            throw new WireFormatException($"a message to {path}");
+        }
+
+        var (passed, answer) = payload switch
+        {
+            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => JudgeRequests(payload),
+            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } => (Rights == Rights.None ? null : payload, null),
+            { Serializer: HyperionSerializer.FixedIdentifier } => JudgeQuestion(payload with { Manifest = "" }),
+            { Serializer: Miscellaneous, Manifest: "ID" } => (Rights != Rights.None || May(Rights.Read) ? Identify(payload) : null, null),
+            { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) => (May(Rights.Read) ? payload : null, null),
+            _ => throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),
+        };
+        return (passed is { } some ? (path, some) : null, answer);
+    }
+
+    /// <param name="what">As <see cref="Judge"/> threw it.</param>
+    public void ReportStray(string what) => access.Refused.Report(
+        peer, $"it sent {what}, which no client sends{(Rights.HasFlag(Rights.Replicate) ? "" : $"; {Refusal(Rights.Replicate)}")}", "rights");
+
+    /// <summary>A selection by names is the same as a message to the path of those names.</summary>
+    private static (string Path, AkkaPayload Payload) Unwrap(AkkaMessage message)
+    {
+        var path = AkkaMessage.PathOf(message.Recipient);
+        if (message.Payload.Serializer != Selections)
+        {
+            return (path, message.Payload);
+        }
+
+        // selection := 1 payload, 2 element { 1 kind, 2 name }*
+        var names = new StringBuilder(path.TrimEnd('/'));
+        for (var fields = new ProtoFields(message.Payload.Bytes); names.Length <= MaxPathLength && fields.Next();)
+        {
+            if (fields.Number == 2)
+            {
+                names.Append('/').Append(Encoding.UTF8.GetString(ProtoFields.Find(fields.Bytes, 2).Span));
+            }
+        }
+
+        return (names.ToString(), AkkaPayload.Read(ProtoFields.Find(message.Payload.Bytes, 1)));
+    }
+
+    /// <summary>Its id is a message of its own, which may be of any serializer.</summary>
+    private static AkkaPayload Identify(AkkaPayload identify)
+    {
+        var id = ProtoFields.Find(identify.Bytes, 1);
+        var writer = new WireWriter();
+        if (!id.IsEmpty)
+        {
+            var inner = AkkaPayload.Read(id) is { Serializer: Primitives } plain ? plain : throw new WireFormatException("an Identify of no text or number");
+            ProtoFields.Begin(writer, 1, inner.Size);
+            inner.Write(writer);
+        }
+
+        return identify with { Bytes = writer.WrittenMemory };
+    }
+
+    /// <summary>Paxi's actors, and none of an application.</summary>
+    [GeneratedRegex(@"^/user(/paxi)?/(links|replica|roster)(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
+    private static partial Regex Recipient();
+
+    [GeneratedRegex(@"^(/[A-Za-z0-9_$+~.:&=,;!*'()%-]+)*(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
+    private static partial Regex Sender();
+
+    private (AkkaPayload? Passed, AkkaPayload? Answer) JudgeQuestion(AkkaPayload payload) => Read(payload) switch
+    {
+        null => (null, null),
+        StatusRequest or EpochRequest => (May(Rights.Read) ? payload : null, null),
+        InjectFault => (May(Rights.Faults) ? payload : null, null),
+        ChangeMembers when May(Rights.Members) => (payload, null),
+        ChangeMembers => (null, Write(new ChangeEnded(new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
+        var other => throw new WireFormatException($"a {other.GetType().Name}"),
+    };
+
+    /// <summary>A client puts reads and writes into one block, so each command has its own end.</summary>
+    private (AkkaPayload? Passed, AkkaPayload? Answer) JudgeRequests(AkkaPayload payload)
+    {
+        if (Read(payload) is not ClientRequests requests)
+        {
+            return (null, null);
+        }
+
+        if (!BatchReader.TryValidate(requests.Block, out _))
+        {
+            return (null, Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Unsupported, null)));
+        }
+
+        var block = new BatchReader(requests.Block);
+        if (!block.NextBlock() || block.Session != requests.Session || block.Session == Batch.OwnSession)
+        {
+            throw new WireFormatException("commands of a session that is not its own");
+        }
+
+        if (Rights.HasFlag(Rights.Read | Rights.Write))
+        {
+            return (payload, null);
+        }
+
+        var hasOne = (Rights & (Rights.Read | Rights.Write)) != 0;
+        if (hasOne && !access.KnowsCommands)
+        {
+            // The replica starts a moment after its system listens, and clients ask again.
+            return (null, null);
+        }
+
+        var (kept, denied) = (new List<(long, ReadOnlyMemory<byte>)>(), new List<long>());
+        var lacking = hasOne ? (Rights.Read | Rights.Write) & ~Rights : Rights.Read | Rights.Write;
+        while (block.NextCommand())
+        {
+            // An empty body opens the session, which reads need too.
+            if (hasOne && (block.Body.IsEmpty || (access.IsRead(block.Body) ? Rights.Read : Rights.Write) != lacking))
+            {
+                kept.Add((block.Sequence, block.Body));
+            }
+            else
+            {
+                denied.Add(block.Sequence);
+            }
+        }
+
+        return denied.Count == 0 ? (payload, null) : (
+            kept.Count == 0 ? null : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
+            Write(Denials.Of(requests.Session, denied, Report(lacking))));
+    }
+
+    /// <summary>A no is reported.</summary>
+    private bool May(Rights needed)
+    {
+        if (!Rights.HasFlag(needed))
+        {
+            Report(needed);
+        }
+
+        return Rights.HasFlag(needed);
+    }
+
+    private string Report(Rights needed)
+    {
+        var refusal = Refusal(needed);
+        access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
+        return refusal;
+    }
+
+    private string Refusal(Rights needed) => caller?.Refusal(needed) ?? UnknownToken;
+
+    /// <summary>Null for what the serializer refuses; it has said so.</summary>
+    private object? Read(AkkaPayload payload)
+    {
+        try
+        {
+            return system.Serialization.Deserialize(payload.Bytes.ToArray(), payload.Serializer, payload.Manifest);
+        }
+        catch (SerializationException)
+        {
+            return null;
+        }
+    }
+
+    private AkkaPayload Write(object message)
+    {
+        var serializer = (SerializerWithStringManifest)system.Serialization.FindSerializerFor(message);
+        return new AkkaPayload(serializer.ToBinary(message), serializer.Identifier, serializer.Manifest(message));
+    }
+}

@@ -1,0 +1,68 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.Security;
+
+/// <summary>What the transport of an actor system shares with the replica and the clients in it. Thread-safe.</summary>
+internal sealed class RemoteAccess(ActorSystem system) : IExtension
+{
+    /// <summary>The tag of this port among refusals.</summary>
+    public const string Port = "remote";
+
+    private readonly Lock _gate = new();
+    private volatile IStateMachine? _machine;
+    private volatile string? _obstacle;
+
+    public Refused Refused { get; } = new(Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
+
+    /// <summary>Whether the transport enforces rules of access; set when it is made.</summary>
+    public bool HasRules { get; set; }
+
+    /// <summary>Why the replica that was dialled last refused this process, or was refused; null when it was not.</summary>
+    public string? Obstacle
+    {
+        get => _obstacle;
+        set => _obstacle = value;
+    }
+
+    public bool KnowsCommands => _machine is not null;
+
+    public static RemoteAccess Of(ActorSystem system) => system.WithExtension<RemoteAccess, Provider>();
+
+    /// <summary>Null in a system with another transport.</summary>
+    public static RemoteAccess? Find(ActorSystem system) => system.HasExtension<RemoteAccess>() ? Of(system) : null;
+
+    /// <summary>Before the replica's roles make their machines. This one executes nothing: it tells reads from writes.</summary>
+    public static void Attach(ActorSystem system, Func<IStateMachine> machine)
+    {
+        if (Find(system) is { HasRules: true } access)
+        {
+            access._machine = machine();
+        }
+    }
+
+    /// <summary>Only where it <see cref="KnowsCommands"/>.</summary>
+    public bool IsRead(ReadOnlyMemory<byte> command)
+    {
+        // A protocol takes the front off such a one, and executes what the machine has not seen.
+        if (Continuation.Begins(command.Span))
+        {
+            return false;
+        }
+
+        lock (_gate)
+        {
+            // One protocol takes this wrapper off, and the others give it to the machine; the store does nothing with it.
+            return SiblingsCodec.TrySplit(command, out var context, out var wrapped)
+                ? context is null && !wrapped.IsEmpty && _machine!.IsReadOnly(wrapped.Span) && (_machine is KeyValueStore || _machine.IsReadOnly(command.Span))
+                : _machine!.IsReadOnly(command.Span);
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<RemoteAccess>
+    {
+        public override RemoteAccess CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

@@ -1,0 +1,47 @@
+using Paxi.Actors.Clients;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Clients;
+
+/// <summary>A write that went to two replicas, each with rules of its own.</summary>
+public sealed class ClientDenialTests : ClientSpec
+{
+    private const string Reason = "reader lacks the right write";
+
+    [Fact]
+    public void It_has_failed_when_both_deny_it()
+    {
+        var (first, second) = SendTwice();
+        Deny(second);
+        ExpectSilence(TimeSpan.FromSeconds(3));
+        Deny(first);
+        var reply = Ended();
+        Assert.Equal((Outcome.Failed, $"denied: {Reason}"), (reply.Outcome, reply.Error));
+    }
+
+    [Fact]
+    public void It_is_done_when_one_takes_it()
+    {
+        var (first, second) = SendTwice();
+        Deny(second);
+        Answer(first);
+        Assert.Equal(Outcome.Done, Ended().Outcome);
+    }
+
+    [Fact]
+    public void It_is_unknown_while_one_is_silent_and_the_right_is_named()
+    {
+        Deny(SendTwice().Second);
+        var reply = Ended(TimeSpan.FromSeconds(11));
+        Assert.Equal((Outcome.Unknown, $"timed out before it was answered; one copy was denied: {Reason}"), (reply.Outcome, reply.Error));
+    }
+
+    private (SentRequests First, SentRequests Second) SendTwice()
+    {
+        StartOpen();
+        Send(new Set("k", Bytes("v")));
+        return (Next(), Next(TimeSpan.FromSeconds(2)));
+    }
+
+    private void Deny(SentRequests sent) => Client.Tell(Denials.Of(sent.Session, sent.Sequences, Reason), null);
+}

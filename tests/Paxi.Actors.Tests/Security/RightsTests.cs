@@ -1,0 +1,291 @@
+using System.Net;
+using System.Net.Sockets;
+using Akka.Actor;
+using Akka.Dispatch.SysMsg;
+using Akka.Serialization;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Security;
+
+/// <summary>One replica with TLS and rules of access.</summary>
+public sealed class RuledReplica : IAsyncLifetime
+{
+    public const string Rules = """
+        paxi.admin = on
+        paxi.epochs.changes = on
+        paxi.access {
+          token = of-replicas
+          users {
+            replicas { token = of-replicas, may = [replicate] }
+            reader { certificate = reader, token = of-reader, may = [read] }
+            writer { token = of-writer, may = [read, write] }
+            feeder { token = of-feeder, may = [write] }
+            operator { token = of-operator, may = [read, members, faults] }
+          }
+        }
+        """;
+
+    internal TestAuthority Authority { get; } = new();
+
+    internal SecureNode Node { get; private set; } = null!;
+
+    public async Task InitializeAsync()
+    {
+        Node = new SecureNode(Authority.Issue("replica"), Rules).WithReplica();
+        await PaxiExtension.Get(Node.System).Client.SendAsync(new Set("k", new byte[] { 1 }) { Timeout = SecureNode.Patience });
+    }
+
+    public async Task DisposeAsync()
+    {
+        await Node.DisposeAsync();
+        Authority.Dispose();
+    }
+}
+
+/// <summary>What callers get done on Akka.Remote, and what they do not, however they ask.</summary>
+public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledReplica>
+{
+    private const string Own = "akka.ssl.tcp://somebody@127.0.0.1:1";
+
+    private SecureNode Node => replica.Node;
+
+    private TestAuthority Authority => replica.Authority;
+
+    [Theory]
+    [InlineData("reader", "", null, "reader lacks the right write")]
+    [InlineData("any", "of-reader", null, "reader lacks the right write")]
+    [InlineData("any", "of-writer", null, null)]
+    [InlineData("any", "of-feeder", "feeder lacks the right read", null)]
+    [InlineData("any", "", "anonymous lacks the right read, write", "anonymous lacks the right read, write")]
+    [InlineData("reader", "wrong", "the token is that of no user", "the token is that of no user")]
+    public async Task Each_command_is_done_or_has_failed_by_the_callers_rights(string certificate, string token, string? ofReads, string? ofWrites)
+    {
+        await using var client = Node.Connect(Authority.Issue(certificate), token);
+        var key = $"{certificate}-{token}";
+        // Together, so that blocks hold both.
+        Command[] commands =
+        [
+            .. Enumerable.Range(0, 20).SelectMany(_ => new Command[] { new Set(key, new byte[1]), new Get("k") }),
+            new Get("k") { Mode = ReadMode.Any }, new Transact([new Get("k"), new Delete(key + "2")]),
+        ];
+        foreach (var (command, reply) in commands.Zip(await Task.WhenAll(commands.Select(command => client.SendAsync(command)))))
+        {
+            var denial = command is Get ? ofReads : ofWrites;
+            Assert.Equal(denial is null ? Outcome.Done : Outcome.Failed, reply.Outcome);
+            Assert.StartsWith(denial is null ? "" : $"denied: {denial}", reply.Error ?? "", StringComparison.Ordinal);
+        }
+
+        Assert.Equal(ofWrites is null, await HasAsync(key));
+    }
+
+    [Theory]
+    [InlineData(ReadMode.Log)]
+    [InlineData(ReadMode.Any)]
+    public async Task A_write_that_calls_itself_a_read_is_a_write(ReadMode mode)
+    {
+        await using var client = Node.Connect(Authority.Issue("reader"));
+        var (write, read) = (Body(new Set("claimed", new byte[1])), Body(new GetSiblings("k")));
+        byte[] asSiblings = [.. read.AsSpan(0, read.Length - Body(new Get("k")).Length), .. write];
+        foreach (var body in (byte[][])[write, Continuation.Join([1], write), asSiblings])
+        {
+            var reply = await client.SendAsync(new Invoke(body, IsReadOnly: true) { Mode = mode });
+            Assert.Equal((Outcome.Failed, true), (reply.Outcome, reply.Error!.Contains("lacks the right write", StringComparison.Ordinal)));
+        }
+
+        Assert.DoesNotContain("denied", (await client.SendAsync(new GetSiblings("k"))).Error ?? "", StringComparison.Ordinal);
+        Assert.False(await HasAsync("claimed"));
+    }
+
+    [Theory]
+    [InlineData("envelope")]
+    [InlineData("cluster")]
+    [InlineData("poison")]
+    [InlineData("poison in a selection")]
+    [InlineData("poison in Identify")]
+    [InlineData("system")]
+    [InlineData("sequence")]
+    [InlineData("reply")]
+    [InlineData("the protocol's session")]
+    [InlineData("another's actor")]
+    [InlineData("wildcard")]
+    public async Task Who_sends_what_no_client_sends_is_cut_off(string what)
+    {
+        using var peer = await DialAsync("of-writer");
+        var (links, root, before) = ($"{Node.Address}/user/links", $"{Node.Address}/", Node.Refusals);
+        var own = BatchWriter.Block(Batch.OwnSession, 1, [(1, Body(new Get("k")))]);
+        await peer.SendAsync((what switch
+        {
+            "envelope" => new AkkaMessage(links, new AkkaPayload(new byte[16], PaxiSerializer.FixedIdentifier, "E"), ""),
+            "cluster" => new AkkaMessage(links, new AkkaPayload(default, 5, "IJ"), ""),
+            "poison" => Message(links, PoisonPill.Instance),
+            "poison in a selection" => Message(root, new ActorSelectionMessage(PoisonPill.Instance, [new SelectChildName("user"), new SelectChildName("links")])),
+            "poison in Identify" => Message(links, new Identify(PoisonPill.Instance)),
+            "system" => Message(links, new Terminate()),
+            "sequence" => Message(links, StatusRequest.Instance) with { Sequence = 0 },
+            "reply" => Message(links, new ClientInterrupted(1)),
+            "the protocol's session" => Message(links, new ClientRequests(Batch.OwnSession, 1, ReadMode.Log, own)),
+            "another's actor" => Message($"{Node.Address}/user/links/../shop", new Identify(1)),
+            _ => Message(root, new ActorSelectionMessage(new Identify(1), [new SelectChildName("user"), new SelectChildPattern("*")])),
+        }).ToFrame());
+        Assert.Null(await peer.ReadMessageAsync());
+        Assert.Equal(before + 1, Node.Refusals);
+        Assert.True(await HasAsync("k"));
+    }
+
+    [Theory]
+    [InlineData("of-writer", false)]
+    [InlineData("of-operator", true)]
+    public async Task Questions_to_the_replica_need_their_rights(string token, bool may)
+    {
+        using var peer = await DialAsync(token);
+        var path = $"{Node.Address}/user/replica";
+        await peer.SendAsync(Message(path, new ChangeMembers(Array.Empty<ReplicaId>(), new ReplicaId[] { new(7, 7) })).ToFrame());
+        var ended = Assert.IsType<ChangeEnded>(await AnswerAsync(peer));
+        Assert.Equal(may, !ended.Error!.Contains("writer lacks the right members", StringComparison.Ordinal));
+
+        await peer.SendAsync(Message(path, new InjectFault(new DropFault(new ReplicaId(7, 7), TimeSpan.FromMilliseconds(1)))).ToFrame());
+        await peer.SendAsync(Message(path, EpochRequest.Instance).ToFrame());
+        Assert.IsType(may ? typeof(FaultInjected) : typeof(EpochView), await AnswerAsync(peer));
+    }
+
+    [Fact]
+    public async Task Status_needs_the_right_to_read()
+    {
+        using var peer = await DialAsync("of-feeder");
+        var path = $"{Node.Address}/user/replica";
+        await peer.SendAsync(Message(path, EpochRequest.Instance).ToFrame());
+        await peer.SendAsync(Message(path, new ChangeMembers(Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>())).ToFrame());
+        await peer.SendAsync(Message(path, new Identify(null)).ToFrame());
+        Assert.IsType<ChangeEnded>(await AnswerAsync(peer));
+        Assert.IsType<ActorIdentity>(await AnswerAsync(peer));
+    }
+
+    /// <summary>Neither by its handshake nor as a sender: what is for that replica goes there, and the caller's answers to the caller.</summary>
+    [Fact]
+    public async Task A_caller_cannot_take_a_replicas_address()
+    {
+        using var listener = Listen(out var port);
+        var theirs = $"akka.ssl.tcp://paxi@127.0.0.1:{port}";
+        using var caller = await RawPeer.DialAsync(Node.Ports[0], Authority.Issue("reader"));
+        Assert.NotNull(await caller.GreetAsync("paxi", port));
+        var question = Message($"{Node.Address}/user/replica", EpochRequest.Instance) with { Sender = $"{theirs}/user/links" };
+        await caller.SendAsync(question.ToFrame());
+        Assert.IsType<EpochView>(await AnswerAsync(caller));
+
+        Node.System.ActorSelection($"{theirs}/user/links").Tell("for the replica");
+        using var real = await RawPeer.AcceptAsync(listener, Authority.Issue("replica"));
+        Assert.Equal("of-replicas", AkkaHandshake.Find(await real.ReadAsync())!.Value.Cookie);
+        await real.SendAsync(new AkkaHandshake(new Address("ssl.tcp", "paxi", "127.0.0.1", port), 8, "").ToFrame());
+        Assert.Equal("for the replica", Assert.IsType<ActorSelectionMessage>(await AnswerAsync(real)).Message);
+        await caller.SendAsync(question.ToFrame());
+        Assert.IsType<EpochView>(await AnswerAsync(caller));
+    }
+
+    [Fact]
+    public async Task A_reader_that_listens_at_a_replicas_address_gets_nothing()
+    {
+        using var listener = Listen(out var port);
+        Node.System.ActorSelection($"akka.ssl.tcp://paxi@127.0.0.1:{port}/user/links").Tell("for the replica");
+        using var squatter = await RawPeer.AcceptAsync(listener, Authority.Issue("reader"));
+        Assert.Null(await squatter.ReadAsync());
+        await Node.SaysAsync("its certificate CN=reader is of no user who may replicate");
+    }
+
+    [Fact]
+    public async Task Who_is_dialled_and_is_no_replica_gets_no_token_and_has_its_own_rights()
+    {
+        using var listener = Listen(out var port);
+        Node.System.ActorSelection($"akka.ssl.tcp://somebody@127.0.0.1:{port}/user/client").Tell("hello");
+        using var dialled = await RawPeer.AcceptAsync(listener, Authority.Issue("reader"));
+        Assert.Equal("", AkkaHandshake.Find(await dialled.ReadAsync())!.Value.Cookie);
+        await dialled.SendAsync(new AkkaHandshake(new Address("ssl.tcp", "somebody", "127.0.0.1", port), 8, "").ToFrame());
+        Assert.IsType<ActorSelectionMessage>(await AnswerAsync(dialled));
+
+        var write = new ClientRequests(5, 1, ReadMode.Log, BatchWriter.Block(5, 1, [(1, Body(new Set("dialled", new byte[1])))]));
+        await dialled.SendAsync(Message($"{Node.Address}/user/links", write).ToFrame());
+        Assert.True(Denials.IsOne(Assert.IsType<ClientReplies>(await AnswerAsync(dialled)), CommandStatus.Invalid));
+        await dialled.SendAsync(Message($"{Node.Address}/user/links", PoisonPill.Instance).ToFrame());
+        Assert.Null(await dialled.ReadMessageAsync());
+    }
+
+    [Fact]
+    public async Task A_client_takes_no_connection_of_somebody_who_claims_to_be_a_replica()
+    {
+        var port = FreePorts.Take(1)[0];
+        await using var client = Node.Connect(Authority.Issue("any"), "of-writer", $"akka.remote.dot-netty.tcp.port = {port}");
+        Assert.Equal(Outcome.Done, (await client.SendAsync(new Get("k"))).Outcome);
+        using var impostor = await RawPeer.DialAsync(port, Authority.Issue("reader"));
+        Assert.Null(await impostor.GreetAsync("paxi", Node.Ports[0]));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Replicas_know_each_other_by_token_or_by_certificate(bool byCertificate)
+    {
+        var rules = !byCertificate ? RuledReplica.Rules
+            : "paxi.access.users { replicas { certificate = replica, may = [replicate] }\n writer { token = of-writer, may = [read, write] } }";
+        var ports = FreePorts.Take(2).ToArray();
+        await using var first = new SecureNode(Files("replica"), rules, ports).WithReplica();
+        await using var second = new SecureNode(Files("replica"), rules, ports, 1).WithReplica();
+        await using var client = first.Connect(Files("any"), "of-writer");
+        Assert.Equal(Outcome.Done, (await client.SendAsync(new Set("k", new byte[1 << 20]))).Outcome);
+        Assert.Equal(1 << 20, (await client.SendAsync(new Get("k"))).Value!.Value.Length);
+        Assert.Equal(0, first.Refusals + second.Refusals);
+
+        PaxiTlsOptions? Files(string name) => byCertificate ? Authority.Issue(name) : null;
+    }
+
+    private static byte[] Body(Command command)
+    {
+        var writer = new WireWriter();
+        KeyValueCodec.Write(command, writer);
+        return writer.ToArray();
+    }
+
+    private static TcpListener Listen(out int port)
+    {
+        var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        port = ((IPEndPoint)listener.LocalEndpoint).Port;
+        return listener;
+    }
+
+    private async Task<bool> HasAsync(string key)
+    {
+        var reply = await PaxiExtension.Get(Node.System).Client.SendAsync(new Get(key));
+        Assert.Equal(Outcome.Done, reply.Outcome);
+        return reply.Value is not null;
+    }
+
+    private async Task<RawPeer> DialAsync(string token)
+    {
+        var peer = await RawPeer.DialAsync(Node.Ports[0], Authority.Issue("any"));
+        Assert.NotNull(await peer.GreetAsync(token: token));
+        return peer;
+    }
+
+    private AkkaMessage Message(string recipient, object message)
+    {
+        var serializer = Node.System.Serialization.FindSerializerFor(message);
+        return new AkkaMessage(
+            recipient, new AkkaPayload(serializer.ToBinary(message), serializer.Identifier, Serialization.ManifestFor(serializer, message)),
+            $"{Own}/temp/a");
+    }
+
+    private async Task<object> AnswerAsync(RawPeer peer)
+    {
+        var payload = (await peer.ReadMessageAsync())!.Value.Payload;
+        return Node.System.Serialization.Deserialize(payload.Bytes.ToArray(), payload.Serializer, payload.Manifest);
+    }
+}

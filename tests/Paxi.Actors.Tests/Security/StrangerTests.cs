@@ -1,0 +1,89 @@
+using System.Net;
+using Paxi.Actors.Remoting;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Security;
+
+/// <summary>What somebody costs who is not authenticated.</summary>
+public sealed class StrangerTests
+{
+    private const string Rules = "paxi.access.users.a { token = right, may = [read] }";
+
+    [Theory]
+    [InlineData(false, new byte[0])]
+    [InlineData(false, new byte[] { 100, 0, 0, 0, 1 })]
+    [InlineData(true, new byte[] { 0x16, 3, 1, 1, 0, 1 })]
+    public async Task Who_does_not_finish_its_handshake_has_a_time(bool hasTls, byte[] beginning)
+    {
+        using var authority = new TestAuthority();
+        await using var node = new SecureNode(hasTls ? authority.Issue("a") : null, "akka.remote.dot-netty.tcp.connection-timeout = 200ms");
+        using var stranger = await RawPeer.DialAsync(node.Ports[0]);
+        await stranger.Stream.WriteAsync(beginning);
+        Assert.Null(await stranger.ReadAsync());
+        await node.SaysAsync("no handshake within 0.2 s");
+    }
+
+    [Fact]
+    public async Task Who_holds_connections_open_loses_the_oldest_and_locks_out_nobody()
+    {
+        await using var node = new SecureNode(null, "akka.remote.dot-netty.tcp.connection-timeout = 10m");
+        var strangers = new List<RawPeer>();
+        while (strangers.Count < Reception.MaxStrangersOfOne + 10)
+        {
+            strangers.Add(await RawPeer.DialAsync(node.Ports[0]));
+        }
+
+        Assert.All(await Task.WhenAll(strangers.Take(10).Select(static stranger => stranger.ReadAsync())), Assert.Null);
+        using var peer = await RawPeer.DialAsync(node.Ports[0]);
+        Assert.NotNull(await peer.GreetAsync());
+        await node.SaysAsync("too many connections that are not authenticated yet");
+        strangers.ForEach(static stranger => stranger.Dispose());
+    }
+
+    [Fact]
+    public void Where_all_places_are_taken_the_address_with_most_gives_way()
+    {
+        var (places, ended) = (new Places(most: 4, mostOfOne: 3), new List<string>());
+        foreach (var from in (string[])["10.0.0.1", "fd00::1", "fd00::2", "fd00::3", "fd00::4", "10.0.0.2", "10.0.0.3", "10.0.0.4"])
+        {
+            places.Take(IPAddress.Parse(from), () => ended.Add(from));
+        }
+
+        Assert.Equal(["fd00::1", "fd00::2", "fd00::3", "10.0.0.1"], ended);
+        Assert.Equal(4, places.Count);
+    }
+
+    [Fact]
+    public async Task A_first_frame_is_small()
+    {
+        await using var node = new SecureNode(null, "akka.remote.dot-netty.tcp.connection-timeout = 10m");
+        using var stranger = await RawPeer.DialAsync(node.Ports[0]);
+        await stranger.Stream.WriteAsync(BitConverter.GetBytes(Reception.MaxFrameBytes + 1));
+        Assert.Null(await stranger.ReadAsync());
+    }
+
+    [Fact]
+    public void A_length_alone_gets_no_room()
+    {
+        var reader = new FrameReader(4 << 20);
+        var usual = reader.Room().Length;
+        BitConverter.GetBytes(4 << 20).CopyTo(reader.Room());
+        Assert.True(reader.TryTake(FrameReader.HeaderBytes));
+        Assert.InRange(reader.Room().Length, 1, usual);
+    }
+
+    [Fact]
+    public async Task A_caller_without_a_right_is_told_and_stays_a_stranger()
+    {
+        await using var node = new SecureNode(null, Rules + "\nakka.remote.dot-netty.tcp.connection-timeout = 10m");
+        using var stranger = await RawPeer.DialAsync(node.Ports[0]);
+        Assert.Contains("the token is that of no user", (await stranger.GreetAsync(token: "wrong"))!.Value.Cookie, StringComparison.Ordinal);
+        for (var sent = 0; sent <= StrangerStream.MaxBytes; sent += 1000)
+        {
+            await stranger.SendAsync(AkkaInstruction.ToFrame(AkkaCommand.Heartbeat, new byte[1000]));
+        }
+
+        Assert.Null(await stranger.ReadAsync());
+        await node.SaysAsync("bytes and is not authenticated");
+    }
+}
