@@ -56,7 +56,6 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
     public override bool Write(ByteString payload) => _connection.Write(
         AkkaMessage.Find(payload.Memory) is { } message
             ? (message with { Recipient = _addresses.Claimed + AkkaMessage.PathOf(message.Recipient) }).ToFrame()
-            : AkkaHandshake.Find(payload.Memory) is { } handshake ? (handshake with { Cookie = _filter.Warning }).ToFrame()
             : payload);
 
     [Obsolete("As the base says; Akka still calls it.")]

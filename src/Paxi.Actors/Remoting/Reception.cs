@@ -174,7 +174,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
     /// <summary>A caller without any right stays a stranger, but is told why: its commands fail at once and for certain.</summary>
     private async Task TurnAwayAsync(Stream stream, ClientFilter filter, Address own, Address claimed, CancellationToken end)
     {
-        var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Warning);
+        var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(Rights.Read));
         await WriteFrameAsync(stream, answer.ToFrame(), end).ConfigureAwait(false);
         try
         {

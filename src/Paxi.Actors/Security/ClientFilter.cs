@@ -16,11 +16,12 @@ namespace Paxi.Actors.Security;
 /// <summary>
 /// What a client sends, and the right that each needs. The list is closed: nothing else is even deserialized.
 /// <code>
-/// commands                     read or write, each by what the replica's state machine says of it
-/// traces, Identify             any right
-/// status, epoch, the handout   read
-/// a change of the members      members
-/// a fault                      faults
+/// a command that the replica's state machine calls read-only   read
+/// another command, whose result may tell what was there        read and write
+/// traces, Identify, the epoch, the handout                     any right
+/// the status                                                   read
+/// a change of the members                                      members
+/// a fault                                                      faults
 /// </code>
 /// </summary>
 /// <param name="system">That is asked.</param>
@@ -29,7 +30,7 @@ namespace Paxi.Actors.Security;
 /// <param name="peer">Its host, for the log.</param>
 internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess access, Caller? caller, string peer)
 {
-    public const string UnknownToken = "the token is that of no user in paxi.access.users";
+    private const string UnknownToken = "the token is that of no user in paxi.access.users";
 
     // Akka's numbers of its serializers.
     private const int Selections = 6;
@@ -39,9 +40,6 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
     private const int MaxPathLength = 512;
 
     private Rights Rights => caller?.Rights ?? Rights.None;
-
-    /// <summary>For a caller whose questions will go unanswered; else empty.</summary>
-    public string Warning => Rights.HasFlag(Rights.Read) ? "" : Refusal(Rights.Read);
 
     /// <returns>What Akka is given, with the path of its recipient; and what the sender is told of the rest.</returns>
     /// <exception cref="WireFormatException">No client sends that; the message says what it was.</exception>
@@ -64,12 +62,15 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => JudgeRequests(payload),
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } => (Rights == Rights.None ? null : payload, null),
             { Serializer: HyperionSerializer.FixedIdentifier } => JudgeQuestion(payload with { Manifest = "" }),
-            { Serializer: Miscellaneous, Manifest: "ID" } => (Rights != Rights.None || May(Rights.Read) ? Identify(payload) : null, null),
-            { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) => (May(Rights.Read) ? payload : null, null),
+            { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
+            { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) => (MayAny() ? payload : null, null),
             _ => throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),
         };
         return (passed is { } some ? (path, some) : null, answer);
     }
+
+    /// <summary>The line that names which of these rights the caller lacks.</summary>
+    public string Refusal(Rights needed) => caller?.Refusal(needed) ?? UnknownToken;
 
     /// <param name="what">As <see cref="Judge"/> threw it.</param>
     public void ReportStray(string what) => access.Refused.Report(
@@ -122,7 +123,8 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
     private (AkkaPayload? Passed, AkkaPayload? Answer) JudgeQuestion(AkkaPayload payload) => Read(payload) switch
     {
         null => (null, null),
-        StatusRequest or EpochRequest => (May(Rights.Read) ? payload : null, null),
+        EpochRequest => (MayAny() ? payload : null, null),
+        StatusRequest => (May(Rights.Read) ? payload : null, null),
         InjectFault => (May(Rights.Faults) ? payload : null, null),
         ChangeMembers when May(Rights.Members) => (payload, null),
         ChangeMembers => (null, Write(new ChangeEnded(new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
@@ -153,19 +155,18 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
             return (payload, null);
         }
 
-        var hasOne = (Rights & (Rights.Read | Rights.Write)) != 0;
-        if (hasOne && !access.KnowsCommands)
+        var mayRead = Rights.HasFlag(Rights.Read);
+        if (mayRead && !access.KnowsCommands)
         {
             // The replica starts a moment after its system listens, and clients ask again.
             return (null, null);
         }
 
         var (kept, denied) = (new List<(long, ReadOnlyMemory<byte>)>(), new List<long>());
-        var lacking = hasOne ? (Rights.Read | Rights.Write) & ~Rights : Rights.Read | Rights.Write;
         while (block.NextCommand())
         {
             // An empty body opens the session, which reads need too.
-            if (hasOne && (block.Body.IsEmpty || (access.IsRead(block.Body) ? Rights.Read : Rights.Write) != lacking))
+            if (mayRead && (block.Body.IsEmpty || access.IsRead(block.Body)))
             {
                 kept.Add((block.Sequence, block.Body));
             }
@@ -177,8 +178,10 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
         return denied.Count == 0 ? (payload, null) : (
             kept.Count == 0 ? null : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
-            Write(Denials.Of(requests.Session, denied, Report(lacking))));
+            Write(Denials.Of(requests.Session, denied, Report(Rights.Read | Rights.Write))));
     }
+
+    private bool MayAny() => Rights != Rights.None || May(Rights.Read);
 
     /// <summary>A no is reported.</summary>
     private bool May(Rights needed)
@@ -197,8 +200,6 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
         return refusal;
     }
-
-    private string Refusal(Rights needed) => caller?.Refusal(needed) ?? UnknownToken;
 
     /// <summary>Null for what the serializer refuses; it has said so.</summary>
     private object? Read(AkkaPayload payload)

@@ -46,6 +46,19 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <summary>Only where it <see cref="KnowsCommands"/>.</summary>
     public bool IsRead(ReadOnlyMemory<byte> command)
     {
+        try
+        {
+            return Ask(command);
+        }
+        catch (Exception defect) when (defect is not OutOfMemoryException)
+        {
+            // A machine must not throw here. If it does, this is the thread of the sockets, and the process would end.
+            return false;
+        }
+    }
+
+    private bool Ask(ReadOnlyMemory<byte> command)
+    {
         // A protocol takes the front off such a one, and executes what the machine has not seen.
         if (Continuation.Begins(command.Span))
         {

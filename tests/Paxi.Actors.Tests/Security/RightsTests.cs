@@ -65,7 +65,7 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     [InlineData("reader", "", null, "reader lacks the right write")]
     [InlineData("any", "of-reader", null, "reader lacks the right write")]
     [InlineData("any", "of-writer", null, null)]
-    [InlineData("any", "of-feeder", "feeder lacks the right read", null)]
+    [InlineData("any", "of-feeder", "feeder lacks the right read", "feeder lacks the right read")]
     [InlineData("any", "", "anonymous lacks the right read, write", "anonymous lacks the right read, write")]
     [InlineData("reader", "wrong", "the token is that of no user", "the token is that of no user")]
     public async Task Each_command_is_done_or_has_failed_by_the_callers_rights(string certificate, string token, string? ofReads, string? ofWrites)
@@ -163,11 +163,11 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     {
         using var peer = await DialAsync("of-feeder");
         var path = $"{Node.Address}/user/replica";
-        await peer.SendAsync(Message(path, EpochRequest.Instance).ToFrame());
-        await peer.SendAsync(Message(path, new ChangeMembers(Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>())).ToFrame());
+        var before = Node.Refusals;
+        await peer.SendAsync(Message(path, StatusRequest.Instance).ToFrame());
         await peer.SendAsync(Message(path, new Identify(null)).ToFrame());
-        Assert.IsType<ChangeEnded>(await AnswerAsync(peer));
         Assert.IsType<ActorIdentity>(await AnswerAsync(peer));
+        Assert.Equal(before + 1, Node.Refusals);
     }
 
     /// <summary>Neither by its handshake nor as a sender: what is for that replica goes there, and the caller's answers to the caller.</summary>

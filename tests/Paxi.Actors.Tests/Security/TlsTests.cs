@@ -210,6 +210,22 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
+    public void Zones_on_this_machine_get_the_schemes_of_TLS()
+    {
+        var (files, path) = (_authority.Issue("a"), _authority.PathOf("zones.hocon"));
+        File.WriteAllText(path, $$"""
+            paxi.tls {
+              certificate = {{SettingsLoader.Quote(files.Certificate!)}}
+              key = {{SettingsLoader.Quote(files.Key!)}}
+              authority = {{SettingsLoader.Quote(files.Authority!)}}
+            }
+            """);
+        var settings = PaxiSettings.Load(path, new SettingsOverrides { Zones = 2, Nodes = 1 });
+        SystemConfiguration.CheckNode(settings);
+        Assert.Equal(("akka.ssl.tcp://paxi@127.0.0.1:4121", "https://127.0.0.1:8081/"), ($"{settings.Replicas[1].Remote}", $"{settings.Replicas[1].Rest}"));
+    }
+
+    [Fact]
     public async Task An_application_on_Akkas_transport_is_refused_rules()
     {
         await using var node = new SecureNode(null, SecureNode.Akkas + "\npaxi.access.users.a { token = t, may = [read] }");
