@@ -30,4 +30,8 @@ public interface IVersionedStateMachine : IStateMachine
 /// <param name="needed">The version that is in use.</param>
 /// <param name="own">That of this replica.</param>
 public sealed class OutdatedMachineException(string found, int needed, int own) : Exception(
-    $"{found} needs version {needed} of the state machine, and this replica has {own}; start it with version {needed} or later");
+    $"{found} needs version {needed} {Wording} {own}; start it with version {needed} or later")
+{
+    /// <summary>By which a line of the log is known to be of this.</summary>
+    internal const string Wording = "of the state machine, and this replica has";
+}

@@ -19,6 +19,9 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     /// <summary>Replicas that have begun it.</summary>
     public IEnumerable<ReplicaId> Those(long epoch) => _of.Where(pair => pair.Value == epoch).Select(pair => pair.Key).Order();
 
+    /// <summary>Whether some epoch had no vote for it.</summary>
+    internal bool WasEverOut(ReplicaId replica) => _epochs.Values.Any(known => !known.Epoch.Members.Contains(replica));
+
     /// <summary>Its disk is lost: it has begun nothing.</summary>
     public void Forget(ReplicaId replica) => _of.Remove(replica);
 

@@ -3,6 +3,8 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
@@ -31,7 +33,15 @@ public sealed partial class SimulationRun
             _cluster.Machines[replica] = earlier;
             _outdated.Enqueue(replica);
         }
+
+        var isExpected = World.IsExpected!;
+        World.IsExpected = failure => isExpected(failure) || IsLeftBehind(failure);
     }
+
+    /// <summary>While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its upgrade.</summary>
+    private bool IsLeftBehind(WorldFailure failure) =>
+        failure.Message.Contains(OutdatedMachineException.Wording, StringComparison.Ordinal) && _cluster.Machines.Keys.Any(replica =>
+            _cluster.Node(replica).System.Name == failure.System && _cluster.Epochs.WasEverOut(replica));
 
     private void UpgradeWhenDue()
     {

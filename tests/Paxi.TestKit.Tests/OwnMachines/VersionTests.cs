@@ -69,6 +69,29 @@ public sealed class VersionTests
     }
 
     [Fact]
+    public void A_replica_that_is_removed_before_its_upgrade_may_stop_until_then()
+    {
+        string[] accounts = ["ann", "bob", "cy", "di"];
+        var report = SimulationRun.Run(ProtocolList.Find("paxos"), new RunOptions
+        {
+            Seed = 2,
+            Nodes = 1,
+            Operations = 250,
+            Clients = 6,
+            StateMachine = () => new Bank(),
+            UpgradeFrom = () => new Bank(version: 1),
+            Commands = random => Encoding.UTF8.GetBytes(random.Next(3) switch
+            {
+                0 => $"sweep {accounts[random.Next(4)]} {accounts[random.Next(4)]}",
+                1 => $"balance {accounts[random.Next(4)]}",
+                _ => $"transfer {accounts[random.Next(4)]} {accounts[random.Next(4)]} {random.Next(1, 80)}",
+            }),
+        });
+        Assert.True(report.Passed, $"{report.Violation} {report.Undecided}");
+        Assert.NotEqual(0, report.Coverage["epochs"]);
+    }
+
+    [Fact]
     public void A_voter_that_is_down_holds_up_only_a_version_that_was_never_used()
     {
         using var bank = new MachineCluster("paxos", () => new Bank());
