@@ -16,7 +16,8 @@ namespace Paxi.Actors.OwnMachines;
 /// <param name="pass">Takes what is let in.</param>
 /// <param name="answer">Takes the refusals of a block.</param>
 internal sealed class CommandGate(
-    ReplicaContext context, MachineWatch watch, IWithTimers gateway, Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
+    ReplicaContext context, MachineWatch watch, IWithTimers gateway,
+    Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer)
 {
     private const int MaxWaitingBytes = 16 << 20;
 
@@ -41,7 +42,8 @@ internal sealed class CommandGate(
         {
             pass(batch);
         }
-        else if (batch.Hops == 0 && watch.Age < Young && _waitingBytes < MaxWaitingBytes && _peers.Any(peer => watch.VersionOf(peer) is null))
+        else if (batch.Hops == 0 && watch.Age < Young && _waitingBytes < MaxWaitingBytes
+            && _peers.Any(peer => watch.VersionOf(peer) is null))
         {
             var waited = new Waited(batch);
             _waitingBytes += batch.Payload.Length;
@@ -163,7 +165,8 @@ internal sealed class CommandGate(
 
         var needed = Math.Max(1, watch.VersionOf(command, out var fault));
         var refusal = fault is not null ? $"version {watch.Version} of the state machine on replica {context.Self} says: {fault}"
-            : needed > watch.Version ? $"the command needs a later version of the state machine than {watch.Version}, which replica {context.Self} has"
+            : needed > watch.Version
+                ? $"the command needs a later version of the state machine than {watch.Version}, which replica {context.Self} has"
             : isPassedOn ? needed > 1 ? Lacks(needed, batch.Origin.Gateway, "does not know it") : null
             : WhoLacks(needed) ?? watch.WhyNoRoom(command);
         return (needed, refusal);

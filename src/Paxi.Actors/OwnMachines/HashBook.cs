@@ -78,7 +78,8 @@ internal sealed class HashBook
     {
         lock (_lock)
         {
-            return [.. peers.Where(id => _peers.GetValueOrDefault(id)?.Differences.Count > 0).Select(id => (id, _peers[id].Differences[0].Point))];
+            return [.. peers.Where(id => _peers.GetValueOrDefault(id)?.Differences.Count > 0)
+                .Select(id => (id, _peers[id].Differences[0].Point))];
         }
     }
 

@@ -23,10 +23,12 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
     private static readonly Meter Meter = new("Paxi");
 
     private static readonly Counter<long> Comparisons =
-        Meter.CreateCounter<long>("paxi.machine.comparisons", "{hash}", "Hashes of the state that were compared with those of a peer");
+        Meter.CreateCounter<long>("paxi.machine.comparisons", "{hash}",
+            "Hashes of the state that were compared with those of a peer");
 
     private static readonly Counter<long> Differences =
-        Meter.CreateCounter<long>("paxi.machine.differences", "{difference}", "Logs or objects in which a peer was found to hold another state");
+        Meter.CreateCounter<long>("paxi.machine.differences", "{difference}",
+            "Logs or objects in which a peer was found to hold another state");
 
     private readonly ReplicaContext _context;
     private readonly MachineWatch _watch;
@@ -46,7 +48,8 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
 
     /// <summary>Hashes that are made more often than they are told would be made for nothing.</summary>
     private TimeSpan BeatInterval =>
-        _watch.CompareInterval > TimeSpan.Zero && _watch.CompareInterval < LongestBeatInterval ? _watch.CompareInterval : LongestBeatInterval;
+        _watch.CompareInterval > TimeSpan.Zero && _watch.CompareInterval < LongestBeatInterval
+            ? _watch.CompareInterval : LongestBeatInterval;
 
     public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new MachineActor(context));
 
@@ -123,7 +126,8 @@ internal sealed class MachineActor : UntypedActor, IWithTimers
             .. _peers.Select(peer => KeyValuePair.Create($"version.{peer}", Show(_watch.VersionOf(peer)))),
             new("hashing", _watch.CompareInterval == TimeSpan.Zero ? "off" : _watch.Hashes.Obstacle ?? "on"),
             new("compared", _comparisons.ToString()),
-            new(Differs, differing.Count == 0 ? "none" : string.Join(", ", differing.Select(static one => $"{one.Peer} in {one.Point}"))),
+            new(Differs, differing.Count == 0 ? "none"
+                : string.Join(", ", differing.Select(static one => $"{one.Peer} in {one.Point}"))),
             new(Outvoted, 2 * differing.Count > _context.Epoch.Members.Length ? "yes" : "no"),
         ]);
 

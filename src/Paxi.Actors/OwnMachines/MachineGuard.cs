@@ -19,7 +19,8 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineWatch? w
     private bool IsFull => bounded is not null && bounded.StateBytes >= bounded.MaxStateBytes;
 
     private string Bound => string.Create(CultureInfo.InvariantCulture,
-        $"the state machine has reached its {nameof(bounded.MaxStateBytes)}, {bounded!.MaxStateBytes}; it takes only commands that do not grow it");
+        $"the state machine has reached its {nameof(bounded.MaxStateBytes)}, {bounded!.MaxStateBytes}; "
+        + $"it takes only commands that do not grow it");
 
     /// <summary>Null where there is nothing to guard: the key-value store has no versions, and keeps its bound itself.</summary>
     public static MachineGuard? Of(IStateMachine machine, MachineWatch? watch, bool hasOneOrder)

@@ -25,7 +25,8 @@ internal readonly record struct HashPoint(bool IsObject, string Name, long Numbe
     /// <summary>What is compared, for people.</summary>
     public string Subject => IsObject ? $"object '{Name}'" : Name.Length == 0 ? "the state" : $"the state of {Name}";
 
-    public override string ToString() => IsObject ? Subject : Digest == 0 ? $"{Subject} at slot {Number}" : $"{Subject} after {Number} instances";
+    public override string ToString() =>
+        IsObject ? Subject : Digest == 0 ? $"{Subject} at slot {Number}" : $"{Subject} after {Number} instances";
 }
 
 /// <summary>What a replica held at a point.</summary>
@@ -74,7 +75,8 @@ internal sealed record MachineBeat(ReplicaId From, ulong Start, int Version, int
         var hashes = new StateHash[reader.Count(MinHashBytes)];
         for (var index = 0; index < hashes.Length; index++)
         {
-            hashes[index] = new StateHash(new HashPoint(reader.Bool(), reader.Text(), reader.VarInt(), reader.UInt64()), reader.UInt64());
+            hashes[index] =
+                new StateHash(new HashPoint(reader.Bool(), reader.Text(), reader.VarInt(), reader.UInt64()), reader.UInt64());
         }
 
         return new MachineBeat(from, start, (int)version, (int)inUse, asks, hashes);

@@ -38,7 +38,8 @@ internal sealed class MachineWatch(IStateMachine judge, TimeSpan compareInterval
     public IActorRef Role { get; set; } = ActorRefs.Nobody;
 
     /// <summary>The state machine as the roles get it.</summary>
-    public IStateMachine Wrap(IStateMachine machine) => judge is IVersionedStateMachine ? VersionedMachine.Around(machine, this) : machine;
+    public IStateMachine Wrap(IStateMachine machine) =>
+        judge is IVersionedStateMachine ? VersionedMachine.Around(machine, this) : machine;
 
     /// <param name="command">Without a stamp.</param>
     /// <param name="fault">What the state machine says of bytes that are no command for it.</param>

@@ -67,6 +67,7 @@ internal sealed class ObjectHasher(IObjectStateMachine machine, MachineWatch wat
         _bytes += _state.WrittenCount;
         var name = Encoding.UTF8.GetString(key.Span[..Math.Min(key.Length, MostNameBytes)]).ReplaceLineEndings(" ");
         watch.Hashes.Obstacle = null;
-        watch.Hashes.Add(new HashPoint(IsObject: true, name, sequence, session ^ HashWriter.Of(key.Span)), HashWriter.Of(_state.WrittenSpan));
+        watch.Hashes.Add(new HashPoint(IsObject: true, name, sequence, session ^ HashWriter.Of(key.Span)),
+            HashWriter.Of(_state.WrittenSpan));
     }
 }

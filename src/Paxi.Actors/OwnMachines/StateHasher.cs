@@ -40,23 +40,31 @@ public sealed class StateHasher : IDisposable
     private long _stride;
 
     private StateHasher(string name, ReplicatedState state, IActorContext actor, ITimerScheduler timers, Func<byte[]>? executed) =>
-        (_name, _state, _watch, _self, _log, _timers, _executed) = (name, state, state.Watch!, actor.Self, actor.GetLogger(), timers, executed);
+        (_name, _state, _watch, _self, _log, _timers, _executed) =
+            (name, state, state.Watch!, actor.Self, actor.GetLogger(), timers, executed);
 
-    private TimeSpan Period => _watch.CompareInterval * Math.Clamp(Math.Ceiling(_state.KnownBytes / BytesPerInterval), 1, MostIntervals);
+    private TimeSpan Period =>
+        _watch.CompareInterval * Math.Clamp(Math.Ceiling(_state.KnownBytes / BytesPerInterval), 1, MostIntervals);
 
-    /// <summary>Null where nothing is compared: with the key-value store, by the settings, or for a state that the context did not make.</summary>
+    /// <summary>
+    /// Null where nothing is compared: with the key-value store, by the settings, or for a state that the context did not make.
+    /// </summary>
     /// <param name="actor">The role's; it passes what it does not know to <see cref="Handle"/>.</param>
     /// <param name="position">As in <see cref="Executed"/>.</param>
-    /// <param name="executed">Where replicas execute in different orders: what was executed, as bytes that are equal for equal sets.</param>
+    /// <param name="executed">
+    /// Where replicas execute in different orders: what was executed, as bytes that are equal for equal sets.
+    /// </param>
     public static StateHasher? Start(
-        ReplicaContext context, ReplicatedState state, IActorContext actor, ITimerScheduler timers, long position, Func<byte[]>? executed = null)
+        ReplicaContext context, ReplicatedState state, IActorContext actor, ITimerScheduler timers, long position,
+        Func<byte[]>? executed = null)
     {
         if (state.Watch is null || state.Watch.CompareInterval == TimeSpan.Zero)
         {
             return null;
         }
 
-        var hasher = new StateHasher(context.LogName, state, actor, timers, executed) { _position = position, _positionAtTick = position };
+        var hasher =
+            new StateHasher(context.LogName, state, actor, timers, executed) { _position = position, _positionAtTick = position };
         timers.StartSingleTimer(PeriodEnded.Instance, PeriodEnded.Instance, state.Watch.CompareInterval);
         return hasher;
     }
@@ -121,7 +129,8 @@ public sealed class StateHasher : IDisposable
 
         if (_state.Machine is not IPartedStateMachine && _state.KnownBytes > MaxWholeBytes)
         {
-            Hinder($"{VersionedMachine.NameOf(_state.Machine)} has more than {MaxWholeBytes} bytes and is no {nameof(IPartedStateMachine)}");
+            Hinder($"{VersionedMachine.NameOf(_state.Machine)} has more than {MaxWholeBytes} bytes "
+                + $"and is no {nameof(IPartedStateMachine)}");
             return;
         }
 

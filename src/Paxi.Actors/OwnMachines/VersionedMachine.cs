@@ -29,7 +29,8 @@ internal class VersionedMachine(IStateMachine machine, MachineWatch watch) : ISt
         if (!IsCovered(command))
         {
             throw new InvalidCommandException(
-                $"the replica that was asked had version {VersionStamp.VersionOf(command)} of the state machine, without this command");
+                $"the replica that was asked had version {VersionStamp.VersionOf(command)} "
+                + "of the state machine, without this command");
         }
 
         machine.Execute(VersionStamp.Strip(command), result);
@@ -59,7 +60,8 @@ internal class VersionedMachine(IStateMachine machine, MachineWatch watch) : ISt
     {
         private IObjectStateMachine Inner => (IObjectStateMachine)Machine;
 
-        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => Inner.ListObjects(Known(command), objects);
+        public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
+            Inner.ListObjects(Known(command), objects);
 
         public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => Inner.WriteObject(key, state);
 

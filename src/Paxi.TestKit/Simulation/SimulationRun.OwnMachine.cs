@@ -38,7 +38,9 @@ public sealed partial class SimulationRun
         World.IsExpected = failure => isExpected(failure) || IsLeftBehind(failure);
     }
 
-    /// <summary>While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its upgrade.</summary>
+    /// <summary>
+    /// While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its upgrade.
+    /// </summary>
     private bool IsLeftBehind(WorldFailure failure) =>
         failure.Message.Contains(OutdatedMachineException.Wording, StringComparison.Ordinal) && _cluster.Machines.Keys.Any(replica =>
             _cluster.Node(replica).System.Name == failure.System && _cluster.Epochs.WasEverOut(replica));

@@ -5,13 +5,16 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Tests.OwnMachines;
 
-/// <summary>Files of blanks: <c>put NAME LENGTH</c>, <c>drop NAME</c>, <c>size NAME</c>. It has only what every state machine has.</summary>
+/// <summary>
+/// Files of blanks: <c>put NAME LENGTH</c>, <c>drop NAME</c>, <c>size NAME</c>. It has only what every state machine has.
+/// </summary>
 /// <param name="padding">Added to each length: replicas with different ones diverge.</param>
 internal class Files(int padding = 0) : IStateMachine
 {
     public int WholeSnapshots { get; private set; }
 
-    protected ImmutableSortedDictionary<string, int> Lengths { get; set; } = ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
+    protected ImmutableSortedDictionary<string, int> Lengths { get; set; } =
+        ImmutableSortedDictionary.Create<string, int>(StringComparer.Ordinal);
 
     public virtual void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
@@ -37,11 +40,13 @@ internal class Files(int padding = 0) : IStateMachine
     }
 
     public void ReadSnapshot(ReadOnlyMemory<byte> snapshot) => Lengths = Lengths.Clear().AddRange(
-        Encoding.UTF8.GetString(snapshot.Span).Split('\n')[..^1].Select(static line => KeyValuePair.Create(line.TrimEnd(), line.Count(' '))));
+        Encoding.UTF8.GetString(snapshot.Span).Split('\n')[..^1]
+            .Select(static line => KeyValuePair.Create(line.TrimEnd(), line.Count(' '))));
 
     protected static string[] Words(ReadOnlySpan<byte> command) => Encoding.UTF8.GetString(command).Split(' ');
 
-    protected static byte[] Line(KeyValuePair<string, int> file) => Encoding.UTF8.GetBytes($"{file.Key}{new string(' ', file.Value)}\n");
+    protected static byte[] Line(KeyValuePair<string, int> file) =>
+        Encoding.UTF8.GetBytes($"{file.Key}{new string(' ', file.Value)}\n");
 }
 
 /// <summary>The same with objects, snapshots in parts and a bound.</summary>
@@ -55,7 +60,8 @@ internal class PartedFiles(int padding = 0, long most = 1 << 30) : Files(padding
 
     public bool MayGrow(ReadOnlySpan<byte> command) => command.StartsWith("put "u8);
 
-    public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) => objects.Add(new ObjectKey(Words(command)[1]));
+    public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
+        objects.Add(new ObjectKey(Words(command)[1]));
 
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state) =>
         state.Write(Lengths.TryGetValue(key.ToString(), out var length) ? BitConverter.GetBytes(length) : []);

@@ -15,8 +15,11 @@ public sealed class HashTests
 {
     public static TheoryData<string> Ordering => OwnMachineTests.Ordering;
 
-    /// <summary>Without those whose zones keep their objects to themselves: with one replica in a zone nobody holds the same.</summary>
-    public static TheoryData<string> Sharing => [.. ((IEnumerable<string>)Ordering).Where(name => !ProtocolList.Find(name).Promises.MovesObjects)];
+    /// <summary>
+    /// Without those whose zones keep their objects to themselves: with one replica in a zone nobody holds the same.
+    /// </summary>
+    public static TheoryData<string> Sharing =>
+        [.. ((IEnumerable<string>)Ordering).Where(name => !ProtocolList.Find(name).Promises.MovesObjects)];
 
     [Theory]
     [MemberData(nameof(Sharing))]
@@ -63,7 +66,8 @@ public sealed class HashTests
         Files Make(int padding) => isParted ? new PartedFiles(padding) : new Files(padding);
 
         void Put() => client.Send(
-            MachineCluster.Command($"put f{count % 7} {++count}"), _ => files.Cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(20), Put));
+            MachineCluster.Command($"put f{count % 7} {++count}"),
+            _ => files.Cluster.World.ScheduleOnce(TimeSpan.FromMilliseconds(20), Put));
     }
 
     [Fact]
@@ -131,7 +135,8 @@ public sealed class HashTests
     public void A_large_state_is_hashed_in_parts_or_not_at_all()
     {
         var machines = new List<Files>();
-        using var parted = new MachineCluster("paxos", () => Keep(machines, new PartedFiles()), third: () => new PartedFiles(padding: 1));
+        using var parted =
+            new MachineCluster("paxos", () => Keep(machines, new PartedFiles()), third: () => new PartedFiles(padding: 1));
         using var whole = new MachineCluster("paxos", () => Keep(machines, new Files()));
         foreach (var files in new[] { parted, whole })
         {
@@ -141,7 +146,8 @@ public sealed class HashTests
         }
 
         Assert.StartsWith("3.1 in", parted.Of("1.1", "differs"), StringComparison.Ordinal);
-        Assert.EndsWith("has more than 4194304 bytes and is no IPartedStateMachine", whole.Of("1.1", "hashing"), StringComparison.Ordinal);
+        Assert.EndsWith("has more than 4194304 bytes and is no IPartedStateMachine",
+            whole.Of("1.1", "hashing"), StringComparison.Ordinal);
         Assert.All(machines, machine => Assert.InRange(machine.WholeSnapshots, 0, machine is PartedFiles ? 0 : 2));
     }
 

@@ -272,14 +272,17 @@ public sealed class VersionTests
         target.Complete();
         Assert.Equal(state.Snapshot().ToArray(), nextState.Snapshot().ToArray());
 
-        ReplicatedObjects Objects(IStateMachine machine) => new((IObjectStateMachine)Watch(machine).Wrap(machine), limits, Watch(machine));
+        ReplicatedObjects Objects(IStateMachine machine) =>
+            new((IObjectStateMachine)Watch(machine).Wrap(machine), limits, Watch(machine));
 
         ReplicatedState State(IStateMachine machine) => new(Watch(machine).Wrap(machine), limits, Watch(machine));
 
         static MachineWatch Watch(IStateMachine machine) => new(machine, TimeSpan.Zero, 1, static () => TimeSpan.Zero);
     }
 
-    /// <summary>One object. A command begins with the digit of its version; that alone reads, and anything longer is the new value.</summary>
+    /// <summary>
+    /// One object. A command begins with the digit of its version; that alone reads, and anything longer is the new value.
+    /// </summary>
     private sealed class Register(int version) : IObjectStateMachine, IVersionedStateMachine
     {
         private byte[] _value = [];
