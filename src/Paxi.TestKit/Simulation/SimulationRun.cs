@@ -267,7 +267,9 @@ public sealed partial class SimulationRun : IDisposable
         _cluster.Coverage["runs with zones of unequal size"] += _sizes.Distinct().Count() > 1 ? 1 : 0;
         _cluster.Coverage["large values"] += _clients.Sum(static client => client.LargestValues);
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
-        foreach (var family in _plan.Used)
+
+        // A lone replica has no link to another, and nobody to stand in for it: those are not missed.
+        foreach (var family in _plan.Used.Where(family => _sizes is not [1] || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults)))
         {
             _cluster.Coverage[$"planned {family}"] = 1;
         }

@@ -256,7 +256,11 @@ internal sealed class WorkloadClient
 
         if ((kind -= _workload.Transactions) < 0)
         {
-            return new Transact([.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextPart())]);
+            KeyCommand[] parts = [.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextPart())];
+
+            // With more than one of the largest values the client might refuse it.
+            var isTooLarge = parts.Sum(BytesOf) > KeyValueStore.MaxValueBytes * 3 / 2;
+            return new Transact([.. parts.Select(part => isTooLarge ? new Get(part.Key) : part)]);
         }
 
         if ((kind -= _workload.Deletes) < 0)
@@ -266,6 +270,13 @@ internal sealed class WorkloadClient
 
         return (kind - _workload.Swaps) < 0 ? Swap() : new Set(Key(), Value());
     }
+
+    private static int BytesOf(KeyCommand part) => part switch
+    {
+        Set set => set.Value.Length,
+        CompareAndSet swap => swap.Value.Length + (swap.Expected?.Length ?? 0),
+        _ => 0,
+    };
 
     private Command WithContext(Command command) => command switch
     {
