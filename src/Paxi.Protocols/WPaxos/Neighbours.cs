@@ -9,19 +9,24 @@ internal sealed class Neighbours
 {
     private const double Weight = 0.2;
 
+    /// <summary>An answer that is so many times faster than those before shows that they had waited for something else.</summary>
+    private const int Stale = 8;
+
     private readonly ReplicaId _self;
     private readonly QuorumSystem _quorums;
     private readonly ushort[] _zones;
     private readonly double[] _roundTrips;
     private readonly VoteSet _leaving;
+    private readonly TimeSpan _longest;
     private VoteSet _suspected;
     private VoteSet _late;
     private VoteSet _stranded;
 
     /// <param name="leaving">Members that will not vote any more once the members have changed.</param>
-    public Neighbours(ReplicaId self, QuorumSystem quorums, IEnumerable<ReplicaId> leaving)
+    /// <param name="longest">No answer counts as slower: it tells of a replica that stood still, and pauses are many round trips long.</param>
+    public Neighbours(ReplicaId self, QuorumSystem quorums, IEnumerable<ReplicaId> leaving, TimeSpan longest)
     {
-        (_self, _quorums) = (self, quorums);
+        (_self, _quorums, _longest) = (self, quorums, longest);
         ushort[] zones = [.. quorums.Members.Select(static member => member.Zone).Distinct()];
         var home = Math.Max(0, Array.IndexOf(zones, self.Zone));
         _zones = [.. zones[home..], .. zones[..home]];
@@ -83,15 +88,15 @@ internal sealed class Neighbours
             return;
         }
 
-        var zone = Array.IndexOf(_zones, peer.Zone);
+        var (zone, ticks) = (Array.IndexOf(_zones, peer.Zone), Math.Min(roundTrip.Ticks, _longest.Ticks));
         if (_roundTrips[zone] == double.MaxValue)
         {
-            _roundTrips[zone] = roundTrip.Ticks;
+            _roundTrips[zone] = ticks;
             ChooseTargets();
         }
         else
         {
-            _roundTrips[zone] += Weight * (roundTrip.Ticks - _roundTrips[zone]);
+            _roundTrips[zone] += (Stale * ticks < _roundTrips[zone] ? 1 : Weight) * (ticks - _roundTrips[zone]);
         }
 
         LongestRoundTrip = TimeSpan.FromTicks((long)_roundTrips.Where(static ticks => ticks < double.MaxValue).Max());

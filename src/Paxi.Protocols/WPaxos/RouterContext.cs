@@ -17,7 +17,7 @@ internal sealed class RouterContext
     {
         (Replica, Options, Actor) = (replica, options, actor.Self);
         (_clock, _timers) = (actor.System.Scheduler, timers);
-        Neighbours = new Neighbours(replica.Self, replica.Quorums, replica.Epoch.Before.Except(replica.Epoch.Voters));
+        Neighbours = new Neighbours(replica.Self, replica.Quorums, replica.Epoch.Before.Except(replica.Epoch.Voters), options.ElectionTimeout);
         Counts = new RouterCounts(replica.Self);
         Random = replica.Random(WPaxosRoles.Owners);
         Start = unchecked((ulong)Random.NextInt64());

@@ -1,3 +1,5 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -18,6 +20,18 @@ public sealed class FarOwnersTests
     [InlineData(60, 400, 3200)]
     public void Who_has_lost_gives_the_winner_time(int losses, int roundTrip, int longest) =>
         Assert.Equal(longest, Neighbours.LongestPause(losses, TimeSpan.FromMilliseconds(25), TimeSpan.FromMilliseconds(roundTrip)).TotalMilliseconds);
+
+    /// <summary>Else whoever loses a ballot next would pause for eight times as long as that one stood still.</summary>
+    [Fact]
+    public void The_answer_of_a_replica_that_stood_still_is_no_round_trip()
+    {
+        var (self, other) = (new ReplicaId(1, 1), new ReplicaId(2, 1));
+        var neighbours = new Neighbours(self, QuorumSystem.Majority([self, other]), [], TimeSpan.FromMilliseconds(500));
+        neighbours.Measure(other, TimeSpan.FromMinutes(1));
+        Assert.Equal(500, neighbours.LongestRoundTrip.TotalMilliseconds);
+        neighbours.Measure(other, TimeSpan.FromMilliseconds(2));
+        Assert.Equal(2, neighbours.LongestRoundTrip.TotalMilliseconds);
+    }
 
     /// <summary>Nothing goes wrong, but every replica takes an object that it is asked for, and a transaction that somebody else has left. In these worlds they could take them from each other for ever.</summary>
     [Theory]
