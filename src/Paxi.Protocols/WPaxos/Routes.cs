@@ -71,7 +71,8 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     }
 
     /// <summary>Whether the owner has had no time yet to get something decided: who takes the object from it then gets as little done.</summary>
-    private bool IsNew(OwnerRow row) => router.Now - row.SeenAt < FirstRoundTrips * router.Neighbours.LongestRoundTrip;
+    /// <param name="objects">How many others it has to take first, one after the other.</param>
+    public bool IsNew(OwnerRow row, int objects = 0) => router.Now - row.SeenAt < (FirstRoundTrips + objects) * router.Neighbours.LongestRoundTrip;
 
     /// <summary>
     /// Whether a request is better off with the replica that the ballot is of. That one may live although it is suspected, and while phase 1 has no quorum only an owner that

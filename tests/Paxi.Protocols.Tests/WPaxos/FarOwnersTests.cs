@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
@@ -31,6 +32,28 @@ public sealed class FarOwnersTests
         Assert.Equal(500, neighbours.LongestRoundTrip.TotalMilliseconds);
         neighbours.Measure(other, TimeSpan.FromMilliseconds(2));
         Assert.Equal(2, neighbours.LongestRoundTrip.TotalMilliseconds);
+    }
+
+    /// <summary>It takes longer than a client waits before it asks the next replica, which takes what it is asked for.</summary>
+    [Fact]
+    public void Copies_of_a_transaction_do_not_undo_each_other()
+    {
+        using var cluster = new SimulatedCluster(WPaxosProtocol.M2Paxos, new ClusterOptions
+        {
+            Zones = 3,
+            Nodes = 1,
+            Settings = "steal.adaptive = off",
+            Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(150)) },
+        });
+        cluster.Start();
+        foreach (var replica in cluster.Replicas)
+        {
+            Assert.Equal(Outcome.Done, cluster.AddClient([replica]).Execute(new Set($"k{replica}", "1"u8.ToArray())).Outcome);
+        }
+
+        var client = cluster.AddClient(adjust: static settings => settings with { Timeout = TimeSpan.FromSeconds(5) });
+        Assert.Equal(Outcome.Done, client.Execute(new Transact([.. cluster.Replicas.Select(static replica => new Delete($"k{replica}"))])).Outcome);
+        cluster.ThrowIfFailed();
     }
 
     /// <summary>Nothing goes wrong, but every replica takes an object that it is asked for, and a transaction that somebody else has left. In these worlds they could take them from each other for ever.</summary>

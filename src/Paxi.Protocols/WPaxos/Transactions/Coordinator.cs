@@ -83,9 +83,11 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
     /// <summary>Served where the first object is, or is to be.</summary>
     private void RouteTransaction(ObjectKey[] objects, OwnedRequest request, int failures = 0, TimeSpan? since = null)
     {
-        var ballot = owners.Table[objects[0]].Ballot;
+        // A new owner may be at work on another copy: each that a client sends to a further replica would undo the one before.
+        var row = owners.Table[objects[0]];
+        var isPreferred = router.Options.IsAdaptive || routes.IsNew(row, objects.Length);
         var owner = routes.Successor(objects[0])
-            ?? routes.Home(objects[0]) ?? (routes.MayServe(ballot, router.Options.IsAdaptive) ? ballot.Owner : router.Self);
+            ?? routes.Home(objects[0]) ?? (routes.MayServe(row.Ballot, isPreferred) ? row.Ballot.Owner : router.Self);
         if (owner != router.Self && request.Hops < GatewayActor.MaxHops && (!router.Neighbours.IsGone(owner) || !router.Neighbours.CanPrepare))
         {
             routes.PassOn(owner, request);
