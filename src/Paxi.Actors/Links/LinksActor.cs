@@ -116,6 +116,12 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             case InjectFault inject:
                 Inject(inject.Fault);
                 break;
+            case Telemetry.TrafficQuery:
+                ReportTraffic();
+                break;
+            case Telemetry.LinkProbe probe:
+                Carry(probe);
+                break;
             case StatusQuery:
                 Sender.Tell(Status());
                 break;

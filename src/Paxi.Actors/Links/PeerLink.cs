@@ -75,6 +75,9 @@ internal sealed class PeerLink
     public bool Loses(DateTimeOffset now, Random random) =>
         now < _dropUntil || (now < _flakyUntil && random.NextDouble() < _loss);
 
+    /// <summary>The share of what is sent now that faults take.</summary>
+    public double LossAt(DateTimeOffset now) => now < _dropUntil ? 1 : now < _flakyUntil ? _loss : 0;
+
     /// <summary>By how much a fault delays what is sent now.</summary>
     public TimeSpan DelayAt(DateTimeOffset now) => now < _slowUntil ? _delay : TimeSpan.Zero;
 }

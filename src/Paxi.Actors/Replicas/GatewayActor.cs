@@ -46,6 +46,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private long _refused;
     private long _dropped;
 
+    /// <summary>Null while nobody looks.</summary>
+    private ClientSampler? _sampler;
+
     public GatewayActor(ReplicaContext context, IProtocol protocol, ITransport transport)
     {
         _context = context;
@@ -129,6 +132,10 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(_leader, _ballot));
                 break;
+            case TrafficReport traffic:
+                _sampler ??= new ClientSampler(Context.System.Scheduler);
+                Sender.Tell(traffic with { Clients = _sampler.Report() });
+                break;
             case StatusQuery:
                 Sender.Tell(Status());
                 break;
@@ -146,6 +153,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             _log.Debug("refused a request of session {0}: {1}", batch.Session, error ?? $"no {batch.Mode} reads");
             Refuse(batch, RefusalReason.Unsupported, _leader);
             return;
+        }
+
+        if (_sampler is not null && batch.Origin.Client is not null && !_sampler.Take(batch))
+        {
+            _sampler = null;
         }
 
         _served.Take(batch, batch.Mode);
@@ -411,6 +423,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _served.Answer(reply);
         if (_origins.Find(reply.Session) is { Client: { } client })
         {
+            _sampler?.Answer(reply);
             // Where every replica serves, another one's answer is no reason for the client to leave this one: it is the near one.
             _transport.Reply(client, reply is ClientReplies replies && _keepsClients ? replies with { Leader = _context.Self } : reply);
         }
@@ -421,6 +434,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _served.Answer(reply);
         if (origin.Client is { } client)
         {
+            _sampler?.Answer(reply);
             _transport.Reply(client, reply);
         }
         else

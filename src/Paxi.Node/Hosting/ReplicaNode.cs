@@ -276,6 +276,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
         _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync, _security);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
+        _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
     }
 
     private IEnumerable<Address> Voters() =>

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
+using Paxi.Node.Live;
 
 namespace Paxi.Node.Rest;
 
@@ -29,6 +30,9 @@ internal sealed class RestHandler(
 
     /// <summary>Set by a node before the first request.</summary>
     public HandoutEndpoint? Handout { get; set; }
+
+    /// <summary>The same.</summary>
+    public PageEndpoint? Page { get; set; }
 
     public async Task HandleAsync(HttpContext context)
     {
@@ -59,7 +63,7 @@ internal sealed class RestHandler(
             return Answers.TextAsync(context, StatusCodes.Status400BadRequest, "the path must be / and a key in percent-encoded UTF-8");
         }
 
-        var route = Routes.Of(path);
+        var route = (Page is null ? null : PageEndpoint.RouteOf(context.Request, path)) ?? Routes.Of(path);
         return rights is null ? ServeAsync(context, path, route, store) : GuardAsync(context, path, route, rights);
     }
 
@@ -69,13 +73,13 @@ internal sealed class RestHandler(
         var (caller, anyOf) = (access.Identify(context), Routes.AnyOf(route, context.Request.Method));
         if (caller is null || (caller.Rights & anyOf) == Rights.None)
         {
-            if (route != Route.Health)
+            if (route is not (Route.Health or Route.Page))
             {
                 return access.DenyAsync(context, caller, anyOf);
             }
 
             AccessGuard.Dismiss(context);
-            return status.ProbeAsync(context);
+            return route == Route.Page ? PageFiles.SendAsync(context, path) : status.ProbeAsync(context);
         }
 
         AccessGuard.Admit(context);
@@ -84,7 +88,7 @@ internal sealed class RestHandler(
 
     private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys)
     {
-        var refusal = route is Route.Fault or Route.ChangeMembers ? guard.RefuseChange(context.Request)
+        var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers ? guard.RefuseChange(context.Request)
             : HttpMethods.IsPost(context.Request.Method) ? BrowserGuard.RefuseWrite(context.Request)
             : null;
         return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch
@@ -96,6 +100,9 @@ internal sealed class RestHandler(
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
             Route.Owner => owner.HandleAsync(context, path),
             Route.History or Route.Fault => admin.HandleAsync(context, path),
+            Route.Page => PageFiles.SendAsync(context, path),
+            Route.PageState => Page!.StateAsync(context, path),
+            Route.PageFault => Page!.FaultAsync(context, path),
             _ => throw new ArgumentOutOfRangeException(nameof(route)),
         };
     }

@@ -15,6 +15,11 @@ internal enum Route
     Owner,
     History,
     Fault,
+
+    /// <summary>A file of the live page. It is served before any right is asked for.</summary>
+    Page,
+    PageState,
+    PageFault,
 }
 
 internal static class Routes
@@ -33,11 +38,11 @@ internal static class Routes
         Route.Key => HttpMethods.IsGet(method) ? Rights.Read : Rights.Write,
         // Its body tells which of the two.
         Route.Json => Rights.Read | Rights.Write,
-        Route.Health or Route.Status or Route.Owner or Route.History => Rights.Read,
+        Route.Health or Route.Status or Route.Owner or Route.History or Route.PageState => Rights.Read,
         // Every verb of paxi begins by asking who the replicas are.
         Route.Members => Rights.All,
         Route.ChangeMembers => Rights.Members,
-        Route.Fault => Rights.Faults,
+        Route.Fault or Route.PageFault => Rights.Faults,
         _ => Rights.None,
     };
 }

@@ -5,7 +5,9 @@ using System.Text;
 using System.Text.RegularExpressions;
 using System.Threading.Channels;
 using Akka.Configuration;
+using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
+using Paxi.Node.Live;
 using Paxi.Node.Rest;
 using Xunit;
 
@@ -32,6 +34,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
         ("GET", "/crash?t=1", null, "faults"), ("POST", "/%63rash?t=1", "", "faults"), ("GET", "http://here/crash?t=1", null, "faults"),
         ("GET", "/drop?id=1.2&t=1", null, "faults"), ("GET", "/slow?id=1.2&ms=1&t=1", null, "faults"),
         ("GET", "/flaky?id=1.2&p=1&t=1", null, "faults"), ("GET", "/partition?ids=1.1&t=1", null, "faults"),
+        ("GET", "/_paxi/state", null, "read"), ("POST", "/_paxi/fault?at=1.2&kind=crash&t=1", "", "faults"),
     ];
 
     private readonly ConcurrentQueue<string> _log = new();
@@ -68,8 +71,9 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
             }
         }
 
-        var covered = Table.Select(static row => RestPath.TryParse(row.Target, out var path) ? Routes.Of(path) : default);
-        Assert.Equal([Route.Health], Enum.GetValues<Route>().Except(covered));
+        var covered = Table.Select(static row => RestPath.TryParse(row.Target, out var path)
+            ? PageEndpoint.RouteOf(new DefaultHttpContext().Request, path) ?? Routes.Of(path) : default);
+        Assert.Equal([Route.Health, Route.Page], Enum.GetValues<Route>().Except(covered));
         Assert.Equal(Rights.None, Routes.AnyOf((Route)99, "GET"));
     }
 

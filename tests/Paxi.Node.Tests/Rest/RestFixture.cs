@@ -11,6 +11,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
+using Paxi.Node.Live;
 using Paxi.Node.Rest;
 using Xunit;
 
@@ -95,7 +96,10 @@ public sealed class RestFixture : IAsyncLifetime
         var access = Access(admin);
         var handler = new RestHandler(
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
-            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), security.Guard);
+            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), security.Guard)
+        {
+            Page = new PageEndpoint(_replica!, _ => new AdminEndpoint(access, client)),
+        };
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         RestServer.Configure(builder, new IPEndPoint(IPAddress.Loopback, 0), security);
         var server = builder.Build();
@@ -184,6 +188,7 @@ internal sealed class FakeReplica : ReceiveActor
             [new RoleStatus(KernelRoles.Gateway, [new("leader", "1.2"), new("ballot", "3.1.2")])])));
         Receive<OwnerQuery>(query => Sender.Tell(query.Object.ToString() == "nobody's"
             ? new OwnerAnswer(null, Ballot.Zero) : new OwnerAnswer(new ReplicaId(2, 1), new Ballot(7, new ReplicaId(2, 1)))));
+        Receive<SurveyActor.Look>(_ => Sender.Tell(new SurveyActor.Seen("{}"u8.ToArray())));
         Receive<MembershipQuery>(_ => Sender.Tell(new MembershipView([])));
     }
 

@@ -1,0 +1,112 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Telemetry;
+
+/// <summary>
+/// Makes a gateway's <see cref="ClientTraffic"/>. It times a sample and not every command, so that looking does not change what
+/// is seen; a command is picked whether or not earlier ones are answered, or slow ones would be too few among them.
+/// </summary>
+internal sealed class ClientSampler(ITimeProvider time)
+{
+    public const int MaxSamples = 128;
+
+    private static readonly TimeSpan s_gap = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>For the next query, and for the answer to a command: its client may have gone elsewhere.</summary>
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(10);
+
+    private readonly TimeSpan _since = time.HighResMonotonicClock;
+    private readonly List<(ulong Session, long Sequence, TimeSpan Since)> _open = [];
+    private readonly Queue<TimeSpan> _latencies = new();
+    private TimeSpan _askedAt;
+    private TimeSpan _nextAt;
+    private long _answered;
+    private long _refused;
+    private long _timed;
+
+    public ClientTraffic Report()
+    {
+        _askedAt = time.HighResMonotonicClock;
+        _open.RemoveAll(open => _askedAt - open.Since > s_patience);
+        return new ClientTraffic(_since, _answered, _refused, _timed, [.. _latencies]);
+    }
+
+    /// <summary>A client's well-formed block has come.</summary>
+    /// <returns>False when nobody asks any more.</returns>
+    public bool Take(Batch block)
+    {
+        var now = time.HighResMonotonicClock;
+        var reader = new BatchReader(block);
+        if (now >= _nextAt && reader.NextBlock() && reader.NextCommand() && !reader.Body.IsEmpty)
+        {
+            _nextAt = now + s_gap;
+            if (_open.Count == MaxSamples)
+            {
+                // Not the oldest: they tell how long an outage was.
+                _open.RemoveAt(MaxSamples / 2);
+            }
+
+            _open.Add((reader.Session, reader.Sequence, now));
+        }
+
+        return now - _askedAt <= s_patience;
+    }
+
+    /// <summary>An answer leaves for a client.</summary>
+    public void Answer(IClientReply reply)
+    {
+        if (reply is not ClientReplies replies)
+        {
+            _refused += reply is ClientRefusal ? 1 : 0;
+            return;
+        }
+
+        _answered += replies.Count;
+        var (lowest, highest) = (long.MaxValue, long.MinValue);
+        foreach (var open in _open)
+        {
+            if (open.Session == replies.Session)
+            {
+                (lowest, highest) = (Math.Min(lowest, open.Sequence), Math.Max(highest, open.Sequence));
+            }
+        }
+
+        try
+        {
+            for (var reader = new ResultReader(replies); lowest <= highest && reader.Next();)
+            {
+                if (reader.Sequence >= lowest && reader.Sequence <= highest)
+                {
+                    End(replies.Session, reader.Sequence);
+                }
+            }
+        }
+        catch (Wire.WireFormatException)
+        {
+            // Of a peer; the client is the one to complain.
+        }
+    }
+
+    /// <summary>Of a command that came twice, the first time counts.</summary>
+    private void End(ulong session, long sequence)
+    {
+        var first = _open.FindIndex(IsIt);
+        if (first < 0)
+        {
+            return;
+        }
+
+        if (_latencies.Count == MaxSamples)
+        {
+            _latencies.Dequeue();
+        }
+
+        _latencies.Enqueue(time.HighResMonotonicClock - _open[first].Since);
+        _timed++;
+        _open.RemoveAll(IsIt);
+
+        bool IsIt((ulong Session, long Sequence, TimeSpan Since) open) => open.Session == session && open.Sequence == sequence;
+    }
+}

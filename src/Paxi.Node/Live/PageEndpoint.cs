@@ -1,0 +1,108 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Configuration;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Live;
+
+/// <summary>
+/// What the live page asks of the replica that served it: <c>GET /_paxi/state</c>, and <c>POST /_paxi/fault?at=ID&amp;kind=crash&amp;t=5</c>
+/// with the parameters of the route of that kind.
+/// </summary>
+/// <param name="survey">A <see cref="SurveyActor"/>.</param>
+/// <param name="faultsOf">The faults of a replica by its id; null for none of this deployment.</param>
+internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, AdminEndpoint?> faultsOf)
+{
+    private const string Prefix = "_paxi/";
+
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+
+    /// <summary>So long all viewers get the same answer; a little less than the second after which each asks again.</summary>
+    private static readonly TimeSpan StateAge = TimeSpan.FromMilliseconds(800);
+
+    private readonly Lock _gate = new();
+    private Task<SurveyActor.Seen>? _state;
+    private long _asked;
+
+    /// <summary>With the two actors behind it.</summary>
+    /// <param name="local">Asks this replica alone.</param>
+    public static PageEndpoint Start(ActorSystem system, ReplicaHandle replica, ReplicaAccess access, Func<Handout> roster, SendCommand local)
+    {
+        var paths = new ReplicaPaths(system);
+        system.ActorOf(ReporterActor.Props(replica, roster, paths), ReporterActor.Name);
+        return new PageEndpoint(system.ActorOf(SurveyActor.Props(access, roster, paths), SurveyActor.Name), FaultsOf);
+
+        AdminEndpoint? FaultsOf(ReplicaId id) => roster() is var known && known.Find(id) is { } place
+            ? new(access with { Self = id, Members = [.. known.Replicas.Select(static one => one.Id)], Replica = paths.Of(place, ReplicaHandle.ReplicaName) }, local)
+            : null;
+    }
+
+    /// <summary>Null for what is not the page's. Other paths below <c>/_paxi/</c> are keys, and a GET of <c>/</c> with a body is a command.</summary>
+    public static Route? RouteOf(HttpRequest request, RestPath path) =>
+        path.Segment.Length == 0 ? (IsNavigation(request) ? Route.Page : null)
+        : !path.Segment.StartsWith(Prefix, StringComparison.Ordinal) ? null
+        : path.Segment == $"{Prefix}state" ? Route.PageState
+        : path.Segment == $"{Prefix}fault" ? Route.PageFault
+        : PageFiles.Serves(path.Segment) ? Route.Page
+        : null;
+
+    public async Task StateAsync(HttpContext context, RestPath path)
+    {
+        if (!HttpMethods.IsGet(context.Request.Method))
+        {
+            await Answers.NotAKeyAsync(context, path.Segment);
+            return;
+        }
+
+        try
+        {
+            var state = (await SharedState().WaitAsync(context.RequestAborted)).Json;
+            context.Response.Headers.CacheControl = "no-store";
+            (context.Response.ContentType, context.Response.ContentLength) = ("application/json", state.Length);
+            await context.Response.Body.WriteAsync(state, context.RequestAborted);
+        }
+        catch (AskTimeoutException)
+        {
+            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
+        }
+    }
+
+    public Task FaultAsync(HttpContext context, RestPath path)
+    {
+        if (!HttpMethods.IsPost(context.Request.Method))
+        {
+            context.Response.Headers.Allow = "POST";
+            return Answers.TextAsync(context, StatusCodes.Status405MethodNotAllowed,
+                $"/{path.Segment} is no key and is asked with POST; for a key of that name use POST / with JSON");
+        }
+
+        if (path.Parameter("kind") is not { } kind || !AdminEndpoint.Changes(path with { Segment = kind }))
+        {
+            return Answers.TextAsync(context, StatusCodes.Status400BadRequest, "kind may be crash, drop, slow, flaky or partition");
+        }
+
+        return ReplicaId.TryParse(path.Parameter("at"), out var id) && faultsOf(id) is { } faults
+            ? faults.HandleAsync(context, path with { Segment = kind })
+            : Answers.TextAsync(context, StatusCodes.Status400BadRequest, "at must be a replica of this deployment, as 1.2");
+    }
+
+    private static bool IsNavigation(HttpRequest request) =>
+        HttpMethods.IsGet(request.Method) && request.ContentLength is null or 0 && request.Headers.TransferEncoding.Count == 0
+        && request.Headers.Accept.ToString().Contains("text/html", StringComparison.OrdinalIgnoreCase);
+
+    private Task<SurveyActor.Seen> SharedState()
+    {
+        lock (_gate)
+        {
+            if (_state is null || (_state.IsCompleted && Stopwatch.GetElapsedTime(_asked) > StateAge))
+            {
+                (_state, _asked) = (survey.Ask<SurveyActor.Seen>(SurveyActor.Look.Instance, Patience), Stopwatch.GetTimestamp());
+            }
+
+            return _state;
+        }
+    }
+}

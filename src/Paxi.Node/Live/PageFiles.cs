@@ -1,0 +1,54 @@
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.Http;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Live;
+
+/// <summary>The files of the live page, built from <c>web/live</c>. They hold nothing of the deployment, so they take no right.</summary>
+internal static class PageFiles
+{
+    /// <summary>Stored values are of this origin too, but no browser runs them; see <see cref="Answers.Protect"/>.</summary>
+    private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src data:; "
+        + "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'";
+
+    private static readonly Dictionary<string, Lazy<PageFile>> BySegment = new(StringComparer.Ordinal)
+    {
+        [""] = new(static () => Read("live.html", "text/html")),
+        ["_paxi/live.js"] = new(static () => Read("live.js", "text/javascript")),
+        ["_paxi/live.css"] = new(static () => Read("live.css", "text/css")),
+    };
+
+    public static bool Serves(string segment) => BySegment.ContainsKey(segment);
+
+    public static Task SendAsync(HttpContext context, RestPath path)
+    {
+        if (!HttpMethods.IsGet(context.Request.Method))
+        {
+            return Answers.NotAKeyAsync(context, path.Segment);
+        }
+
+        var (file, response) = (BySegment[path.Segment].Value, context.Response);
+        response.Headers.ContentSecurityPolicy = Policy;
+        response.Headers.CacheControl = "no-cache";
+        response.Headers.Vary = "Accept";
+        response.Headers.ETag = file.Tag;
+        if (context.Request.Headers.IfNoneMatch == file.Tag)
+        {
+            response.StatusCode = StatusCodes.Status304NotModified;
+            return Task.CompletedTask;
+        }
+
+        (response.ContentType, response.ContentLength) = (file.Type, file.Bytes.Length);
+        return response.Body.WriteAsync(file.Bytes, context.RequestAborted).AsTask();
+    }
+
+    private static PageFile Read(string name, string type)
+    {
+        using var stream = typeof(PageFiles).Assembly.GetManifestResourceStream($"Paxi.Node.Pages.{name}")!;
+        var bytes = new byte[stream.Length];
+        stream.ReadExactly(bytes);
+        return new PageFile(bytes, $"{type}; charset=utf-8", $"\"{Convert.ToHexStringLower(SHA256.HashData(bytes), 0, 8)}\"");
+    }
+
+    private sealed record PageFile(byte[] Bytes, string Type, string Tag);
+}

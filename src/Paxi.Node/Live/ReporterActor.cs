@@ -1,0 +1,145 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Telemetry;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Live;
+
+/// <summary>
+/// Tells whichever node has a viewer how this replica is. It has no timer of its own: unasked it does nothing. Messages are text,
+/// which a node without this actor drops without a word.
+/// <code>
+/// survey    report            → reporter
+/// reporter  ID JSON           → survey      beside the links, so a replica that is cut off is still seen
+/// reporter  probe ID NUMBER   → reporter    through the links, with their faults
+/// reporter  echo ID NUMBER    → reporter    the same
+/// </code>
+/// </summary>
+internal sealed class ReporterActor(ReplicaHandle replica, Func<Handout> roster, ReplicaPaths paths) : UntypedActor, IWithTimers
+{
+    /// <summary>Its name under <c>/user</c>.</summary>
+    public const string Name = "reporter";
+
+    public const string Question = "report";
+
+    private const int MaxQuestionLength = 64;
+
+    /// <summary>So long all who ask get the same.</summary>
+    private static readonly TimeSpan ReportAge = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>Then the replica is asked again: roles that stop take a question with them.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>After a report, when all replicas are done with theirs: that work is no part of a round trip.</summary>
+    private static readonly TimeSpan ProbeDelay = TimeSpan.FromMilliseconds(400);
+
+    private readonly ReplicaId _self = roster().From;
+    private readonly Probes _probes = new(roster().From);
+    private readonly HashSet<IActorRef> _askers = [];
+    private (string Text, TimeSpan At)? _report;
+    private ReplicaStatus? _status;
+    private TimeSpan _askedAt;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+
+    public static Props Props(ReplicaHandle replica, Func<Handout> roster, ReplicaPaths paths) =>
+        Akka.Actor.Props.Create(() => new ReporterActor(replica, roster, paths));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Question:
+                Ask();
+                break;
+            case ReplicaStatus status when status.Id == _self:
+                _status = status;
+                replica.Links.Tell(TrafficQuery.Instance);
+                break;
+            case TrafficReport traffic when _status is not null:
+                Answer(_status, traffic);
+                break;
+            case ProbesDue due:
+                _probes.Turn(due.Links, Now).ForEach(probe => Send(probe.Peer, "probe", probe.Number));
+                break;
+            case string { Length: <= MaxQuestionLength } text:
+                Hear(text);
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void Ask()
+    {
+        if (_report is var (text, at) && Now - at < ReportAge)
+        {
+            Sender.Tell(text);
+            return;
+        }
+
+        if (_askers.Count == 0 || Now - _askedAt > Patience)
+        {
+            _askedAt = Now;
+            replica.Replica.Tell(StatusRequest.Instance);
+        }
+
+        if (_askers.Count < Handout.MaxReplicas)
+        {
+            _askers.Add(Sender);
+        }
+    }
+
+    private void Answer(ReplicaStatus status, TrafficReport traffic)
+    {
+        if (Now - _report?.At > SurveyActor.Pause)
+        {
+            _probes.Forget();
+        }
+
+        var known = roster();
+        traffic = traffic with { Links = traffic.Links.RemoveAll(link => known.Find(link.Peer) is null) };
+        var text = $"{_self} {Report.Of(status, traffic, _probes, Now)}";
+        _report = (text, Now);
+        foreach (var asker in _askers)
+        {
+            asker.Tell(text);
+        }
+
+        _askers.Clear();
+        Timers.StartSingleTimer(nameof(ProbesDue), new ProbesDue(traffic.Links), ProbeDelay);
+    }
+
+    private void Hear(string text)
+    {
+        if (text.Split(' ') is not [var word, var from, var digits] || !ReplicaId.TryParse(from, out var peer)
+            || !long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+        {
+            Unhandled(text);
+        }
+        else if (word == "probe")
+        {
+            Send(peer, "echo", number);
+        }
+        else if (word == "echo")
+        {
+            _probes.Answered(peer, number, Now);
+        }
+    }
+
+    private void Send(ReplicaId peer, string word, long number)
+    {
+        if (roster().Find(peer) is { } place)
+        {
+            var text = string.Create(CultureInfo.InvariantCulture, $"{word} {_self} {number}");
+            replica.Links.Tell(new LinkProbe(peer, paths.Of(place, Name), text));
+        }
+    }
+
+    private sealed record ProbesDue(IReadOnlyList<LinkTraffic> Links) : INoSerializationVerificationNeeded;
+}

@@ -1,0 +1,177 @@
+using System.Buffers;
+using System.Text.Json;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Configuration;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Live;
+
+/// <summary>
+/// Asks every replica for its <see cref="Report"/> when a viewer looks, and answers with the bytes of <c>/_paxi/state</c>. It waits
+/// briefly, and not for those that are silent; what comes late is in the next answer, with its age.
+/// </summary>
+internal sealed class SurveyActor(ReplicaAccess access, Func<Handout> roster, ReplicaPaths paths) : UntypedActor, IWithTimers
+{
+    /// <summary>Its name under <c>/user</c>.</summary>
+    public const string Name = "survey";
+
+    /// <summary>After so long without a viewer, what was known is too old to show.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>Who has not reported for so long may be of a502d1f, or a guest of an application, and is asked for its status too.</summary>
+    private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1.5);
+
+    private readonly Dictionary<ReplicaId, Heard> _heard = [];
+    private readonly HashSet<ReplicaId> _awaited = [];
+    private IActorRef? _viewer;
+    private TimeSpan _lookedAt;
+
+    public ITimerScheduler Timers { get; set; } = null!;
+
+    private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
+
+    public static Props Props(ReplicaAccess access, Func<Handout> roster, ReplicaPaths paths) =>
+        Akka.Actor.Props.Create(() => new SurveyActor(access, roster, paths));
+
+    protected override void OnReceive(object message)
+    {
+        switch (message)
+        {
+            case Look:
+                Begin();
+                break;
+            case string { Length: <= Report.MaxLength } text when text.Split(' ', 2) is [var from, var report]
+                && ReplicaId.TryParse(from, out var id) && _heard.TryGetValue(id, out var heard) && IsObject(report):
+                (heard.Report, heard.At, heard.ReportedAt) = (report, Now, Now);
+                if (_awaited.Remove(id) && _awaited.Count == 0)
+                {
+                    Finish();
+                }
+
+                break;
+            case ReplicaStatus status when _heard.TryGetValue(status.Id, out var heard) && Now - heard.ReportedAt > Silence:
+                if (Report.Of(status, Now) is { Length: <= Report.MaxLength } plain)
+                {
+                    (heard.Report, heard.At) = (plain, Now);
+                }
+
+                break;
+            case Due:
+                Finish();
+                break;
+            default:
+                Unhandled(message);
+                break;
+        }
+    }
+
+    private void Begin()
+    {
+        var (known, now) = (roster(), Now);
+        foreach (var id in _heard.Keys.Where(id => now - _lookedAt > Pause || known.Find(id) is null).ToList())
+        {
+            _heard.Remove(id);
+        }
+
+        _awaited.Clear();
+        foreach (var replica in known.Replicas)
+        {
+            if (!_heard.TryGetValue(replica.Id, out var heard))
+            {
+                _heard[replica.Id] = heard = new Heard { At = now, ReportedAt = now };
+            }
+
+            heard.Place = replica;
+            paths.Of(replica, ReporterActor.Name).Tell(ReporterActor.Question);
+            // Silence counts from the last question: a viewer that comes seldom makes nobody silent.
+            if (_lookedAt - heard.ReportedAt > Silence)
+            {
+                paths.Of(replica, ReplicaHandle.ReplicaName).Tell(StatusRequest.Instance);
+            }
+            else
+            {
+                _awaited.Add(replica.Id);
+            }
+        }
+
+        (_viewer, _lookedAt) = (Sender, now);
+        Timers.StartSingleTimer(Due.Instance, Due.Instance, Patience);
+    }
+
+    private void Finish()
+    {
+        Timers.Cancel(Due.Instance);
+        _awaited.Clear();
+        var bytes = new ArrayBufferWriter<byte>(1024 + _heard.Values.Sum(static heard => 256 + (heard.Report?.Length ?? 0)));
+        using (var json = new Utf8JsonWriter(bytes))
+        {
+            json.WriteStartObject();
+            json.WriteString("self", access.Self.ToString());
+            json.WriteString("algorithm", access.Algorithm);
+            json.WriteBoolean("leaderless", ClusterOrder.IsLeaderless(access.Algorithm));
+            json.WriteBoolean("faults", access.Admin);
+            json.WriteStartArray("replicas");
+            foreach (var (id, heard) in _heard.OrderBy(static pair => pair.Key))
+            {
+                json.WriteStartObject();
+                json.WriteString("id", id.ToString());
+                json.WriteString("http_address", heard.Place!.Rest?.GetLeftPart(UriPartial.Authority));
+                json.WriteNumber("silent_ms", (long)(Now - heard.At).TotalMilliseconds);
+                json.WritePropertyName("report");
+                json.WriteRawValue(heard.Report ?? "null", skipInputValidation: true);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+            json.WriteEndObject();
+        }
+
+        _viewer?.Tell(new Seen(bytes.WrittenMemory));
+        _viewer = null;
+    }
+
+    /// <summary>One peer's nonsense must not spoil the answer for all.</summary>
+    private static bool IsObject(string text)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(text);
+            return json.RootElement.ValueKind == JsonValueKind.Object;
+        }
+        catch (Exception fault) when (fault is JsonException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>One at a time; answered with <see cref="Seen"/>.</summary>
+    internal sealed record Look : INoSerializationVerificationNeeded
+    {
+        public static readonly Look Instance = new();
+    }
+
+    internal sealed record Seen(ReadOnlyMemory<byte> Json) : INoSerializationVerificationNeeded;
+
+    private sealed record Due : INoSerializationVerificationNeeded
+    {
+        public static readonly Due Instance = new();
+    }
+
+    private sealed class Heard
+    {
+        public ReplicaAddress? Place { get; set; }
+
+        public string? Report { get; set; }
+
+        /// <summary>When it answered last, or was first asked.</summary>
+        public TimeSpan At { get; set; }
+
+        /// <summary>The same, of its reporter alone.</summary>
+        public TimeSpan ReportedAt { get; set; }
+    }
+}

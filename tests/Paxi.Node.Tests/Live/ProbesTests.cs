@@ -1,0 +1,37 @@
+using Paxi.Actors;
+using Paxi.Actors.Telemetry;
+using Paxi.Node.Live;
+using Xunit;
+
+namespace Paxi.Node.Tests.Live;
+
+public sealed class ProbesTests
+{
+    private readonly Probes _probes = new(new ReplicaId(1, 2));
+    private readonly LinkTraffic[] _links = [.. new ushort[] { 1, 3, 4 }.Select(static node => new LinkTraffic(new(1, node), 0, 0, TimeSpan.Zero, 0))];
+
+    [Fact]
+    public void All_at_first_then_one_a_turn_and_those_whose_fault_has_changed()
+    {
+        Assert.Equal(["1.1 1.3 1.4", "1.4", "1.1", "1.3"], [Turn(0), Turn(1), Turn(2), Turn(3)]);
+
+        _links[0] = _links[0] with { Loss = 1 };
+
+        Assert.Equal(["1.1 1.4", "1.1", "1.3"], [Turn(4), Turn(5), Turn(6)]);
+    }
+
+    [Fact]
+    public void A_lost_probe_counts_unless_a_later_one_was_answered()
+    {
+        Turn(0);
+        var (peer, number) = Assert.Single(_probes.Turn(_links, TimeSpan.FromSeconds(1)));
+        _probes.Answered(peer, number, TimeSpan.FromSeconds(1.25));
+
+        Turn(4);
+
+        Assert.Equal(new ProbeResult(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(0.25)), _probes.Of(peer));
+        Assert.Equal(new ProbeResult(TimeSpan.Zero, null), _probes.Of(_links[0].Peer));
+    }
+
+    private string Turn(int second) => string.Join(' ', _probes.Turn(_links, TimeSpan.FromSeconds(second)).Select(static due => due.Peer));
+}

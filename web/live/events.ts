@@ -1,0 +1,157 @@
+// What happened, from the differences between one view and the next.
+import { count, plural, some } from "./text";
+import { sum, type Replica, type View } from "./view";
+
+export interface Event {
+    number: number;
+    at: number;
+    tone: "good" | "fault" | "wrong" | "plain" | "move";
+    text: string;
+}
+
+const maxEvents = 200;
+
+/** Objects move all the time under load; what moves within this is one event. */
+const tallyMs = 10_000;
+
+/** Objects by replica. */
+type Tally = Map<string, number>;
+
+const total = (tally: Tally) => sum([...tally.values()]) ?? 0;
+
+function add(tally: Tally, replicas: Replica[], of: "took" | "lost" | "fetched"): void {
+    for (const replica of replicas.filter(replica => replica[of] > 0)) tally.set(replica.id, (tally.get(replica.id) ?? 0) + replica[of]);
+}
+
+function ranked(tally: Tally): string {
+    return some([...tally].sort((a, b) => b[1] - a[1]).map(([id]) => id));
+}
+
+export class Events {
+    /** The newest first. */
+    list: Event[] = [];
+    private numbered = 0;
+    private now = 0;
+    /** Those that were away or behind, with the last slot that they had then. */
+    private readonly returning = new Map<string, number>();
+    private moves?: { event: Event; took: Tally; lost: Tally };
+    private fetches?: { event: Event; fetched: Tally };
+
+    note(at: number, tone: Event["tone"], text: string): Event {
+        const event = { number: ++this.numbered, at, tone, text };
+        this.list = [event, ...this.list.slice(0, maxEvents - 1)];
+        return event;
+    }
+
+    compare(at: number, before: View, view: View): void {
+        this.now = at;
+        this.compareLinks(before, view);
+        for (const replica of view.replicas) {
+            const earlier = before.replicas.find(({ id }) => id === replica.id);
+            if (!earlier) {
+                this.tell("plain", `${replica.id} has come`);
+            } else if (earlier.state !== "asking" || replica.state !== "running") {
+                this.compareState(earlier, replica);
+                this.compareProgress(earlier, replica);
+            }
+        }
+
+        for (const { id } of before.replicas.filter(({ id }) => !view.replicas.some(replica => replica.id === id))) {
+            this.returning.delete(id);
+            this.tell("plain", `${id} has gone`);
+        }
+
+        // Until all have had their say, a leader that is found is no news.
+        if (!before.replicas.some(replica => replica.state === "asking")) this.compareLeaders(before, view);
+        if (view.epoch && before.epoch && view.epoch.number > before.epoch.number) {
+            const { number, isJoint, voters, takePart } = view.epoch;
+            const who = takePart ? `taking part: ${some(takePart, 9)}` : `voters: ${some(voters, 9)}`;
+            this.tell("plain", `Epoch ${number}${isJoint ? " (joint)" : ""} has begun; ${who}`);
+        }
+
+        this.tallyObjects(view);
+    }
+
+    private tell(tone: Event["tone"], text: string): Event {
+        return this.note(this.now, tone, text);
+    }
+
+    private compareLinks(before: View, view: View): void {
+        const faults = new Map(before.links.map(link => [link.name, link.fault]));
+        const isTold = (id: string) => view.replicas.some(replica => replica.id === id && replica.report?.links);
+        const changed = view.links.filter(link => link.fault !== faults.get(link.name) && (isTold(link.a) || isTold(link.b)));
+        for (const fault of new Set(changed.map(link => link.fault))) {
+            const names = changed.filter(link => link.fault === fault).map(link => link.name);
+            this.tell(fault ? "fault" : "good", `${some(names)}: ${fault ?? "the fault has ended"}`);
+        }
+    }
+
+    private compareState(before: Replica, { id, state, report }: Replica): void {
+        if (state === before.state || state === "asking") return;
+        if (state === "running") this.tell("good", `${id} ${before.state === "no answer" ? "answers" : "runs"} again`);
+        else if (state === "no answer") this.tell("wrong", `${id} does not answer`);
+        else if (state === "crashed") this.tell("wrong", `${id} has crashed`);
+        else this.tell(state === "failed" ? "wrong" : "fault", `${id} is ${state}${report?.reason ? `: ${report.reason}` : ""}`);
+    }
+
+    private compareProgress(before: Replica, { id, executed, isBehind, lag, catchUp }: Replica): void {
+        const from = this.returning.get(id);
+        if (executed === undefined || isBehind) {
+            const last = executed ?? before.executed;
+            if (from === undefined && last !== undefined) this.returning.set(id, last);
+            if (isBehind && (from === undefined || before.executed === undefined)) {
+                this.tell("fault", `${id} is ${plural(lag!, "slot")} behind${catchUp ? `; it fetches: ${catchUp}` : ""}`);
+            }
+        } else if (from !== undefined && executed > from) {
+            this.returning.delete(id);
+            this.tell("good", `${id} has caught up, from slot ${count(from)} to ${count(executed)}`);
+        } else if (lag === 0) {
+            this.returning.delete(id);
+        }
+    }
+
+    private compareLeaders(before: View, view: View): void {
+        if (view.leader && (view.leader.id !== before.leader?.id || view.leader.ballot !== before.leader.ballot)) {
+            this.tell("good", `${view.leader.id} leads with ballot ${view.leader.ballot}`);
+        } else if (before.leader && !view.leader) {
+            this.tell("fault", "Nobody leads");
+        }
+
+        for (const leader of new Set(view.groups)) {
+            const groups = view.groups.flatMap((id, group) => id === leader && before.groups[group] !== leader ? [`${group}`] : []);
+            if (groups.length > 0) this.tell(leader ? "good" : "fault", `${leader ?? "Nobody"} leads group ${some(groups)}`);
+        }
+
+        if (view.above && before.above && view.above.id !== before.above.id) {
+            this.tell(view.above.id ? "good" : "fault", `${view.above.id ?? "Nobody"} is the ${view.above.name}`);
+        }
+
+        for (const { id, role } of view.replicas.filter(replica => /^(tail|left out)$/.test(replica.role ?? ""))) {
+            if (role !== before.replicas.find(replica => replica.id === id)?.role) this.tell("plain", `${id} is ${role === "tail" ? "the tail" : role}`);
+        }
+    }
+
+    private tallyObjects({ replicas }: View): void {
+        const isOpen = (event?: Event) => event && this.now - event.at < tallyMs;
+        if (replicas.some(replica => replica.took > 0) && !isOpen(this.moves?.event)) {
+            this.moves = { event: this.tell("move", ""), took: new Map(), lost: new Map() };
+        }
+
+        if (this.moves && isOpen(this.moves.event)) {
+            const { event, took, lost } = this.moves;
+            add(took, replicas, "took");
+            add(lost, replicas, "lost");
+            // They need not be the same objects: an owner that was away learns of its losses when it is back.
+            const losses = lost.size > 0 ? `. Meanwhile ${ranked(lost)} gave up ${count(total(lost))}` : "";
+            const least = replicas.some(replica => replica.countsSteals) ? "" : "At least ";
+            event.text = `${least}${plural(total(took), "object")} moved to ${ranked(took)}${losses}`;
+        }
+
+        if (replicas.some(replica => replica.fetched > 0)) {
+            if (!isOpen(this.fetches?.event)) this.fetches = { event: this.tell("move", ""), fetched: new Map() };
+            const { event, fetched } = this.fetches!;
+            add(fetched, replicas, "fetched");
+            event.text = `${ranked(fetched)} caught up on ${plural(total(fetched), "object")}`;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// Keys to read and set. What users stored is only ever the text of an element.
+import { useState } from "preact/hooks";
+import { command, explain, readOwner, Refusal } from "./api";
+import { clock, duration, plural } from "./text";
+
+const maxRows = 8;
+const maxShown = 2000;
+
+interface Row {
+    key: string;
+    /** Missing after an error. */
+    value?: string;
+    note: string;
+}
+
+function show(bytes: Uint8Array): { value: string; note: string } {
+    const size = bytes.length > 0 ? plural(bytes.length, "byte") : "empty or absent";
+    const [head, more] = [bytes.subarray(0, maxShown), bytes.length > maxShown ? "…" : ""];
+    try {
+        // As a stream, so that a character which the cut divides is no error.
+        return { value: new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(head, { stream: more !== "" }) + more, note: size };
+    } catch {
+        return { value: Array.from(head, byte => byte.toString(16).padStart(2, "0")).join(" ") + more, note: `${size}, in hex` };
+    }
+}
+
+export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error: unknown): void }) {
+    const [key, setKey] = useState("");
+    const [value, setValue] = useState("");
+    const [rows, setRows] = useState<Row[]>([]);
+    const [waiting, setWaiting] = useState(0);
+
+    async function run(written?: string): Promise<Row> {
+        const began = performance.now();
+        try {
+            const answer = await command(key, written);
+            const took = duration(performance.now() - began);
+            const shown = show(written === undefined ? answer : new TextEncoder().encode(written));
+            const owner = hasOwners ? await readOwner(key).catch(() => null) : null;
+            const notes = [`${written === undefined ? "read" : "set"} at ${clock(Date.now())} in ${took}`, shown.note, owner && `owner ${owner}`];
+            return { key, value: shown.value, note: notes.filter(Boolean).join(" · ") };
+        } catch (error) {
+            refused(error);
+            return { key, note: written === undefined && !(error instanceof Refusal) ? "no answer" : explain(error) };
+        }
+    }
+
+    async function submit(event: SubmitEvent) {
+        event.preventDefault();
+        setWaiting(open => open + 1);
+        const row = await run((event.submitter as HTMLButtonElement | null)?.value === "set" ? value : undefined);
+        setWaiting(open => open - 1);
+        setRows(before => [row, ...before.filter(other => other.key !== row.key)].slice(0, maxRows));
+    }
+
+    // Enter reads in the first field and sets in the second.
+    function setOnEnter(event: KeyboardEvent) {
+        const { form } = event.currentTarget as HTMLInputElement;
+        if (event.key !== "Enter" || event.isComposing) return;
+        event.preventDefault();
+        form!.requestSubmit(form!.querySelector<HTMLButtonElement>("[value=set]"));
+    }
+
+    const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
+    return <section class="keys" aria-labelledby="keys">
+        <h2 id="keys">Keys {waiting > 0 && <span class="tag">waiting…</span>}</h2>
+        <form onSubmit={submit}>
+            <label for="key">Key</label>
+            <input id="key" required {...plain} value={key} onInput={event => setKey(event.currentTarget.value)} />
+            <button value="read">Read</button>
+            <label for="value">Value</label>
+            <input id="value" {...plain} value={value} onInput={event => setValue(event.currentTarget.value)} onKeyDown={setOnEnter} />
+            <button value="set">Set</button>
+        </form>
+        <ul aria-live="polite">{rows.map(row => <li key={row.key}>
+            <button class="plain" onClick={() => setKey(row.key)}><bdi>{row.key}</bdi></button>
+            {row.value && <pre tabIndex={0}>{row.value}</pre>}
+            <small class={row.value === undefined ? "wrong" : "soft"}>{row.note}</small>
+        </li>)}</ul>
+    </section>;
+}

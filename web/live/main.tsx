@@ -1,0 +1,97 @@
+// The live page. It asks the replica that served it, and no other.
+import { render } from "preact";
+import { useState } from "preact/hooks";
+import "../shared/colours.css";
+import { hasToken, setToken } from "./api";
+import { Chart } from "./chart";
+import { Details } from "./details";
+import type { Event } from "./events";
+import { Keys } from "./keys";
+import { Lost, TokenForm } from "./notices";
+import { Replicas } from "./replicas";
+import { Ring } from "./ring";
+import { Summary } from "./summary";
+import { clock, count, duration, zoneColour } from "./text";
+import type { View } from "./view";
+import { Watch, type Sample } from "./watch";
+import "./live.css";
+
+function EventList({ events }: { events: Event[] }) {
+    // Moves of objects are not read out: under load they never end.
+    const news = events.filter(event => event.tone !== "move");
+    return <section class="events" aria-labelledby="events">
+        <h2 id="events">Events</h2>
+        {events.length === 0 && <p class="soft">Elections, faults, moves of objects and catch-ups appear here as they happen.</p>}
+        <ol tabIndex={events.length > 0 ? 0 : undefined} aria-labelledby="events">{events.map(event =>
+            <li key={event.number} data-tone={event.tone}><time>{clock(event.at)}</time><span>{event.text}</span></li>)}
+        </ol>
+        <p class="unseen" role="status">{news.filter(event => event.at === news[0].at).map(event => event.text).reverse().join(". ")}</p>
+    </section>;
+}
+
+function Charts({ view, samples }: { view: View; samples: Sample[] }) {
+    return <div class="charts">
+        <Chart title="Operations a second" samples={samples} format={count} lines={[
+            { name: "answered", colour: "accent", of: sample => sample.commands },
+            ...samples.some(sample => sample.refused) ? [{ name: "requests refused", colour: "wrong", of: (sample: Sample) => sample.refused }] : [],
+        ]} />
+        <Chart title="Latency" samples={samples} format={duration} lines={[
+            { name: "median", colour: "accent", of: sample => sample.medianMs },
+            { name: "95 %", colour: "series-3", of: sample => sample.slowMs },
+        ]} />
+        {view.order === "owners" && <Chart title="Objects owned" samples={samples} format={count}
+            lines={view.zones.map(zone => ({ name: `zone ${zone}`, colour: zoneColour(zone), of: sample => sample.owned?.get(zone) }))} />}
+    </div>;
+}
+
+function Deployment({ watch, view }: { watch: Watch; view: View }) {
+    const [chosen, select] = useState("");
+    const isThere = view.replicas.some(({ id }) => id === chosen) || view.links.some(({ name }) => name === chosen);
+    const selected = isThere ? chosen : view.state.self;
+    const refused = (error: unknown) => watch.refused(error);
+    return <div class={`deployment ${watch.isLost ? "stale" : ""}`}>
+        {view.deployments > 1 && <p class="notice lost" role="alert">These replicas are {view.deployments} deployments, which share no data.</p>}
+        <Summary view={view} />
+        <section class="map" aria-labelledby="map">
+            <h2 id="map">Deployment</h2>
+            <Ring view={view} selected={selected} select={select} />
+            <p class="soft">Select a replica or a link. A thicker link carries more.</p>
+        </section>
+        <Details view={view} selected={selected} select={select} refused={refused} />
+        <EventList events={watch.events.list} />
+        <Charts view={view} samples={watch.samples} />
+        <Replicas view={view} />
+        <Keys hasOwners={view.order === "owners" || view.order === "groups"} refused={refused} />
+    </div>;
+}
+
+function Page({ watch }: { watch: Watch }) {
+    const { view } = watch;
+    function forget() {
+        setToken("");
+        watch.tokenChanged();
+    }
+
+    return <>
+        <header>
+            <h1>Paxi {view && <span>{view.state.algorithm}</span>}</h1>
+            {view && <p class={watch.isLost ? "wrong" : "soft"}><i class="pulse" />{watch.isLost ? "lost" : "live from"} {view.state.self}</p>}
+            {hasToken() && <button onClick={forget}>Forget the token</button>}
+        </header>
+        <main>
+            {watch.denial !== undefined && <TokenForm watch={watch} />}
+            {watch.isLost && <Lost watch={watch} />}
+            {view ? <Deployment watch={watch} view={view} /> : !watch.isLockedOut && !watch.isLost && <p class="soft">Asking the replicas…</p>}
+        </main>
+    </>;
+}
+
+const watch = new Watch(draw);
+
+function draw(): void {
+    document.title = watch.view ? `${watch.isLost ? "Lost: " : ""}${watch.view.state.algorithm} at ${watch.view.state.self} · Paxi` : "Paxi";
+    render(<Page watch={watch} />, document.getElementById("page")!);
+}
+
+draw();
+void watch.ask();

@@ -1,0 +1,30 @@
+// The answer to GET /_paxi/state, as src/Paxi.Node/Live writes it.
+
+export interface State {
+    self: string;
+    algorithm: string;
+    leaderless: boolean;
+    faults: boolean;
+    replicas: { id: string; http_address: string | null; silent_ms: number; report: Report | null }[];
+}
+
+export interface Report {
+    at_ms: number;
+    state: string;
+    reason: string;
+    roles: Record<string, Record<string, string> | undefined>;
+    /** Missing from a replica that tells its status alone. */
+    links?: Record<string, LinkReport | undefined>;
+    /** Missing there too, and while the roles are down. */
+    clients?: { since_ms: number; answered: number; refused: number; timed: number; latencies_us: number[] };
+}
+
+export interface LinkReport {
+    sent: number;
+    dropped: number;
+    delay_ms: number;
+    loss: number;
+    probed_ms_ago?: number;
+    /** Missing when the last probe was not answered. */
+    round_trip_us?: number;
+}
