@@ -18,6 +18,12 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
     /// <summary>Whether the slot has neither a command nor a share.</summary>
     public bool IsNoOp => Count == 0 && Share is null;
 
+    /// <summary>The batch alone.</summary>
+    internal BatchView WithoutShare => Share is null ? this : new(Count, Payload);
+
+    /// <summary>Where there is a share: the digest without it.</summary>
+    private UInt128 Payload { get; init; }
+
     public static BatchView Of(Batch batch) => new(batch.Count, DigestOf(batch.Payload.Span));
 
     /// <summary>A batch with the share that its slot has beside it, if any.</summary>
@@ -33,7 +39,7 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
         hash.Add((ulong)known.Kind);
         hash.Add((ulong)(known.Attempt >> 64));
         hash.Add((ulong)known.Attempt);
-        return new BatchView(batch.Count, hash.Value) { Share = known.Kind };
+        return new BatchView(batch.Count, hash.Value) { Share = known.Kind, Payload = DigestOf(batch.Payload.Span) };
     }
 
     internal static UInt128 DigestOf(ReadOnlySpan<byte> bytes)

@@ -112,7 +112,7 @@ internal sealed class Narrator : Check
         }
     }
 
-    private string Show(BatchView batch) => _batches.GetValueOrDefault(batch.Digest) ?? batch.ToString();
+    private string Show(BatchView batch) => _batches.GetValueOrDefault(batch.WithoutShare.Digest) ?? batch.WithoutShare.ToString();
 
     private static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);
 }
