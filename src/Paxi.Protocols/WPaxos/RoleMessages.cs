@@ -30,7 +30,7 @@ internal sealed record ObjectQuery(ObjectKey Object) : INoSerializationVerificat
 /// <summary>The highest ballot that the acceptor has promised or seen, and the last slot up to which everything is decided.</summary>
 internal sealed record ObjectKnown(ObjectKey Object, Ballot Ballot, long Decided) : INoSerializationVerificationNeeded;
 
-/// <summary>Acceptor → router: somebody acts in this object with a ballot higher than any before, so its owner may be another now.</summary>
+/// <summary>Acceptor or learner → router: somebody acts in this object with a ballot higher than any before, so its owner may be another now.</summary>
 internal sealed record BallotSeen(ObjectKey Object, Ballot Ballot) : INoSerializationVerificationNeeded;
 
 /// <summary>Acceptor or router → learner: these proposals are decided, in every place. Those of one object come in the order of their slots, but some may be missing.</summary>

@@ -66,7 +66,9 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         }
         else
         {
-            owners.Give(key, request, row.Ballot.IsZero && router.Options.IsAdaptive && mayPass ? ServeMode.IfUnknown : ServeMode.Steal);
+            // Without quorums only an owner can serve it, and the acceptor may know one.
+            var asksFirst = row.Ballot.IsZero && mayPass && (router.Options.IsAdaptive || !router.Neighbours.HasQuorums);
+            owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
         }
     }
 

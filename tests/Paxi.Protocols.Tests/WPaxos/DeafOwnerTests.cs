@@ -100,6 +100,27 @@ public sealed class DeafOwnerTests
         cluster.ThrowIfFailed();
     }
 
+    /// <summary>It has caught up by the object's state, which tells its router of no ballot; and all pass the transaction on to it.</summary>
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("kpaxos")]
+    public void An_owner_that_has_not_heard_of_a_steal_gets_a_transaction_over_that_object_done(string algorithm)
+    {
+        using var cluster = Start(ProtocolList.Find(algorithm), 1, 3, "");
+        string[] keys = [.. OwnedByFirst(cluster).Order(StringComparer.Ordinal).Take(2)];
+        Deafen(cluster, 0, isCut: true);
+        cluster.World.Advance(s_timeout + s_beat);
+        AssertServedAtOnce(cluster, cluster.Replicas[1], [keys[1]]);
+        cluster.World.Advance(s_timeout);
+        Deafen(cluster, 0, isCut: false);
+        cluster.World.Advance(4 * s_timeout);
+        Assert.True(cluster.HasConverged());
+
+        var transaction = new Transact([.. keys.Select(static key => new Set(key, new byte[3]))]);
+        Assert.Equal(Outcome.Done, cluster.AddClient().Execute(transaction, TimeSpan.FromSeconds(60)).Outcome);
+        cluster.ThrowIfFailed();
+    }
+
     private static SimulatedCluster Start(IProtocol protocol, int zones, int nodes, string settings)
     {
         var cluster = new SimulatedCluster(protocol, new ClusterOptions { Zones = zones, Nodes = nodes, Settings = settings });

@@ -60,6 +60,33 @@ public sealed class LostZoneTests
         AssertServed(cluster, 1);
     }
 
+    /// <summary>No new object can be made, so the transaction would only keep the one that it has from everybody else.</summary>
+    [Fact]
+    public void With_fz_0_a_transaction_that_cannot_have_its_objects_holds_up_none()
+    {
+        using var cluster = Lose("wpaxos", "");
+        var owner = cluster.LeaderOf("a")!.Value;
+        cluster.AddClient([owner]).Send(new Transact([new Set("a", new byte[1]), new Set("new", new byte[1])]), static _ => { });
+        cluster.World.Advance(TimeSpan.FromMilliseconds(50));
+        var writer = cluster.AddClient([owner], static settings => settings with { Timeout = TimeSpan.FromMilliseconds(200) });
+        Assert.Equal(Outcome.Done, writer.Execute(new Set("a", new byte[2])).Outcome);
+    }
+
+    /// <summary>Its router knows no owner then, but its acceptor does.</summary>
+    [Theory]
+    [InlineData("")]
+    [InlineData("steal.adaptive = off")]
+    public void With_fz_0_a_replica_that_has_restarted_passes_requests_on_to_the_owner(string settings)
+    {
+        using var cluster = Lose("wpaxos", settings);
+        cluster.Node("2.3").Crash();
+        cluster.Node("2.3").Start();
+        cluster.World.Advance(TimeSpan.FromSeconds(1));
+        var client = cluster.AddClient([new ReplicaId(2, 3)], static settings => settings with { Timeout = TimeSpan.FromSeconds(2) });
+        Assert.Equal(Outcome.Unknown, client.Execute(new Transact([new Set("a", new byte[1]), new Set("new", new byte[1])])).Outcome);
+        Assert.Equal(Outcome.Done, client.Execute(new Set("a", new byte[2])).Outcome);
+    }
+
     /// <summary>Each zone has written some of the keys.</summary>
     private static SimulatedCluster Lose(string algorithm, string settings)
     {

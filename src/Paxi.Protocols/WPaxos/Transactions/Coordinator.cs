@@ -104,9 +104,10 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
         }
     }
 
-    /// <summary>Phase 1 without a quorum would take objects from owners that still commit.</summary>
+    /// <summary>Phase 1 without a quorum would take objects from owners that still commit; and what is reserved would wait for it in vain.</summary>
     private bool MayGather(ObjectKey[] objects) => router.Neighbours.CanPrepare
-        || Array.TrueForAll(objects, key => owners.Table[key] is var row && (row.IsOwned || row.Ballot.IsZero || row.Ballot.Owner == router.Self));
+        || Array.TrueForAll(objects, key => owners.Table[key] is var row
+            && (row.IsOwned || (router.Neighbours.HasQuorums && (row.Ballot.IsZero || row.Ballot.Owner == router.Self))));
 
     private void Begin(Transaction transaction)
     {

@@ -182,6 +182,12 @@ internal sealed partial class LearnerActor
     /// <summary>The command is tried: it is executed, and the objects have their states back afterwards.</summary>
     private void OnStatesQuery(StatesQuery query)
     {
+        foreach (var place in query.Places.Where(place => _table.Executed(place.Object) > place.Slot))
+        {
+            // Another replica has got that decided, and its state came without a word to the owner here, which would never find out.
+            Sender.Tell(new BallotSeen(place.Object, _table.Find(place.Object).Ballot), Self);
+        }
+
         if (query.Places.Any(place => _table.Executed(place.Object) != place.Slot))
         {
             return;
