@@ -38,7 +38,7 @@ internal static class Files
     public static Task<T> LoadAsync<T>(Func<T> load, CancellationToken cancellation) => Task.Run(load, cancellation).WaitAsync(cancellation);
 
     /// <exception cref="UsageException">It cannot be written.</exception>
-    public static async Task WriteAsync(string path, ReadOnlyMemory<byte> bytes, CancellationToken cancellation)
+    public static async Task WriteAsync(string path, ReadOnlyMemory<byte> bytes, CancellationToken cancellation, string argument = "--file")
     {
         try
         {
@@ -46,28 +46,29 @@ internal static class Files
         }
         catch (Exception problem) when (IsOfThePath(problem))
         {
-            throw NotWritable(path, problem);
+            throw NotWritable(argument, path, problem);
         }
     }
 
     /// <summary>Whether there can be a file at that place; asked before there is something to write. Nothing is opened, since it may be a pipe whose reader would see the end.</summary>
     /// <exception cref="UsageException">Its directory does not exist, or it is a directory itself.</exception>
-    public static void CheckPlace(string path)
+    public static void CheckPlace(string path, string argument = "--file")
     {
         if (Directory.Exists(path))
         {
-            throw NotWritable(path, new UnauthorizedAccessException());
+            throw NotWritable(argument, path, new UnauthorizedAccessException());
         }
 
         if (Path.GetDirectoryName(Path.GetFullPath(path)) is { } directory && !Directory.Exists(directory))
         {
-            throw NotWritable(path, new DirectoryNotFoundException());
+            throw NotWritable(argument, path, new DirectoryNotFoundException());
         }
     }
 
     private static bool IsOfThePath(Exception problem) => problem is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException;
 
-    private static UsageException NotWritable(string path, Exception problem) => new($"--file must be a file that can be written; {path}: {Reason(problem)}");
+    private static UsageException NotWritable(string argument, string path, Exception problem) =>
+        new($"{argument} must be a file that can be written; {path}: {Reason(problem)}");
 
     private static string Reason(Exception problem) => problem switch
     {

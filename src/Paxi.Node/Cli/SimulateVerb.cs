@@ -22,7 +22,6 @@ internal static class SimulateVerb
     public static Verb Create(CliContext context)
     {
         var algorithm = RunVerbs.Algorithm("the protocol");
-        algorithm.Required = true;
         var zones = Inputs.Number("--zones", "Z", "zones (default: 3)", 1, MaxZones);
         var nodes = Inputs.Word("--nodes", "N", "replicas in each zone, or zone by zone as in 3,1,2 (default: 3)");
         var set = Inputs.Word("--set", "HOCON", "settings of the section paxi that hold whatever is drawn, as in 'grid.fz = 1'");
@@ -31,6 +30,8 @@ internal static class SimulateVerb
         var clients = Inputs.Number("--clients", "N", "clients (default: 16)", 1, MaxClients);
         var faults = Inputs.Word("--faults", "F", $"none, swarm, or families of faults with commas between: {string.Join(", ", FaultPlan.Families)} (default: swarm)");
         var steps = Inputs.Word("--steps", "DIR", "write the promises, votes and decisions of each seed to a file there");
+        var film = Inputs.Word("--film", "FILE", "write a page that plays the run: the first that fails, shortened, or else the first");
+        var transcript = Inputs.Word("--transcript", "FILE", "with --film and nothing else: play this scenario instead of a seed");
         var json = Inputs.Json();
         var verb = new Verb("simulate", VerbGroup.Prove, "Run worlds of faults and check everything", "paxi simulate --algorithm paxos --seeds 1..100")
         {
@@ -41,19 +42,33 @@ internal static class SimulateVerb
                 "Exit status: 0 all passed, 1 a property was broken, 2 wrong usage, 3 undecided.",
             ],
         };
-        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, set, steps, json])
+        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, set, steps, film, transcript, json])
         {
             verb.Add(option);
         }
 
         verb.SetAction((parsed, cancellation) =>
         {
+            var page = parsed.GetValue(film);
+            if (page is not null)
+            {
+                Files.CheckPlace(page.Length > 0 ? page : ".", "--film");
+            }
+
+            if (parsed.GetValue(transcript) is { } scenario)
+            {
+                return page is null || verb.Options.Count(option => parsed.GetResult(option) is { Implicit: false }) > 2
+                    ? throw new UsageException("--transcript goes with --film and nothing else: the scenario says what runs")
+                    : TranscriptFilm.RunAsync(context, scenario, page, cancellation);
+            }
+
             if (parsed.GetValue(seed) is not null && parsed.GetValue(seeds) is not null)
             {
                 throw new UsageException("--seed and --seeds are given; write one of them");
             }
 
-            var defaults = new SimulateOptions { Algorithm = parsed.GetValue(algorithm)! };
+            var name = parsed.GetValue(algorithm) ?? throw new UsageException($"--algorithm is missing: {algorithm.Description}");
+            var defaults = new SimulateOptions { Algorithm = name };
             var sizes = ReadSizes(parsed.GetValue(nodes), parsed.GetValue(zones));
             var options = defaults with
             {
@@ -66,6 +81,7 @@ internal static class SimulateVerb
                 Clients = parsed.GetValue(clients) ?? defaults.Clients,
                 Faults = parsed.GetValue(faults) ?? defaults.Faults,
                 StepsDirectory = parsed.GetValue(steps),
+                FilmFile = page,
                 Json = parsed.GetValue(json),
             };
             return Task.Run(() => Run(context, options, cancellation), CancellationToken.None);

@@ -10,8 +10,8 @@ namespace Paxi.TestKit.Checks;
 /// <summary>All checks of a run. The run asks after every step and stops at the first violation.</summary>
 public sealed partial class CheckSuite
 {
-    private readonly Check[] _checks;
     private readonly Func<TimeSpan> _now;
+    private Check[] _checks;
 
     /// <param name="checks">Each belongs to this suite from now on.</param>
     /// <param name="now">Virtual time since the world began.</param>
@@ -79,6 +79,13 @@ public sealed partial class CheckSuite
             new SnapshotCheck(),
             new ConvergenceCheck(),
         ];
+    }
+
+    /// <summary>One more, which is told of each step after all others.</summary>
+    internal void Add(Check check)
+    {
+        check.Attach(this);
+        _checks = [.. _checks, check];
     }
 
     /// <exception cref="ViolationException">A property is broken.</exception>

@@ -54,6 +54,9 @@ public sealed partial class FaultInjector
     /// <summary>How many faults waited for a moment that came.</summary>
     public long MomentsMet { get; private set; }
 
+    /// <summary>Is told of each fault of the plan when it begins.</summary>
+    internal Action<FaultEvent>? Began { get; set; }
+
     private SimulatedWorld World => _cluster.World;
 
     /// <summary>Sets the timers of all faults; their times count from now.</summary>
@@ -204,7 +207,11 @@ public sealed partial class FaultInjector
         }
     }
 
-    private void Count(FaultEvent fault) => Begun[fault.Kind] = Begun.GetValueOrDefault(fault.Kind) + 1;
+    private void Count(FaultEvent fault)
+    {
+        Begun[fault.Kind] = Begun.GetValueOrDefault(fault.Kind) + 1;
+        Began?.Invoke(fault);
+    }
 
     private ReplicaId? Resolve(FaultTarget target) => target.Replica ?? AnyLeader();
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Paxi.Actors.Replicas;
+using Paxi.TestKit.Film;
 
 namespace Paxi.TestKit.Simulation;
 
@@ -66,13 +67,22 @@ public static class SimulateCommand
         }
 
         var report = new SimulateReport(options, tally, Stopwatch.GetElapsedTime(started));
-        report.Write(output, failed => RunShrinker.Shrink(protocol, failed, options.ShrinkTime));
+        RunReport? firstFailure = null;
+        report.Write(output, failed =>
+        {
+            var shortened = RunShrinker.Shrink(protocol, failed, options.ShrinkTime);
+            firstFailure ??= shortened;
+            return shortened;
+        });
+        var lacksFilm = options.FilmFile is not null && !cancellation.IsCancellationRequested
+            && !FilmFile.Write(options, protocol, firstFailure, output, error);
         if (options.Json)
         {
             output.WriteLine(report.Json());
         }
 
         return tally.Failed.Count > 0 ? Violation
+            : lacksFilm ? BadUsage
             : tally.Passed == Count(options) && tally.NeverExercised().Count == 0 ? Good
             : Undecided;
     }

@@ -34,6 +34,9 @@ public sealed record SimulateOptions
     /// <summary>Gets a file with the <see cref="RunOptions.Steps"/> of each seed; null writes none.</summary>
     public string? StepsDirectory { get; init; }
 
+    /// <summary>Gets the film of the first seed that fails, shortened, or else of the first seed; null writes none.</summary>
+    public string? FilmFile { get; init; }
+
     /// <summary>Messages go through the real serializers.</summary>
     public bool Serializes { get; init; } = true;
 

@@ -31,6 +31,12 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     private SimulatedCluster? _cluster;
     private int _commands;
 
+    /// <summary>Is told of the cluster before it starts.</summary>
+    public Action<SimulatedCluster>? Starting { get; init; }
+
+    /// <summary>What <c>hide</c> has named so far.</summary>
+    public IEnumerable<string> Hidden => _hidden.Order(StringComparer.Ordinal);
+
     /// <summary>Carries out one command.</summary>
     /// <returns>What it prints, lines ended by newlines.</returns>
     /// <exception cref="ArgumentException">The command is not understood, or names what does not exist; one line.</exception>
@@ -98,6 +104,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         var protocol = find(words.Length > 1 ? words[1] : throw new ArgumentException("'start' which algorithm?"));
         _cluster = new SimulatedCluster(protocol, options with { Settings = settings.ToString() });
         Cluster.Network.IsHeld = true;
+        Starting?.Invoke(Cluster);
         Cluster.Start();
         Cluster.World.Settle();
     }

@@ -47,7 +47,18 @@ public sealed class SimulatedLink
     }
 
     /// <summary>Nothing passes, and what is under way is lost when it would arrive.</summary>
-    public bool IsCut { get; set; }
+    public bool IsCut
+    {
+        get;
+        set
+        {
+            if (field != value)
+            {
+                field = value;
+                _network.CutChanged?.Invoke();
+            }
+        }
+    }
 
     /// <summary>Messages wait for <see cref="Deliver"/> or <see cref="Drop"/>, one by one; envelopes are taken apart.</summary>
     public bool IsHeld { get; set; }

@@ -11,6 +11,12 @@ public sealed partial class SimulatedNetwork
     private const ulong SendKind = 0x73656E64;
     private const ulong ArriveKind = 0x61727276;
 
+    /// <summary>Is told what becomes of each message: <c>send</c>, then <c>deliver</c>, <c>lose</c>, <c>cut</c> or <c>unreachable</c>.</summary>
+    internal Action<string, NetworkDelivery>? Moved { get; set; }
+
+    /// <summary>Is told when a link is cut or opened.</summary>
+    internal Action? CutChanged { get; set; }
+
     internal void Send(NetworkEndpoint from, NetworkEndpoint to, object message, IActorRef? receiver, IActorRef? sender)
     {
         var link = Link(from, to);
@@ -28,7 +34,7 @@ public sealed partial class SimulatedNetwork
         if (link.IsCut)
         {
             Counters.Cut++;
-            Trace("cut", link, message, 0);
+            Trace("cut", delivery);
             return;
         }
 
@@ -49,7 +55,7 @@ public sealed partial class SimulatedNetwork
     internal void Lose(SimulatedLink link, NetworkDelivery delivery)
     {
         Counters.Lost++;
-        Trace("lose", link, delivery.Message, 0);
+        Trace("lose", delivery);
     }
 
     internal void Arrive(NetworkDelivery delivery)
@@ -70,7 +76,7 @@ public sealed partial class SimulatedNetwork
         if (link.IsCut)
         {
             Counters.Cut++;
-            Trace("cut", link, delivery.Message, 0);
+            Trace("cut", delivery);
             return;
         }
 
@@ -78,7 +84,7 @@ public sealed partial class SimulatedNetwork
         if (receiver is null)
         {
             Counters.Unreachable++;
-            Trace("unreachable", link, delivery.Message, 0);
+            Trace("unreachable", delivery);
             return;
         }
 
@@ -90,6 +96,7 @@ public sealed partial class SimulatedNetwork
         Counters.Delivered++;
         World.RecordNumbers(ArriveKind, Numbers(link), TypeNumber(message), []);
         Trace("deliver", link, message, 0);
+        Moved?.Invoke("deliver", delivery);
         receiver.Tell(message, delivery.Sender ?? ActorRefs.NoSender);
     }
 
@@ -120,7 +127,9 @@ public sealed partial class SimulatedNetwork
 
         World.RecordNumbers(SendKind, Numbers(link), TypeNumber(message), form is null ? default : form.Bytes);
         Trace("send", link, message, form?.Bytes.Length ?? 0);
-        return new NetworkDelivery(this, link, message, form, receiver, sender);
+        var delivery = new NetworkDelivery(this, link, message, form, receiver, sender);
+        Moved?.Invoke("send", delivery);
+        return delivery;
     }
 
     private bool TryRead(NetworkDelivery delivery, out object message)
@@ -227,6 +236,12 @@ public sealed partial class SimulatedNetwork
         }
 
         return number;
+    }
+
+    private void Trace(string kind, NetworkDelivery delivery)
+    {
+        Trace(kind, delivery.Link, delivery.Message, 0);
+        Moved?.Invoke(kind, delivery);
     }
 
     private void Trace(string kind, SimulatedLink link, object message, int bytes)

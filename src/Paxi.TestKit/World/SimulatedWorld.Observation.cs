@@ -28,6 +28,9 @@ public sealed partial class SimulatedWorld
     /// <summary>Says of an error that it was meant (a planted exception, say): true leaves it out of the failures.</summary>
     public Func<WorldFailure, bool>? IsExpected { get; set; }
 
+    /// <summary>Is told the kind and the endpoint of each record that has them.</summary>
+    internal Action<string, string>? Recorded { get; set; }
+
     /// <summary>Throws when an error was logged or work escaped to another thread.</summary>
     /// <exception cref="WorldFailedException">An error was logged that was not expected.</exception>
     /// <exception cref="EscapedWorkException">Work came in from another thread.</exception>
@@ -79,6 +82,7 @@ public sealed partial class SimulatedWorld
         _hash.Add(detail);
         _hash.Add(payload);
         _hash.Add(number);
+        Recorded?.Invoke(kind, endpoint);
         if (Options.Trace is { } writer)
         {
             WriteLine(writer, kind, endpoint, detail, payload.Length, number);

@@ -1,0 +1,37 @@
+using System.Text;
+using Paxi.Protocols;
+using Paxi.TestKit.Film;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Transcripts;
+
+namespace Paxi.Node.Cli;
+
+/// <summary><c>paxi simulate --transcript FILE --film FILE</c>.</summary>
+internal static class TranscriptFilm
+{
+    private const int MaxTranscriptBytes = 4 << 20;
+
+    /// <exception cref="UsageException">A file cannot be read or written, or a line is not understood.</exception>
+    public static async Task<int> RunAsync(CliContext context, string transcript, string path, CancellationToken cancellation)
+    {
+        var text = Encoding.UTF8.GetString((await Files.ReadAsync(transcript, "--transcript", MaxTranscriptBytes, cancellation)).Span);
+        FilmPage film;
+        try
+        {
+            film = await Files.LoadAsync(() => FilmPage.OfTranscript(text, ProtocolList.Find), cancellation);
+        }
+        catch (TranscriptException problem)
+        {
+            throw new UsageException($"{transcript}, {problem.Message.ReplaceLineEndings(" ")}");
+        }
+
+        await Files.WriteAsync(path, Encoding.UTF8.GetBytes(film.Html), cancellation, "--film");
+        if (film.Failure is { } failure)
+        {
+            context.Out.WriteLine($"FAILED: {failure}");
+        }
+
+        context.Out.WriteLine($"film of {transcript}: {path}");
+        return film.Failure is null ? SimulateCommand.Good : SimulateCommand.Violation;
+    }
+}

@@ -1,0 +1,117 @@
+using System.Globalization;
+using Paxi.Actors.Replicas;
+using Paxi.TestKit.Checks;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.Transcripts;
+using Paxi.TestKit.World;
+
+namespace Paxi.TestKit.Film;
+
+/// <summary>A run as a film: one page that needs no network, with replicas as lanes and messages as arrows.</summary>
+public sealed class FilmPage
+{
+    /// <summary>A film has the last steps of its run, at most so many. A message is two: it is sent, and arrives or is lost.</summary>
+    public const int MaxSteps = 500_000;
+
+    /// <summary>And no more of them than have so many characters of text together.</summary>
+    public const int MaxCharacters = 32_000_000;
+
+    private FilmPage(FilmReel reel, FilmHeading heading, string? failure)
+    {
+        Failure = failure;
+        Html = Resource("film.html")
+            .Replace("/*style*/", Resource("film.css"), StringComparison.Ordinal)
+            .Replace("/*script*/", Resource("film.js"), StringComparison.Ordinal)
+            .Replace("/*film*/", reel.Encode(heading), StringComparison.Ordinal);
+    }
+
+    /// <summary>The whole page.</summary>
+    public string Html { get; }
+
+    /// <summary>The property that the run broke, in one line; null when it broke none.</summary>
+    public string? Failure { get; }
+
+    /// <summary>Runs a seed, exactly as <see cref="SimulationRun.Run(IProtocol, RunOptions)"/> does, and films it.</summary>
+    /// <param name="protocol">Correct or not.</param>
+    /// <param name="options">The seed and the size; those of a <see cref="RunReport"/> repeat its run.</param>
+    /// <param name="note">Stands below the title, for instance the command that repeats the run.</param>
+    /// <exception cref="ArgumentException">An option or a setting is out of range; the message is one line.</exception>
+    public static FilmPage OfRun(IProtocol protocol, RunOptions options, string note = "")
+    {
+        ArgumentNullException.ThrowIfNull(protocol);
+        ArgumentNullException.ThrowIfNull(options);
+        var reel = new FilmReel();
+        var report = SimulationRun.Film(protocol, options, reel);
+        if (report.Linearizability?.Fragment.FirstOrDefault(static item => item.IsImpossible)?.Operation is { End: { } end } impossible)
+        {
+            var client = string.Create(CultureInfo.InvariantCulture, $"client {impossible.Client}:");
+            reel.Culprit = reel.Steps.FirstOrDefault(step => step.Kind == StepKind.Answer
+                && step.Ticks >= end / TimeSpan.NanosecondsPerTick && step.Text.StartsWith(client, StringComparison.Ordinal))?.Number;
+        }
+
+        var title = string.Create(CultureInfo.InvariantCulture, $"{protocol.Name}, seed {options.Seed}");
+        var failure = report.Violation?.ToString();
+        var verdict = failure ?? (report.Undecided is { } why ? $"undecided: {why}" : "passed");
+        return new FilmPage(reel, new FilmHeading(title, note, verdict, []), failure);
+    }
+
+    /// <summary>Carries out the commands of a transcript, up to the first that breaks a property. Their outputs are not compared.</summary>
+    /// <param name="text">The transcript.</param>
+    /// <param name="find">The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.</param>
+    /// <exception cref="TranscriptException">A line that is not understood, or there is no <c>start</c>.</exception>
+    public static FilmPage OfTranscript(string text, Func<string, IProtocol> find)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        var steps = TranscriptFile.Parse(text).Steps;
+        var reel = new FilmReel();
+        FilmRecorder? recorder = null;
+        string? failure = null;
+        var (algorithm, prose) = ("", "");
+        using var interpreter = new TranscriptInterpreter(find)
+        {
+            Starting = cluster => (recorder, algorithm) = (new FilmRecorder(cluster, reel), cluster.Protocol.Name),
+        };
+        foreach (var step in steps.TakeWhile(_ => failure is null))
+        {
+            prose += recorder is null ? "" : step.Prose;
+            if (recorder is not null && !step.Command.StartsWith("hide ", StringComparison.Ordinal))
+            {
+                recorder.Command(step.Command, Plain(prose));
+                prose = "";
+            }
+
+            failure = Execute(interpreter, step);
+        }
+
+        (recorder ?? throw new TranscriptException(1, "a transcript begins with 'start ALGORITHM'")).End();
+        var opening = steps[0].Prose.TrimStart().Split('\n', 2);
+        var title = Plain(opening[0]) is { Length: > 0 } heading ? $"{algorithm}: {heading}" : algorithm;
+        return new FilmPage(reel, new FilmHeading(title, Plain(opening.ElementAtOrDefault(1) ?? ""), failure ?? "", interpreter.Hidden), failure);
+    }
+
+    private static string? Execute(TranscriptInterpreter interpreter, TranscriptStep step)
+    {
+        try
+        {
+            interpreter.Execute(step.Command);
+            return null;
+        }
+        catch (Exception fault) when (fault is ViolationException or WorldFailedException)
+        {
+            return fault.Message.ReplaceLineEndings(" ");
+        }
+        catch (Exception fault) when (fault is ArgumentException or FormatException)
+        {
+            throw new TranscriptException(step.Line, fault.Message);
+        }
+    }
+
+    private static string Plain(string prose) =>
+        string.Join(' ', prose.Split('\n').Select(static line => line.TrimStart('#').Trim()).Where(static line => line.Length > 0));
+
+    private static string Resource(string name)
+    {
+        using var reader = new StreamReader(typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.TestKit.Film.{name}")!);
+        return reader.ReadToEnd();
+    }
+}

@@ -1,0 +1,138 @@
+using System.IO.Compression;
+using System.Text;
+using System.Text.Json;
+
+namespace Paxi.TestKit.Film;
+
+/// <summary>What a page says above its film.</summary>
+/// <param name="Title">Which run it is.</param>
+/// <param name="Note">How it is repeated, or what it shows.</param>
+/// <param name="Verdict">How it ended.</param>
+/// <param name="Hidden">Types of messages that are not shown at first.</param>
+internal sealed record FilmHeading(string Title, string Note, string Verdict, IEnumerable<string> Hidden);
+
+/// <summary>The last steps of a run, as many as the bounds allow: a violation is at the end.</summary>
+internal sealed class FilmReel(int mostSteps = FilmPage.MaxSteps, int mostCharacters = FilmPage.MaxCharacters)
+{
+    private readonly Queue<FilmStep> _steps = new();
+
+    /// <summary>Of what was dropped, the last word on each machine and on the links: it still holds where the film begins.</summary>
+    private readonly Dictionary<int, FilmStep> _lasting = [];
+    private long _count;
+    private long _characters;
+
+    public IReadOnlyList<string> Lanes { get; set; } = [];
+
+    /// <summary>The step that the page jumps to, where the violation was found later than it happened.</summary>
+    public long? Culprit { get; set; }
+
+    public IEnumerable<FilmStep> Steps => _steps;
+
+    public void Add(FilmStep step, long ticks)
+    {
+        (step.Ticks, step.Number) = (ticks, _count++);
+        step.Characters = step.Name.Length + step.Text.Length + step.Log.Length + (step.Subject?.Characters ?? 0);
+        _characters += step.Characters;
+        _steps.Enqueue(step);
+        while (_steps.Count > mostSteps || _characters > mostCharacters)
+        {
+            var dropped = _steps.Dequeue();
+            _characters -= dropped.Characters;
+            if (dropped.Kind is StepKind.Up or StepKind.Down or StepKind.Pause or StepKind.Cut)
+            {
+                _lasting[dropped.Lane] = dropped;
+            }
+        }
+    }
+
+    /// <summary>JSON, a column for each field of the steps, as gzip in base64: nothing that a user stored can be taken for markup.</summary>
+    public string Encode(FilmHeading heading)
+    {
+        using var packed = new MemoryStream();
+        using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
+        using (var json = new Utf8JsonWriter(gzip))
+        {
+            Write(json, heading);
+        }
+
+        return Convert.ToBase64String(packed.GetBuffer(), 0, (int)packed.Length);
+    }
+
+    private void Write(Utf8JsonWriter json, FilmHeading heading)
+    {
+        var dropped = _count - _steps.Count;
+        FilmStep[] steps =
+        [
+            .. _lasting.Values.OrderBy(static step => step.Number),
+            .. _steps.Where(step => step.Kind is not (StepKind.Arrive or StepKind.Lose) || step.Sent >= dropped),
+        ];
+        var numbers = Array.ConvertAll(steps, static step => step.Number);
+        var texts = new Table();
+        var lists = new Table();
+        json.WriteStartObject();
+        json.WriteString("title", Bytes(heading.Title));
+        json.WriteString("note", Bytes(heading.Note));
+        json.WriteString("verdict", Bytes(heading.Verdict));
+        json.WriteNumber("dropped", dropped);
+        json.WriteNumber("culprit", Culprit is { } culprit ? Math.Max(-1, Array.BinarySearch(numbers, culprit)) : -1);
+        WriteTexts(json, "hidden", heading.Hidden);
+        WriteTexts(json, "lanes", Lanes);
+        Column("kind", (step, _) => (int)step.Kind);
+        Column("lane", (step, _) => step.Lane);
+        Column("to", (step, _) => step.To);
+        Column("ticks", (step, index) => step.Ticks - (index == 0 ? 0 : steps[index - 1].Ticks));
+        Column("sent", (step, index) => step.Kind is StepKind.Arrive or StepKind.Lose ? index - Array.BinarySearch(numbers, step.Sent) : 0);
+        Column("name", (step, _) => texts.IndexOf(step.Name));
+        Column("text", (step, _) => texts.IndexOf(step.Text));
+        Column("log", (step, _) => texts.IndexOf(step.Log));
+        Column("ballot", (step, _) => texts.IndexOf(step.Ballot));
+        Column("subject", (step, _) => texts.IndexOf(step.Subject?.Text ?? ""));
+        Column("keys", (step, _) => List(step.Subject?.Keys ?? []));
+        Column("slots", (step, _) => List(step.Slot.Length > 0 ? [step.Slot] : step.Subject?.Slots ?? []));
+        WriteTexts(json, "lists", lists.Items);
+        WriteTexts(json, "texts", texts.Items);
+        json.WriteEndObject();
+
+        int List(List<string> items) => items.Count == 0 ? 0 : lists.IndexOf(string.Join(',', items.Select(texts.IndexOf)));
+
+        void Column(string name, Func<FilmStep, int, long> value)
+        {
+            json.WriteStartArray(name);
+            for (var index = 0; index < steps.Length; index++)
+            {
+                json.WriteNumberValue(value(steps[index], index));
+            }
+
+            json.WriteEndArray();
+            json.Flush();
+        }
+    }
+
+    private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    {
+        json.WriteStartArray(name);
+        foreach (var text in texts)
+        {
+            json.WriteStringValue(Bytes(text));
+        }
+
+        json.WriteEndArray();
+    }
+
+    /// <summary>A text that was cut may end in half a surrogate pair, which the encoding replaces.</summary>
+    private static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+
+    /// <summary>Numbers texts as they first come; the empty one is 0.</summary>
+    private sealed class Table
+    {
+        private readonly OrderedDictionary<string, int> _indexes = new(StringComparer.Ordinal) { [""] = 0 };
+
+        public IEnumerable<string> Items => _indexes.Keys;
+
+        public int IndexOf(string text)
+        {
+            _indexes.TryAdd(text, _indexes.Count);
+            return _indexes[text];
+        }
+    }
+}

@@ -1,0 +1,90 @@
+namespace Paxi.TestKit.Film;
+
+/// <summary>What a step is; <c>web/film/film.ts</c> has the same, in the same order.</summary>
+internal enum StepKind
+{
+    Send,
+    Arrive,
+    Lose,
+    Promise,
+    Lead,
+    Vote,
+    Decide,
+    Execute,
+    Restore,
+    Epoch,
+    Answer,
+    Up,
+    Down,
+    Pause,
+    Cut,
+    Fault,
+    Command,
+    Violation,
+}
+
+/// <summary>What a message or a batch is about.</summary>
+internal sealed class Subject
+{
+    private const int MostOfEach = 16;
+
+    public string Text { get; set; } = "";
+
+    public List<string> Keys { get; } = [];
+
+    public List<string> Slots { get; } = [];
+
+    public int Characters => Text.Length + Keys.Sum(static key => key.Length) + Slots.Sum(static slot => slot.Length);
+
+    public void AddKey(string key) => Add(Keys, key);
+
+    public void AddSlot(string slot) => Add(Slots, slot);
+
+    private static void Add(List<string> list, string item)
+    {
+        if (list.Count < MostOfEach && !list.Contains(item))
+        {
+            list.Add(item);
+        }
+    }
+}
+
+/// <summary>One thing that happened.</summary>
+/// <param name="kind">What.</param>
+/// <param name="lane">Where: the index of a replica, behind them the clients; -1 for the whole world.</param>
+internal sealed class FilmStep(StepKind kind, int lane = -1)
+{
+    public StepKind Kind { get; } = kind;
+
+    public int Lane { get; } = lane;
+
+    /// <summary>Virtual time.</summary>
+    public long Ticks { get; set; }
+
+    /// <summary>Its place among all steps of the run, from 0.</summary>
+    public long Number { get; set; }
+
+    /// <summary>What it counts against the bound of the film.</summary>
+    public int Characters { get; set; }
+
+    /// <summary>The lane that a message is for.</summary>
+    public int To { get; init; }
+
+    /// <summary>The <see cref="Number"/> of the step in which a message that arrives or is lost was sent.</summary>
+    public long Sent { get; init; }
+
+    /// <summary>The type of a message; of other steps a word or two for the picture.</summary>
+    public string Name { get; init; } = "";
+
+    public string Text { get; init; } = "";
+
+    public string Log { get; init; } = "";
+
+    public string Ballot { get; init; } = "";
+
+    /// <summary>The slot, instance or version that a replica's step is about.</summary>
+    public string Slot { get; init; } = "";
+
+    /// <summary>That of a batch may be learnt after the step: a vote is told by the batch's digest alone.</summary>
+    public Subject? Subject { get; init; }
+}
