@@ -5,8 +5,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The answer to commands whose caller lacks a right. Clients of every version read it: the commands are invalid, with the
-/// reason. It names no replica as the proposer, which tells it from the word of a state machine.
+/// The answer to commands whose caller lacks a right. It names no replica as the proposer, which tells it from a gateway's
+/// refusal. They are not invalid: a client of a502d1f would call that a failure, though another copy may have taken effect.
 /// </summary>
 internal static class Denials
 {
@@ -18,7 +18,7 @@ internal static class Denials
         foreach (var sequence in sequences)
         {
             results.VarInt(sequence);
-            results.Byte((byte)CommandStatus.Invalid);
+            results.Byte((byte)CommandStatus.Refused);
             // The largest block must have an answer that fits a frame.
             results.Bytes(results.Length < MaxBytes ? text : "a right is lacking"u8);
         }
@@ -26,5 +26,5 @@ internal static class Denials
         return new ClientReplies(session, default, 0, Ballot.Zero, 0, sequences.Count, results.WrittenMemory);
     }
 
-    public static bool IsOne(ClientReplies replies, CommandStatus status) => status == CommandStatus.Invalid && replies.Leader == default;
+    public static bool IsOne(ClientReplies replies, CommandStatus status) => status == CommandStatus.Refused && replies.Leader == default;
 }
