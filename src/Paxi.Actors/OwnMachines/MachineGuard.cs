@@ -31,7 +31,16 @@ internal sealed class MachineGuard(IPartedStateMachine? bounded, MachineWatch? w
 
     /// <summary>Before the state machine is asked anything about a command.</summary>
     /// <exception cref="OutdatedMachineException">It is newer than this replica.</exception>
-    public void Meet(ReadOnlySpan<byte> body) => watch?.Require("a command in the log", VersionStamp.VersionOf(body));
+    public void Meet(ReadOnlySpan<byte> body) => watch?.Require("a read", VersionStamp.VersionOf(body));
+
+    /// <summary>As <see cref="Meet"/>. It brings its version into use, also as a read: an older replica stops at it in its log.</summary>
+    public void MeetInLog(ReadOnlySpan<byte> body)
+    {
+        if (watch is not null && VersionStamp.VersionOf(body) is var version && version > watch.InUse)
+        {
+            watch.Use("a command in the log", version);
+        }
+    }
 
     /// <exception cref="InvalidCommandException">There is no room for it.</exception>
     public void BeforeWrite(ReadOnlySpan<byte> body)

@@ -21,7 +21,7 @@ internal sealed class MachineWatch(IStateMachine judge, TimeSpan compareInterval
 
     public int Version { get; } = Math.Max(1, (judge as IVersionedStateMachine)?.Version ?? 1);
 
-    /// <summary>The highest version of which a write is known to have been executed anywhere. All voters had it then.</summary>
+    /// <summary>The highest version of which a command is known to have been in the log anywhere. All voters had it then.</summary>
     public int InUse { get; private set; } = 1;
 
     public TimeSpan CompareInterval => compareInterval;

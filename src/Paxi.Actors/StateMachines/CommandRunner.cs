@@ -18,11 +18,11 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
     /// <summary>Of the last <see cref="Write"/>: the result, or the reason.</summary>
     public ReadOnlySpan<byte> Result => _result.WrittenSpan;
 
-    /// <param name="body">Not empty.</param>
+    /// <param name="body">Of a command in the log; not empty.</param>
     /// <exception cref="OutdatedMachineException">The command is newer than this replica.</exception>
     public bool IsRead(ReadOnlySpan<byte> body)
     {
-        guard?.Meet(body);
+        guard?.MeetInLog(body);
         return machine.IsReadOnly(body);
     }
 
@@ -83,7 +83,8 @@ internal sealed class CommandRunner(IStateMachine machine, int maxOutstanding, M
             while (reader.NextCommand())
             {
                 var body = reader.Body.Span;
-                if (!body.IsEmpty && IsRead(body))
+                guard?.Meet(body);
+                if (!body.IsEmpty && machine.IsReadOnly(body))
                 {
                     Read(reader.Sequence, body, results);
                 }

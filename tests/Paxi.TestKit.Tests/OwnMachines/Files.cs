@@ -100,12 +100,12 @@ internal class PartedFiles(int padding = 0, long most = 1 << 30) : Files(padding
     }
 }
 
-/// <summary>Version 2 of <see cref="Files"/>, which has no versions: it knows <c>touch NAME</c>.</summary>
+/// <summary>Version 2 of <see cref="Files"/>, which has no versions: it brings <c>touch NAME</c>, and the read <c>size new</c>.</summary>
 internal sealed class NewFiles(long most = 1 << 30) : PartedFiles(most: most), IVersionedStateMachine
 {
     public int Version => 2;
 
-    public int VersionOf(ReadOnlySpan<byte> command) => command.StartsWith("touch "u8) ? 2 : 1;
+    public int VersionOf(ReadOnlySpan<byte> command) => command.StartsWith("touch "u8) || command.SequenceEqual("size new"u8) ? 2 : 1;
 
     public override void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
         base.Execute(Words(command) is ["touch", var name] ? Encoding.UTF8.GetBytes($"put {name} 1") : command, result);

@@ -133,6 +133,21 @@ public sealed class VersionTests
         bank.Cluster.ThrowIfFailed();
     }
 
+    /// <summary>An earlier version cannot tell such a read in its log from a write.</summary>
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("epaxos")]
+    public void After_a_new_read_a_replica_goes_back_unless_the_version_is_said_to_be_in_use(string algorithm)
+    {
+        using var files = new MachineCluster(algorithm, () => new NewFiles());
+        Assert.Equal("0", MachineCluster.Show(files.Client("1.1").Execute(new Invoke("size new"u8.ToArray(), IsReadOnly: true))));
+        files.Wait(1);
+        var inUse = files.Of("3.1", "version_in_use");
+        files.Restart("3.1", () => new PartedFiles());
+        files.Wait(3);
+        Assert.Equal(inUse == "1" ? ReplicaState.Running : ReplicaState.Failed, files.Status("3.1").State);
+    }
+
     [Theory]
     [InlineData("paxos", "", "a command in the log")]
     [InlineData("paxos", "snapshot { every-slots = 2, retain-slots = 1 }", "a snapshot")]
