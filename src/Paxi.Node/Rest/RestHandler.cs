@@ -60,6 +60,11 @@ internal sealed class RestHandler(
         var target = context.Features.Get<IHttpRequestFeature>()!.RawTarget;
         if (!RestPath.TryParse(target, out var path))
         {
+            if (rights is not null)
+            {
+                AccessGuard.Dismiss(context);
+            }
+
             return Answers.TextAsync(context, StatusCodes.Status400BadRequest, "the path must be / and a key in percent-encoded UTF-8");
         }
 

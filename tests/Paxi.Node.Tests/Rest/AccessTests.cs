@@ -145,6 +145,17 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     }
 
     [Fact]
+    public async Task A_path_that_is_none_ends_a_strangers_connection_too()
+    {
+        var answer = await server.ExchangeAsync(
+            "GET /%FF HTTP/1.1\r\nHost: here\r\n\r\nGET /health HTTP/1.1\r\nHost: here\r\n\r\n", _port);
+
+        Assert.Equal(400, answer.Code);
+        Assert.DoesNotContain("HTTP/1.1 200", answer.Body, StringComparison.Ordinal);
+        Assert.Equal("close", answer.Headers["Connection"]);
+    }
+
+    [Fact]
     public async Task A_malformed_body_is_told_so()
     {
         var answer = await server.ExchangeAsync("PUT /k HTTP/1.1\r\nHost: here\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n");
