@@ -159,7 +159,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
         // Whom it joined through may be gone by now.
         var known = _roster.Now.Replicas.Select(static replica => replica.Remote).Where(remote => !remote.Equals(_self.Remote));
-        var arrival = _arrival is null ? null : _arrival with { Seeds = [.. _arrival.Seeds.Union(known)] };
+        var arrival = _arrival is null ? null : _arrival with
+        {
+            Seeds = [.. _arrival.Seeds.Union(known)],
+            // It is written to disk, and what it was told at first lacks those that have come since.
+            Told = _arrival.Told is not null && _roster.Now is { Epoch: not null } now ? now : _arrival.Told,
+        };
         var store = _store.IsVolatile ? _store : NodeStores.Open(_deployment, [_self])[0];
         return new ReplicaNode(_deployment, _self, store, arrival, output) { _hadVote = _hadVote };
     }
