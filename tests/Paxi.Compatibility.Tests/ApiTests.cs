@@ -16,8 +16,8 @@ public sealed class ApiTests
     {
         var assembly = Assembly.Load(name);
         Assert.Equal(new Version(0, 1, 0, 0), assembly.GetName().Version);
-        var released = Released.Group(Released.Read($"{name}.api.txt", () => Released.Write(ApiSurface.Of(assembly))));
-        Assert.NotEmpty(released);
-        Released.AssertKept($"{name}.api.txt", ApiComparison.Compare(released, assembly));
+        Released.AssertKept(
+            $"{name}.api.txt", () => Released.Write(ApiSurface.Of(assembly)),
+            released => ApiComparison.Compare(Released.Group(released), assembly));
     }
 }

@@ -65,9 +65,7 @@ public sealed class CommandLineTests
     private static void Check(string program, RootCommand root)
     {
         var present = Describe(program, root);
-        var released = Released.Read($"{program}.cli.txt", () => present);
-        Assert.NotEmpty(released);
-        Released.AssertKept($"{program}.cli.txt", Compare(released, present));
+        Released.AssertKept($"{program}.cli.txt", () => present, released => Compare(released, present));
     }
 
     private static IEnumerable<string> Compare(

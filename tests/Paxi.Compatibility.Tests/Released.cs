@@ -4,25 +4,36 @@ using Xunit;
 namespace Paxi.Compatibility.Tests;
 
 /// <summary>
-/// The files of a released version. They are written from the sources of that version, with PAXI_WRITE_RELEASED=1 in
+/// The files of the released versions. They are written from the sources of their version, with PAXI_WRITE_RELEASED=1 in
 /// the environment, and from then on only read: a line goes when the project breaks that promise on purpose.
 /// </summary>
 internal static class Released
 {
-    public const string Version = "a502d1f";
-
     private const string Indent = "  ";
 
-    /// <summary>The lines of a file; it is written from the present ones before where that is asked for.</summary>
-    public static string[] Read(string name, Func<IEnumerable<string>> present)
+    /// <summary>The names of their folders, the oldest first.</summary>
+    private static readonly string[] s_versions = ["a502d1f", "0.2.0"];
+
+    /// <summary>
+    /// Fails with a line for each promise in that file, of whichever version, that is broken. The file of the newest version
+    /// is written before, where that is asked for.
+    /// </summary>
+    /// <param name="broken">Given the lines of a version's file.</param>
+    public static void AssertKept(string name, Func<IEnumerable<string>> present, Func<string[], IEnumerable<string>> broken)
     {
-        var file = Path.Combine(Folder(), Version, name);
         if (Environment.GetEnvironmentVariable("PAXI_WRITE_RELEASED") == "1")
         {
-            File.WriteAllText(file, string.Concat(present().Select(static line => line + "\n")));
+            var folder = Directory.CreateDirectory(Path.Combine(Folder(), s_versions[^1])).FullName;
+            File.WriteAllText(Path.Combine(folder, name), string.Concat(present().Select(static line => line + "\n")));
         }
 
-        return File.ReadAllLines(file);
+        foreach (var version in s_versions)
+        {
+            var released = File.ReadAllLines(Path.Combine(Folder(), version, name));
+            Assert.NotEmpty(released);
+            var lines = broken(released).ToList();
+            Assert.True(lines.Count == 0, $"{lines.Count} promises of {version} in {name} are broken:\n{string.Join('\n', lines)}");
+        }
     }
 
     public static IEnumerable<string> Write(IReadOnlyDictionary<string, SortedSet<string>> groups) =>
@@ -45,14 +56,6 @@ internal static class Released
         }
 
         return groups;
-    }
-
-    /// <summary>Fails with a line for each problem.</summary>
-    public static void AssertKept(string name, IEnumerable<string> problems)
-    {
-        var lines = problems.ToList();
-        Assert.True(lines.Count == 0,
-            $"{lines.Count} promises of {Version} in {name} are broken:\n{string.Join('\n', lines)}");
     }
 
     private static string Folder([CallerFilePath] string here = "") =>

@@ -53,9 +53,7 @@ public sealed class RestTests
                 present.AddRange(await DescribeAsync(http, request));
             }
 
-            var released = Released.Read("rest.txt", () => present);
-            Assert.NotEmpty(released);
-            Released.AssertKept("rest.txt", released.Except(present).Select(static line => $"{line}: is gone"));
+            Released.AssertKept("rest.txt", () => present, released => released.Except(present).Select(static line => $"{line}: is gone"));
         }
         finally
         {

@@ -18,9 +18,7 @@ public sealed class SettingsTests
         using var reader = new StreamReader(stream);
         var present = Flatten("paxi", ConfigurationFactory.ParseString(reader.ReadToEnd()).GetValue("paxi"))
             .Order(StringComparer.Ordinal).ToList();
-        var released = Released.Read("settings.txt", () => present);
-        Assert.NotEmpty(released);
-        Released.AssertKept("settings.txt", released.Except(present).Select(line =>
+        Released.AssertKept("settings.txt", () => present, released => released.Except(present).Select(line =>
         {
             var key = line[..(line.IndexOf('=', StringComparison.Ordinal) + 1)];
             return present.Find(one => one.StartsWith(key, StringComparison.Ordinal)) is { } now
