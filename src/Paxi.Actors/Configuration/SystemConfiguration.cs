@@ -165,14 +165,13 @@ public static class SystemConfiguration
         """);
 
     /// <summary>
-    /// The cluster tells who is where; it decides nothing. Being downed ends no process, and Akka's quarantine of a removed node lapses at once, or a partition would
+    /// The cluster tells who is where; it decides nothing. Being downed ends no process, and cuts no connection, or a partition would
     /// cost replicas whose quorums are intact; <see cref="Membership.EntryActor"/> alone downs, so that who returns gets in. No number of members is waited for: that setting holds for
     /// ever, not only at the start. Suspicion between replicas is the protocol's business, so the cluster's own heartbeats can be slow.
     /// </summary>
     private const string Cluster = """
         akka {
           actor.provider = cluster
-          remote.prune-quarantine-marker-after = 1s
           cluster {
             downing-provider-class = "Akka.Cluster.NoDowning, Akka.Cluster"
             run-coordinated-shutdown-when-down = off

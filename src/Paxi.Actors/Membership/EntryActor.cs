@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
 using Akka.Event;
+using Akka.Remote;
 using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
@@ -40,6 +41,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     private readonly Dictionary<Address, int> _silences = [];
     private ImmutableArray<Address> _asked = [];
     private string _waiting = "";
+    private bool _wasMember;
 
     /// <param name="seeds">Of the configuration, if this node is to found the cluster where there is none; else empty.</param>
     public EntryActor(ImmutableArray<Address> seeds)
@@ -74,6 +76,12 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         }
 
         var state = _cluster.State;
+        if (!_wasMember)
+        {
+            KeepFromQuarantine();
+            _wasMember = !state.Members.IsEmpty;
+        }
+
         var asked = state.Members.IsEmpty ? _seeds.Skip(1) : InTheWay(state).Select(static member => member.Address);
         var addresses = asked.ToList();
         foreach (var known in _refusals.Keys.Except(addresses).ToList())
@@ -90,6 +98,18 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
         foreach (var address in addresses)
         {
             PortProbe.Ask(address, Self);
+        }
+    }
+
+    /// <summary>
+    /// Akka's watcher of remote actors quarantines whoever was downed, and a replica that is alive would never be heard again.
+    /// A node watches no remote actor, so it need not hear of members. It subscribes as the system starts, at no known moment.
+    /// </summary>
+    private void KeepFromQuarantine()
+    {
+        if (((ExtendedActorSystem)Context.System).Provider is IRemoteActorRefProvider remote)
+        {
+            _cluster.Unsubscribe(remote.RemoteWatcher);
         }
     }
 

@@ -1,0 +1,30 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Paxi.Node.Hosting;
+using Xunit;
+
+namespace Paxi.Node.Tests.Hosting;
+
+public sealed class DownedNodeTests
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    /// <summary>Its replica still votes; in quarantine it would be lost to the others until somebody restarts it.</summary>
+    [Fact]
+    public async Task A_node_that_was_downed_alive_is_still_heard_and_learns_that_it_is_outside()
+    {
+        await using var cluster = new TestCluster(3);
+        await cluster.StartAsync(1, 2, 3);
+        var first = Cluster.Get(cluster[1].System);
+        await cluster.UntilAsync("all are up", () => Task.FromResult(first.State.Members.Count(IsUp) == 3));
+        var third = Cluster.Get(cluster[3].System).SelfAddress;
+        first.Down(third);
+        await cluster.UntilAsync("it is removed", () => Task.FromResult(first.State.Members.Count == 2));
+
+        await cluster[3].Outside.WaitAsync(Patience);
+        var roster = cluster[1].System.ActorSelection($"{third}/user/{RosterActor.Name}");
+        Assert.NotEmpty(await roster.Ask<string>(RosterActor.Question, Patience));
+
+        static bool IsUp(Member member) => member.Status == MemberStatus.Up;
+    }
+}
