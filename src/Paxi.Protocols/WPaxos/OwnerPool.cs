@@ -105,6 +105,12 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
         if (ballot.Owner == router.Self)
         {
+            // From before a crash: others have promised it, and the own promise was not durable yet.
+            if (Table.Find(key) is { } owner && ballot > owner.Solicited && ballot > Table[key].Ballot)
+            {
+                Tell(key, new BallotSeen(key, ballot));
+            }
+
             return;
         }
 

@@ -59,6 +59,12 @@ internal sealed partial class RouterActor
         {
             _owners.Table[won.Object] = OwnerRow.Owned(won.Ballot, won.Decided);
         }
+        else
+        {
+            // The row may be older than the actor, with a ballot that no acceptor told it of: one tried here without quorums, or a
+            // rival's. An actor that owns what its row does not would wait for ever for rounds that are not sent again.
+            _owners.Tell(won.Object, new BallotSeen(won.Object, _owners.Table[won.Object].Ballot));
+        }
 
         if (_context.Observer.Watches)
         {

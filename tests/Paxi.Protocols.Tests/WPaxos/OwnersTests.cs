@@ -30,6 +30,35 @@ public sealed class OwnersTests() : OwnersSpec("retransmit-interval = 50ms, hear
         Assert.Equal("x=1", Text(Sent<Accepts>()[0].Message.Proposals.Single().Batch));
     }
 
+    /// <summary>The own acceptor has not promised what the row has: the actor that heard of it is passivated, and the next begins below.</summary>
+    [Theory]
+    [InlineData("1.1")]
+    [InlineData("2.1")]
+    public void A_ballot_that_is_won_below_that_of_the_row_is_given_up_for_a_higher_one(string owner)
+    {
+        Propose("x=1", hops: GatewayActor.MaxHops);
+        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(1, "1.1"), Ballot(7, owner)));
+        Advance(5000);
+        Forget();
+
+        Propose("x=2", hops: GatewayActor.MaxHops, sequence: 2);
+        Assert.Equal(Ballot(1, "1.1"), Sent<Prepare>()[0].Message.Ballot);
+        PromisedByAll("x", Ballot(1, "1.1"));
+        Advance(40);
+        Assert.Equal(Ballot(9, "1.1"), Sent<Prepare>()[0].Message.Ballot);
+    }
+
+    /// <summary>Others promised it before a crash that came sooner than the own promise was durable.</summary>
+    [Fact]
+    public void An_own_ballot_of_an_earlier_start_is_outbid()
+    {
+        Propose("x=1");
+        Forget();
+        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(1, "1.1"), Ballot(7, "1.1")));
+        Advance(40);
+        Assert.Equal(Ballot(8, "1.1"), Sent<Prepare>()[0].Message.Ballot);
+    }
+
     /// <summary>The grid's Q1 with fz = 0: a majority of every zone.</summary>
     [Fact]
     public void A_zone_without_a_majority_is_no_phase_1_quorum()

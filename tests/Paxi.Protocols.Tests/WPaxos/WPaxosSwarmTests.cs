@@ -74,6 +74,11 @@ public sealed class WPaxosSwarmTests
     public void Rivals_for_one_key_get_things_done() =>
         Run("wpaxos", new RunOptions { Seed = 151, Zones = 3, Nodes = 3, Operations = 1000, Clients = 16 });
 
+    /// <summary>Ballots tried without quorums stay in the row; the next owner actor wins with a lower one, and its disk is slow.</summary>
+    [Fact]
+    public void An_owner_that_wins_below_the_ballot_of_its_row_tries_again() =>
+        Run("wpaxos", new RunOptions { Seed = 1030, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 0" });
+
     /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
     private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)
         .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.DrawPlan(ProtocolList.Find(algorithm), run)));
