@@ -60,15 +60,21 @@ public sealed class TlsTests : IDisposable
             .AddHocon(isOwn ? own.WithFallback(CounterHosts.Remoting(port)) : CounterHosts.Remoting(port), HoconAddMode.Prepend)
             .WithPaxi(new PaxiOptions
             {
-                Self = self, Addresses = [KeyValuePair.Create(self, address)], Protocol = ProtocolList.Find("paxos"),
-                Settings = ConfigurationFactory.ParseString("journal = memory"), Tls = isOwn ? null : files,
+                Self = self,
+                Addresses = [KeyValuePair.Create(self, address)],
+                Protocol = ProtocolList.Find("paxos"),
+                Settings = ConfigurationFactory.ParseString("journal = memory"),
+                Tls = isOwn ? null : files,
             }))).Build();
         await host.StartAsync();
         var mine = _authority.Issue("web");
         var section = new ConfigurationBuilder().AddInMemoryCollection(new Dictionary<string, string?>
         {
-            ["Replicas:1.1"] = address.ToString(), ["Timeout"] = "00:01:00",
-            ["Tls:Certificate"] = mine.Certificate, ["Tls:Key"] = mine.Key, ["Tls:Authority"] = mine.Authority,
+            ["Replicas:1.1"] = address.ToString(),
+            ["Timeout"] = "00:01:00",
+            ["Tls:Certificate"] = mine.Certificate,
+            ["Tls:Key"] = mine.Key,
+            ["Tls:Authority"] = mine.Authority,
         }).Build();
         await using (var services = new ServiceCollection().AddLogging().AddPaxiClient(section).BuildServiceProvider())
         {
