@@ -16,6 +16,7 @@ internal sealed class Neighbours
     private readonly QuorumSystem _quorums;
     private readonly ushort[] _zones;
     private readonly double[] _roundTrips;
+    private readonly long[] _estimates;
     private readonly VoteSet _leaving;
     private readonly TimeSpan _longest;
     private VoteSet _suspected;
@@ -31,6 +32,7 @@ internal sealed class Neighbours
         var home = Math.Max(0, Array.IndexOf(zones, self.Zone));
         _zones = [.. zones[home..], .. zones[..home]];
         _roundTrips = new double[_zones.Length];
+        _estimates = new long[_zones.Length];
         Array.Fill(_roundTrips, double.MaxValue);
         All = VoteSet.All(quorums.Members.Length);
         foreach (var member in leaving)
@@ -100,6 +102,33 @@ internal sealed class Neighbours
         }
 
         LongestRoundTrip = TimeSpan.FromTicks((long)_roundTrips.Where(static ticks => ticks < double.MaxValue).Max());
+    }
+
+    /// <summary>
+    /// An answer to what was sent more than once took at most that long. It counts while nothing is known of the zone: one that is
+    /// farther than the interval of retransmission gives no other.
+    /// </summary>
+    public void Estimate(ReplicaId peer, TimeSpan atMost)
+    {
+        if (peer != _self && Array.IndexOf(_zones, peer.Zone) is var zone && _roundTrips[zone] == double.MaxValue)
+        {
+            _estimates[zone] = Math.Min(atMost.Ticks, _longest.Ticks);
+        }
+    }
+
+    /// <summary>As <see cref="LongestRoundTrip"/>, with the estimates. Not for pauses: those are many round trips long.</summary>
+    public TimeSpan EstimatedRoundTrip
+    {
+        get
+        {
+            var ticks = LongestRoundTrip.Ticks;
+            for (var zone = 0; zone < _zones.Length; zone++)
+            {
+                ticks = _roundTrips[zone] == double.MaxValue ? Math.Max(ticks, _estimates[zone]) : ticks;
+            }
+
+            return TimeSpan.FromTicks(ticks);
+        }
     }
 
     /// <summary>To the farthest zone that has answered; zero before one has.</summary>

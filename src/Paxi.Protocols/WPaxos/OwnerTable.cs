@@ -49,6 +49,9 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
     /// <summary>The last ballot that acceptors were asked to promise.</summary>
     public Ballot Solicited { get; set; }
 
+    /// <summary>When they were first asked for it.</summary>
+    public TimeSpan SolicitedAt { get; set; }
+
     /// <summary>When the first message of phase 1 was sent; null when it was sent again, or answered by all: then answers do not tell a round trip.</summary>
     public TimeSpan? PreparedAt { get; set; }
 

@@ -18,6 +18,7 @@ internal sealed partial class RouterActor
         var ballot = solicit.Prepare.Ballot;
         if (_owners.FindSender(solicit.Prepare.Object) is { } owner && (_neighbours.HasQuorums || owner.Solicited == ballot))
         {
+            owner.SolicitedAt = owner.Solicited == ballot ? owner.SolicitedAt : _router.Now;
             (owner.Solicited, owner.PreparedAt) = (ballot, solicit.IsFirst ? _router.Now : null);
             _router.Send(solicit.Members, solicit.Prepare);
         }
@@ -33,6 +34,10 @@ internal sealed partial class RouterActor
         if (owner.PreparedAt is { } sent)
         {
             _neighbours.Measure(promise.From, _router.Now - sent);
+        }
+        else if (owner.IsPreparing && promise.Ballot == owner.Solicited)
+        {
+            _neighbours.Estimate(promise.From, _router.Now - owner.SolicitedAt);
         }
 
         owner.Actor.Tell(promise, Self);

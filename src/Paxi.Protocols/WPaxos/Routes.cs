@@ -13,6 +13,9 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     /// <summary>From the first message that shows a new owner to its first answer: phase 1, phase 2 of what it found, and a round for what it was asked.</summary>
     private const int FirstRoundTrips = 4;
 
+    /// <summary>In election timeouts: by then a ballot has reached everybody who has not missed it.</summary>
+    private const int StaleAfter = 4;
+
     private readonly List<Passing> _passing = [];
 
     /// <summary>Finds who serves the request.</summary>
@@ -58,6 +61,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         else if (active is not { IsPreparing: true } && mayPass && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || IsNew(row)))
         {
             PassOn(row.Ballot.Owner, request);
+            CorrectRoute(key, row.Ballot.Owner, request);
         }
         else if (!mayPass && MayServe(row.Ballot, isPreferred: false))
         {
@@ -72,9 +76,23 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         }
     }
 
+    /// <summary>
+    /// A replica that sends here what has long been another's has missed that ballot, and is told. Else it would take the detour for
+    /// ever, also when the owner hears it and not this one.
+    /// </summary>
+    /// <param name="to">Whom the request is passed on to.</param>
+    public void CorrectRoute(ObjectKey key, ReplicaId to, OwnedRequest request)
+    {
+        if (request.Hops > 0 && owners.Table[key] is var row && row.Ballot.Owner == to && request.Asked != to && request.Asked != router.Self
+            && router.Now - row.SeenAt > StaleAfter * router.Options.ElectionTimeout && router.Quorums.IndexOf(request.Asked) >= 0)
+        {
+            router.Replica.Links.Send(request.Asked, new Reject(router.Self, key, row.Ballot, row.Ballot));
+        }
+    }
+
     /// <summary>Whether the owner has had no time yet to get something decided: who takes the object from it then gets as little done.</summary>
     /// <param name="objects">How many others it has to take first, one after the other.</param>
-    public bool IsNew(OwnerRow row, int objects = 0) => router.Now - row.SeenAt < (FirstRoundTrips + objects) * router.Neighbours.LongestRoundTrip;
+    public bool IsNew(OwnerRow row, int objects = 0) => router.Now - row.SeenAt < (FirstRoundTrips + objects) * router.Neighbours.EstimatedRoundTrip;
 
     /// <summary>
     /// Whether a request is better off with the replica that the ballot is of. That one may live although it is suspected, and while phase 1 has no quorum only an owner that

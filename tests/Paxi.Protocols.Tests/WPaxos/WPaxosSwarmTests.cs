@@ -79,6 +79,16 @@ public sealed class WPaxosSwarmTests
     public void An_owner_that_wins_below_the_ballot_of_its_row_tries_again() =>
         Run("wpaxos", new RunOptions { Seed = 1030, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 0" });
 
+    /// <summary>Every answer comes after its question was sent again; copies of a transaction must leave each other time all the same.</summary>
+    [Fact]
+    public void Round_trips_longer_than_the_interval_of_retransmission_are_known() =>
+        Run("m2paxos", new RunOptions { Seed = 1595, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16 });
+
+    /// <summary>3.1 has missed a steal and passes requests to the former owner, whom the new one does not hear.</summary>
+    [Fact]
+    public void A_replica_that_has_missed_a_steal_learns_the_way_to_the_owner() =>
+        Run("m2paxos", new RunOptions { Seed = 1605, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16 });
+
     /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
     private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)
         .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.DrawPlan(ProtocolList.Find(algorithm), run)));

@@ -91,6 +91,7 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
         if (owner != router.Self && request.Hops < GatewayActor.MaxHops && (!router.Neighbours.IsGone(owner) || !router.Neighbours.CanPrepare))
         {
             routes.PassOn(owner, request);
+            routes.CorrectRoute(objects[0], owner, request);
         }
         else if (_transactions.Count >= MaxTransactions || !MayGather(objects))
         {
