@@ -23,6 +23,7 @@ export class Player {
     private left = 0;
     private place = 0;
     private gap = 0;
+    private width = 0;
     /** While it plays: the time of the last frame, or 0 before the first. */
     private playedAt: number | undefined;
     private isFrameDue = false;
@@ -55,6 +56,8 @@ export class Player {
         drawOverview(map, this.scene, map.width, map.height);
         const legend = new CanvasPen(byId("legend"));
         drawLegend(legend, this.film, this.scene.steps, 1, 13, legend.width);
+        if (this.canvas.clientWidth < this.width && this.place > this.left + 0.8 * this.span) this.left = this.place - 0.5 * this.span;
+        this.width = this.canvas.clientWidth;
         this.pan(0);
     }
 

@@ -2,11 +2,12 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import "uplot/dist/uPlot.min.css";
 import { colour } from "../shared/colours";
-import { clock } from "./text";
+import { clock, count } from "./text";
 import { historySeconds, type Sample } from "./watch";
 
 const height = 150;
 const minSeconds = 30;
+const wholeSteps = Array.from({ length: 10 }, (_, power) => [1, 2, 5].map(step => step * 10 ** power)).flat();
 
 export interface Line {
     name: string;
@@ -24,7 +25,7 @@ interface Props {
 function options(lines: Line[], format: Props["format"], width: number, pointed: (index: number | null) => void): uPlot.Options {
     const axis = { stroke: () => colour("soft"), font: `11px ${colour("sans")}`, ticks: { show: false }, gap: 4 };
     return {
-        width, height, legend: { show: false }, padding: [8, 8, 0, 0],
+        width, height, legend: { show: false }, padding: [8, 28, 0, 0],
         cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
         hooks: { setCursor: [plot => pointed(plot.cursor.idx ?? null)] },
         scales: {
@@ -33,7 +34,10 @@ function options(lines: Line[], format: Props["format"], width: number, pointed:
         },
         axes: [
             { ...axis, size: 22, space: 80, incrs: [10, 15, 30, 60, 120], grid: { show: false }, values: (_, times) => times.map(time => clock(time * 1000)) },
-            { ...axis, size: 56, space: 30, grid: { stroke: () => colour("line"), width: 1 }, values: (_, values) => values.map(value => format(value)) },
+            {
+                ...axis, ...format === count && { incrs: wholeSteps }, size: 56, space: 30,
+                grid: { stroke: () => colour("line"), width: 1 }, values: (_, values) => values.map(value => format(value)),
+            },
         ],
         series: [{}, ...lines.map(line => ({
             stroke: () => colour(line.colour), fill: lines.length > 2 ? undefined : () => `${colour(line.colour)}14`, width: 2, points: { show: false },

@@ -56,10 +56,11 @@ function Faults({ actions, subject, refused }: { actions: Actions; subject: stri
     }
 
     return <div class="faults" role="group" aria-label={`Faults of ${subject}`}>
-        {Object.keys(actions).map(name => <button key={name} class={name === "Heal" ? "good" : "fault"} onClick={() => act(name)}>{name}</button>)}
+        {Object.keys(actions).filter(name => name !== "Heal").map(name => <button key={name} class="fault" onClick={() => act(name)}>{name}</button>)}
         <label>for <select value={seconds} onChange={event => setSeconds(Number(event.currentTarget.value))}>
             {[5, 15, 60, 300].map(time => <option key={time} value={time}>{time} s</option>)}
         </select></label>
+        <button class="good" onClick={() => act("Heal")}>Heal</button>
         <span role="status" class={result.isWrong ? "wrong" : "soft"}>{result.subject === subject && result.text}</span>
     </div>;
 }

@@ -17,6 +17,12 @@ const tallyMs = 10_000;
 /** Objects by replica. */
 type Tally = Map<string, number>;
 
+/** An event that more may be added to. */
+interface Growing {
+    event: Event;
+    grewAt: number;
+}
+
 const total = (tally: Tally) => sum([...tally.values()]) ?? 0;
 
 function add(tally: Tally, replicas: Replica[], of: "took" | "lost" | "fetched"): void {
@@ -34,8 +40,9 @@ export class Events {
     private now = 0;
     /** Those that were away or behind, with the last slot that they had then. */
     private readonly returning = new Map<string, number>();
-    private moves?: { event: Event; took: Tally; lost: Tally };
-    private fetches?: { event: Event; fetched: Tally };
+    private before = 0;
+    private moves?: Growing & { took: Tally; lost: Tally };
+    private fetches?: Growing & { fetched: Tally };
 
     note(at: number, tone: Event["tone"], text: string): Event {
         const event = { number: ++this.numbered, at, tone, text };
@@ -44,7 +51,7 @@ export class Events {
     }
 
     compare(at: number, before: View, view: View): void {
-        this.now = at;
+        [this.before, this.now] = [this.now, at];
         this.compareLinks(before, view);
         for (const replica of view.replicas) {
             const earlier = before.replicas.find(({ id }) => id === replica.id);
@@ -131,13 +138,20 @@ export class Events {
         }
     }
 
+    /** While it is the newest. Moves and catch-ups that go on side by side do not end each other. */
+    private isOpen(growing?: Growing): boolean {
+        if (!growing || this.now - growing.event.at >= tallyMs) return false;
+        const later = this.list.filter(event => event.number > growing.event.number);
+        return later.length === 0 || (growing.grewAt >= this.before && later.every(event => event.tone === "move"));
+    }
+
     private tallyObjects({ replicas }: View): void {
-        const isOpen = (event?: Event) => event && this.now - event.at < tallyMs;
-        if (replicas.some(replica => replica.took > 0) && !isOpen(this.moves?.event)) {
-            this.moves = { event: this.tell("move", ""), took: new Map(), lost: new Map() };
+        if (replicas.some(replica => replica.took > 0)) {
+            if (!this.isOpen(this.moves)) this.moves = { event: this.tell("move", ""), grewAt: 0, took: new Map(), lost: new Map() };
+            this.moves!.grewAt = this.now;
         }
 
-        if (this.moves && isOpen(this.moves.event)) {
+        if (this.moves && this.isOpen(this.moves)) {
             const { event, took, lost } = this.moves;
             add(took, replicas, "took");
             add(lost, replicas, "lost");
@@ -148,7 +162,8 @@ export class Events {
         }
 
         if (replicas.some(replica => replica.fetched > 0)) {
-            if (!isOpen(this.fetches?.event)) this.fetches = { event: this.tell("move", ""), fetched: new Map() };
+            if (!this.isOpen(this.fetches)) this.fetches = { event: this.tell("move", ""), grewAt: 0, fetched: new Map() };
+            this.fetches!.grewAt = this.now;
             const { event, fetched } = this.fetches!;
             add(fetched, replicas, "fetched");
             event.text = `${ranked(fetched)} caught up on ${plural(total(fetched), "object")}`;

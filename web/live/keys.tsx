@@ -73,7 +73,7 @@ export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error
             <button value="set">Set</button>
         </form>
         <ul aria-live="polite">{rows.map(row => <li key={row.key}>
-            <button class="plain" onClick={() => setKey(row.key)}><bdi>{row.key}</bdi></button>
+            <button class="plain" onClick={() => setKey(row.key)}><bdi>{row.key === row.key.trim() ? row.key : `"${row.key}"`}</bdi></button>
             {row.value && <pre tabIndex={0}>{row.value}</pre>}
             <small class={row.value === undefined ? "wrong" : "soft"}>{row.note}</small>
         </li>)}</ul>

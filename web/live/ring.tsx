@@ -1,5 +1,5 @@
 // The deployment as a ring: no link passes through a third replica. Lengths are hundredths of the picture's width.
-import { duration, plural, short, zoneColour } from "./text";
+import { duration, none, plural, short, zoneColour } from "./text";
 import type { Link, Replica, View } from "./view";
 
 const radius = 35;
@@ -38,7 +38,7 @@ export function toneOf({ state, isBehind, role }: Replica): string {
 }
 
 export function roundTripOf(link: Link): string {
-    return link.isCut ? "cut" : link.roundTripMs === null ? "no echo" : duration(link.roundTripMs);
+    return link.isCut ? "cut" : !link.isUp ? none : link.roundTripMs === null ? "no echo" : duration(link.roundTripMs);
 }
 
 function Zone({ zone, from, to, size }: { zone: number; from: number; to: number; size: number }) {

@@ -83,7 +83,8 @@ internal static class TransportCheck
         if (tls is { HasCertificate: false } or { HasAuthority: false })
         {
             throw new ConfigurationException($"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
-                + $"on Akka.Remote both sides show a certificate, and check the other's against the authority ({source})");
+                + "on Akka.Remote both sides show a certificate, and check the other's against the authority"
+                + $"; on a command line name {(tls.HasCertificate ? "--authority" : "--certificate and --key")} ({source})");
         }
     }
 

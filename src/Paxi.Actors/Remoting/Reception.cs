@@ -91,7 +91,8 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
             if (caller is null or { Rights: Rights.None })
             {
                 isKnown = true;
-                await TurnAwayAsync(stream, new ClientFilter(system, _access, caller, peer), own, handshake.Origin, end.Token).ConfigureAwait(false);
+                var filter = new ClientFilter(system, _access, caller, peer, certificate);
+                await TurnAwayAsync(stream, filter, own, handshake.Origin, end.Token).ConfigureAwait(false);
                 return null;
             }
 

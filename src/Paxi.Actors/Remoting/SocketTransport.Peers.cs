@@ -68,7 +68,7 @@ public sealed partial class SocketTransport
 
         Keep(connection);
         return !_trust.IsCaller(entrant.Caller, entrant.Handshake) ? connection : new ClientConnection(
-            connection, new ClientFilter(System, _access, entrant.Caller, peer),
+            connection, new ClientFilter(System, _access, entrant.Caller, peer, entrant.Tls?.RemoteCertificate),
             remote.WithSystem(FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}")),
             entrant.Handshake.Origin);
 
@@ -112,7 +112,8 @@ public sealed partial class SocketTransport
                 Tls = tls,
                 Answered = frame => _access.Obstacle = ObstacleIn(frame, peer),
             });
-            return !caller.May(Rights.Replicate) ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer), remote, remote)
+            return !caller.May(Rights.Replicate)
+                ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
                 : token is null ? connection
                 : new TokenConnection(connection, token);
         }

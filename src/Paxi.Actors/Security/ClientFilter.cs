@@ -1,4 +1,5 @@
 using System.Runtime.Serialization;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
@@ -28,7 +29,8 @@ namespace Paxi.Actors.Security;
 /// <param name="access">Of that system.</param>
 /// <param name="caller">Who asks; null for a token that nobody has.</param>
 /// <param name="peer">Its host, for the log.</param>
-internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess access, Caller? caller, string peer)
+/// <param name="shown">Its certificate; null without TLS.</param>
+internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess access, Caller? caller, string peer, X509Certificate? shown)
 {
     private const string UnknownToken = "the token is that of no user in paxi.access.users";
 
@@ -38,6 +40,9 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
     private const int Primitives = 17;
 
     private const int MaxPathLength = 512;
+
+    /// <summary>Read now: the connection disposes of its certificate.</summary>
+    private readonly string? _shown = shown?.Subject;
 
     private Rights Rights => caller?.Rights ?? Rights.None;
 
@@ -70,7 +75,7 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
     }
 
     /// <summary>The line that names which of these rights the caller lacks.</summary>
-    public string Refusal(Rights needed) => caller?.Refusal(needed) ?? UnknownToken;
+    public string Refusal(Rights needed) => caller?.Refusal(needed, _shown) ?? UnknownToken;
 
     /// <param name="what">As <see cref="Judge"/> threw it.</param>
     public void ReportStray(string what) => access.Refused.Report(

@@ -73,9 +73,7 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
         var chain = ParsePem(content.Certificate);
         var text = Encoding.UTF8.GetString(content.Certificate);
         var key = paths.Key is null ? text : Encoding.UTF8.GetString(content.Key);
-        var own = key.Contains("ENCRYPTED PRIVATE KEY", StringComparison.Ordinal)
-            ? X509Certificate2.CreateFromEncryptedPem(text, key, paths.Password)
-            : X509Certificate2.CreateFromPem(text, key);
+        var own = WithKey(paths, text, key);
         if (OperatingSystem.IsWindows())
         {
             // Its TLS takes no key that is in memory alone.
@@ -83,6 +81,30 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
         }
 
         return SslStreamCertificateContext.Create(own, chain, offline: true);
+    }
+
+    private static X509Certificate2 WithKey(TlsPaths paths, string certificate, string key)
+    {
+        var setting = paths.Key is null ? $"paxi.tls.certificate = {paths.Certificate}" : $"paxi.tls.key = {paths.Key}";
+        if (!key.Contains("PRIVATE KEY", StringComparison.Ordinal))
+        {
+            throw new ConfigurationException(paths.Key is null
+                ? $"{setting}: its key is missing; name it by paxi.tls.key or --key"
+                : $"{setting}: it holds no private key as PEM");
+        }
+
+        var isEncrypted = key.Contains("ENCRYPTED PRIVATE KEY", StringComparison.Ordinal);
+        try
+        {
+            return isEncrypted
+                ? X509Certificate2.CreateFromEncryptedPem(certificate, key, paths.Password)
+                : X509Certificate2.CreateFromPem(certificate, key);
+        }
+        catch (Exception fault) when (fault is CryptographicException or ArgumentException)
+        {
+            throw new ConfigurationException($"{setting}: the key in it is not that of the certificate {paths.Certificate}, or not whole"
+                + (isEncrypted ? ", or paxi.tls.password does not open it" : ""), fault);
+        }
     }
 
     private static X509Certificate2Collection ParsePem(byte[] bytes)

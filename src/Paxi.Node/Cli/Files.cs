@@ -65,6 +65,25 @@ internal static class Files
         }
     }
 
+    /// <summary>Whether both lead to one place, also by symbolic links.</summary>
+    public static bool AreSame(string one, string other) => string.Equals(
+        Resolved(one), Resolved(other), OperatingSystem.IsLinux() ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase);
+
+    private static string Resolved(string path, int links = 8)
+    {
+        var full = Path.GetFullPath(path);
+        if (Path.GetDirectoryName(full) is not { } parent)
+        {
+            return full;
+        }
+
+        var directory = Resolved(parent, links);
+        var place = Path.Combine(directory, Path.GetFileName(full));
+        return links > 0 && Path.Exists(place) && new FileInfo(place).LinkTarget is { } target
+            ? Resolved(Path.Combine(directory, target), links - 1)
+            : place;
+    }
+
     private static bool IsOfThePath(Exception problem) => problem is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException;
 
     private static UsageException NotWritable(string argument, string path, Exception problem) =>

@@ -108,7 +108,8 @@ internal sealed class ReplicaApi : IDisposable
         }
         : (problem as AuthenticationException ?? problem.InnerException as AuthenticationException) is { } tls
         ? $"TLS: {ValueText.Escape(tls.Message)}"
-            + (problem is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } ? "; name an --authority" : "")
+            + (problem is HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError }
+                && tls.Data[RestClient.AuthorityNamed] is not true ? "; name an --authority" : "")
         : problem.InnerException is IOException ? "connection closed"
         : ValueText.Escape(problem.Message);
 }

@@ -15,6 +15,11 @@ internal static class TranscriptFilm
     public static async Task<int> RunAsync(CliContext context, string transcript, string path, CancellationToken cancellation)
     {
         var text = Encoding.UTF8.GetString((await Files.ReadAsync(transcript, "--transcript", MaxTranscriptBytes, cancellation)).Span);
+        if (Files.AreSame(transcript, path))
+        {
+            throw new UsageException($"--film must be another file than --transcript; it would overwrite {transcript}");
+        }
+
         FilmPage film;
         try
         {

@@ -30,7 +30,7 @@ internal static class UsageErrors
             return CommandFirst(parsed.Tokens[0].Value);
         }
 
-        foreach (var token in parsed.Tokens)
+        foreach (var (before, token) in parsed.Tokens.Zip(parsed.Tokens.Skip(1)))
         {
             if (token.Type == TokenType.DoubleDash)
             {
@@ -40,6 +40,12 @@ internal static class UsageErrors
             if (token.Type == TokenType.Argument && token.Value.Length > 2 && token.Value.StartsWith("--", StringComparison.Ordinal))
             {
                 var name = token.Value.Split('=')[0];
+                if (before.Type == TokenType.Option && OptionNames(verb).Contains(name)
+                    && verb.Options.FirstOrDefault(option => option.Name == before.Value && option.ValueType != typeof(bool)) is { } bare)
+                {
+                    return $"{context.NameOf(verb.Name)}: {bare.Name} needs a value: {bare.Description}; see {context.NameOf(verb.Name)} --help";
+                }
+
                 // Only a key, a value or a file may begin so.
                 var way = verb.Arguments.Any(static argument => argument.ValueType == typeof(string))
                     ? "a value that begins with -- goes behind a lone --"

@@ -140,7 +140,9 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         catch (Exception fault) when (fault is HttpRequestException or SocketException or IOException)
         {
             var reason = fault is IOException || fault.InnerException is IOException
-                ? "connection closed" + (own.Tls is null ? "; with TLS it takes --authority" : "; it may refuse this certificate, or have no TLS")
+                ? "connection closed" + (own.Tls is null ? "; with TLS it takes --authority"
+                    : !own.Tls.HasCertificate ? "; the port of Akka.Remote takes --certificate and --key, or it has no TLS"
+                    : "; it may refuse this certificate, or have no TLS")
                 : ReplicaApi.Reason(fault);
             return new Answer(null, $"no replica answers there ({reason})");
         }

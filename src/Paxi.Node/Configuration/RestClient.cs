@@ -12,6 +12,9 @@ namespace Paxi.Node.Configuration;
 /// <summary>How Paxi's own programs reach REST: with this machine's token, certificate and authority.</summary>
 internal static class RestClient
 {
+    /// <summary>In the <see cref="Exception.Data"/> of a failed handshake: true when an authority was named.</summary>
+    public const string AuthorityNamed = "paxi-authority-named";
+
     /// <param name="handler">With the caller's bounds; the client owns it.</param>
     /// <param name="tls">Null to believe the system's authorities and show no certificate.</param>
     public static HttpClient Create(SocketsHttpHandler handler, AccessRules access, TlsFiles? tls)
@@ -52,7 +55,10 @@ internal static class RestClient
             await secure.DisposeAsync();
             if (fault is AuthenticationException)
             {
-                throw new AuthenticationException(objection ?? "it does not speak TLS, or refuses this certificate");
+                throw new AuthenticationException(objection ?? "it does not speak TLS, or refuses this certificate")
+                {
+                    Data = { [AuthorityNamed] = tls.HasAuthority },
+                };
             }
 
             throw;

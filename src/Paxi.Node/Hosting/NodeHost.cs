@@ -57,6 +57,7 @@ public static class NodeHost
         var stores = NodeStores.Open(deployment, replicas);
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting();
+        await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         var nodes = replicas.Select((replica, index) => new ReplicaNode(deployment, replica, stores[index], arrival, output)).ToList();
         try
         {

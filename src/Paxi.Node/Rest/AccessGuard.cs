@@ -51,7 +51,8 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
         {
             null => (StatusCodes.Status401Unauthorized, "Bearer error=\"invalid_token\"",
                 $"the token is no user's; this takes the right {right.ToString().ToLowerInvariant()}"),
-            { Name: Caller.AnonymousName } => (StatusCodes.Status401Unauthorized, "Bearer", caller.Refusal(right)),
+            { Name: Caller.AnonymousName } => (StatusCodes.Status401Unauthorized, "Bearer",
+                caller.Refusal(right, BrowserGuard.IsForeignPage(context.Request) ? null : context.Connection.ClientCertificate?.Subject)),
             _ => (StatusCodes.Status403Forbidden, "Bearer error=\"insufficient_scope\"", caller.Refusal(right)),
         };
         refused.Report(Strangers.Name(context.Connection.RemoteIpAddress), line, caller is null ? "token" : "rights");

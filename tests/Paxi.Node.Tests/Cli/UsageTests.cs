@@ -48,6 +48,27 @@ public sealed class UsageTests : CommandLineSpec
     public async Task OneLine(string line, string error) =>
         Assert.Equal(error, await ErrorOfAsync(line.Split(' ')));
 
+    [Fact]
+    public async Task AnOptionIsNoValue() => Assert.StartsWith(
+        "paxi simulate: --film needs a value", await ErrorOfAsync("simulate", "--algorithm", "paxos", "--film", "--json"), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("mine.txt")]
+    [InlineData("./mine.txt")]
+    [InlineData("link.txt")]
+    [InlineData("here/mine.txt")]
+    public async Task AFilmDoesNotOverwriteItsTranscript(string film)
+    {
+        var mine = Write("mine.txt", "mine");
+        File.CreateSymbolicLink(PathOf("link.txt"), "mine.txt");
+        Directory.CreateSymbolicLink(PathOf("here"), ".");
+
+        var error = await ErrorOfAsync("simulate", "--transcript", mine, "--film", PathOf(film));
+
+        Assert.Contains("--film must be another file than --transcript", error, StringComparison.Ordinal);
+        Assert.Equal("mine", await File.ReadAllTextAsync(mine));
+    }
+
     [Theory]
     [InlineData("crash 9.9 5")]
     [InlineData("drop 1.1 9.9 5")]

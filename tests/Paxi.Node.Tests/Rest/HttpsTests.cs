@@ -113,6 +113,17 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
 
         Assert.Equal(status, ran.Status);
         Assert.Contains(part, ran.Error, StringComparison.Ordinal);
+        Assert.Equal(authority is null, ran.Error.Contains("name an --authority", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_certificate_that_is_no_users_is_named()
+    {
+        Issue("unlisted", "ca");
+
+        await GetAsync("ca", "unlisted");
+
+        Assert.Contains("CN=unlisted is no user's (paxi.access.users.*.certificate)", Assert.Single(_log), StringComparison.Ordinal);
     }
 
     [Fact]

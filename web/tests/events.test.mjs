@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { buildSync } from "esbuild";
+
+const entryPoints = [fileURLToPath(new URL("../live/events.ts", import.meta.url))];
+const [{ text }] = buildSync({ entryPoints, bundle: true, format: "esm", write: false }).outputFiles;
+const { Events } = await import(`data:text/javascript,${encodeURIComponent(text)}`);
+
+/** The events, oldest first, of seconds in which replicas differ so from running ones that do nothing. */
+function told(...seconds) {
+    const views = [{}, ...seconds].map(second => ({
+        links: [], groups: [],
+        replicas: ["1.1", "2.1"].map(id => ({ id, state: "running", took: 0, lost: 0, fetched: 0, countsSteals: true, ...second[id] })),
+    }));
+    const events = new Events();
+    seconds.forEach((_, index) => events.compare(1000 * (index + 1), views[index], views[index + 1]));
+    return events.list.map(event => `${event.at / 1000} ${event.text}`).reverse();
+}
+
+test("a catch-up after a crash is not added to one before it", () => assert.deepEqual(
+    told({ "1.1": { fetched: 2 } }, { "1.1": { fetched: 3 } }, { "2.1": { state: "crashed" } }, { "2.1": { fetched: 7 } }),
+    ["1 1.1 caught up on 5 objects", "3 2.1 has crashed", "4 2.1 runs again", "4 2.1 caught up on 7 objects"]));
+
+test("moves and catch-ups side by side are one event each, until one of them pauses", () => {
+    const both = { "1.1": { took: 1 }, "2.1": { fetched: 2 } };
+
+    assert.deepEqual(told(both, both, {}, { "1.1": { took: 3 } }),
+        ["1 2 objects moved to 1.1", "1 2.1 caught up on 4 objects", "4 3 objects moved to 1.1"]);
+});
