@@ -2,9 +2,9 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
-using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 using Paxi.Actors.Security;
 using Xunit;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Tests.Security;
 
