@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Clients;
@@ -6,6 +7,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;
 
@@ -52,6 +54,8 @@ internal static class WireSamples
     {
         var replies = new ClientReplies(ulong.MaxValue, Two, long.MaxValue, Top, long.MaxValue, 1, new byte[] { 1, 0, 2, 9, 9 });
         var refusal = new ClientRefusal(0, long.MaxValue, RefusalReason.Unsupported, Two);
+        var traces = new CommandTraces(ulong.MaxValue,
+            [new(long.MaxValue, ActivityTraceId.CreateFromBytes("0123456789abcdef"u8), ActivitySpanId.CreateFromBytes("01234567"u8))]);
         return
         [
             new ClientRequests(ulong.MaxValue, long.MaxValue, ReadMode.Any, Block()),
@@ -59,6 +63,7 @@ internal static class WireSamples
             refusal,
             refusal with { Leader = null },
             new ClientInterrupted(ulong.MaxValue),
+            traces,
             new Envelope(One, 7, []),
             new Envelope(Two, 0xFEDC_BA98,
             [
@@ -68,6 +73,7 @@ internal static class WireSamples
                 new ForwardRefusal(refusal),
                 new ForwardInterrupted(new ClientInterrupted(7)),
                 new ForwardBatch(Two, byte.MaxValue, BatchWriter.Join([Block(3), Block(1)])),
+                traces,
                 new Heartbeat(Two, Top, long.MaxValue),
                 new HeartbeatAck(Two, Ballot.Zero, 0),
                 new Poll(Two, long.MaxValue),
