@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 
@@ -80,6 +81,9 @@ public sealed record Reply : INoSerializationVerificationNeeded
 
     /// <summary>For a transaction: the end of each of its commands.</summary>
     public IReadOnlyList<Reply>? Parts { get; init; }
+
+    /// <summary>For a <see cref="StoreCommand"/>: its result, or a <see cref="StoreRefusal"/> with some that failed.</summary>
+    public StoreResult? Store { get; init; }
 
     /// <summary>Where it was decided; for a read outside the log the last slot executed.</summary>
     public long Slot { get; init; }
