@@ -11,7 +11,7 @@ namespace Paxi.Actors.Clients;
 /// <see cref="PaxiFailedException"/> when it certainly had no effect, <see cref="PaxiUnknownOutcomeException"/> when it
 /// may have had one, <see cref="OperationCanceledException"/> when it was cancelled and certainly changes nothing.
 /// </remarks>
-public interface IPaxiClient
+public partial interface IPaxiClient
 {
     /// <inheritdoc cref="PaxiClient.SendAsync(Command, CancellationToken)"/>
     Task<Reply> SendAsync(Command command, CancellationToken cancellation = default);

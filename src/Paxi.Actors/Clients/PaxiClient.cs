@@ -117,9 +117,13 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         return SendAsync(command with { Mode = mode }, cancellation);
     }
 
-    /// <summary>Ends the actor system that <c>Connect</c> started; a client actor that somebody else started lives on.</summary>
+    /// <summary>
+    /// Ends its watches, loses its leases and locks, and ends the actor system that <c>Connect</c> started; a client actor that
+    /// somebody else started lives on.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
+        CloseStore();
         if (_ownSystem is not null)
         {
             await _ownSystem.Terminate().ConfigureAwait(false);
@@ -127,7 +131,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => _ownSystem?.Terminate().GetAwaiter().GetResult();
+    public void Dispose()
+    {
+        CloseStore();
+        _ownSystem?.Terminate().GetAwaiter().GetResult();
+    }
 
     /// <summary>With the client actor that <paramref name="actorOf"/> starts.</summary>
     internal static PaxiClient Start(ClientSettings settings, IClientTransport transport, Func<Props, IActorRef> actorOf) =>
@@ -171,6 +179,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         }
 
         _intake.Add(pending);
+        if (_store is { Watches: { IsRunning: true } watches })
+        {
+            WakeAfter(command, completion.Task, watches);
+        }
+
         return cancellation.CanBeCanceled ? WithCancellationAsync(pending, completion.Task, cancellation) : completion.Task;
     }
 
@@ -194,5 +207,6 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     {
         await Actor.WatchAsync().ConfigureAwait(false);
         _intake.Close();
+        CloseStore();
     }
 }

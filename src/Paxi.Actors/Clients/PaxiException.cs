@@ -14,7 +14,7 @@ public abstract class PaxiException : Exception
 }
 
 /// <summary>The command certainly had no effect and will have none: it can be sent anew.</summary>
-public sealed class PaxiFailedException : PaxiException
+public class PaxiFailedException : PaxiException
 {
     /// <summary>Of a reply that has failed; a stand-in for <see cref="IPaxiClient"/> throws it too.</summary>
     public PaxiFailedException(Reply reply)

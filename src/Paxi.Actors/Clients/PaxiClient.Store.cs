@@ -1,0 +1,119 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Clients;
+
+/// <content>Ranges, watches, leases and locks.</content>
+public sealed partial class PaxiClient
+{
+    private StoreClient? _store;
+
+    internal StoreClient Store
+    {
+        get
+        {
+            if (Volatile.Read(ref _store) is { } store)
+            {
+                return store;
+            }
+
+            store = new StoreClient(this, TimeProvider.System);
+            return Interlocked.CompareExchange(ref _store, store, null) ?? store;
+        }
+    }
+
+    /// <inheritdoc/>
+    public Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation = default) =>
+        Store.DoAsync<ScanResult>(scan, cancellation);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<StoreEntry> ScanAsync(
+        KeyRange range, long revision = 0, CancellationToken cancellation = default) =>
+        Store.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<StoreEntry> ScanAsync(string prefix, long revision = 0, CancellationToken cancellation = default) =>
+        ScanAsync(KeyRange.Prefix(prefix), revision, cancellation);
+
+    /// <inheritdoc/>
+    public Task<long> CountAsync(KeyRange range, CancellationToken cancellation = default) =>
+        Store.CountAsync(range, cancellation);
+
+    /// <inheritdoc/>
+    public Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation = default) =>
+        Store.GetEntryAsync(key, cancellation);
+
+    /// <inheritdoc/>
+    public Task<PutResult> PutAsync(Put put, CancellationToken cancellation = default) =>
+        Store.DoAsync<PutResult>(put, cancellation);
+
+    /// <inheritdoc/>
+    public Task<DeleteResult> DeleteRangeAsync(KeyRange range, CancellationToken cancellation = default) =>
+        Store.DoAsync<DeleteResult>(new DeleteRange(range), cancellation);
+
+    /// <inheritdoc/>
+    public Task CompactAsync(long revision, CancellationToken cancellation = default) =>
+        Store.DoAsync<StoreResult>(new Compact(revision), cancellation);
+
+    /// <inheritdoc/>
+    public Task<ConditionalResult> TransactIfAsync(
+        IReadOnlyList<Condition> when, IReadOnlyList<StoreOperation> then, IReadOnlyList<StoreOperation>? otherwise = null,
+        CancellationToken cancellation = default) =>
+        Store.DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellation);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<KeyChange> WatchAsync(
+        KeyRange range, long fromRevision = 0, CancellationToken cancellation = default) =>
+        Watch.ChangesAsync(Store, range, fromRevision, cancellation);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<KeyChange> WatchAsync(
+        string prefix, long fromRevision = 0, CancellationToken cancellation = default) =>
+        WatchAsync(KeyRange.Prefix(prefix), fromRevision, cancellation);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<WatchBatch> WatchBatchesAsync(
+        KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
+        Watch.BatchesAsync(Store, range, options, cancellation);
+
+    /// <inheritdoc/>
+    public Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>
+        Store.Leases.GrantAsync(timeToLive, cancellation);
+
+    /// <inheritdoc/>
+    public Task<IHeldLock> AcquireLockAsync(
+        string name, LockOptions? options = null, CancellationToken cancellation = default) =>
+        HeldLock.AcquireAsync<IHeldLock>(Store, name, options, cancellation);
+
+    /// <inheritdoc/>
+    public Task<IHeldLock?> TryAcquireLockAsync(
+        string name, LockOptions? options = null, CancellationToken cancellation = default) =>
+        HeldLock.TryAcquireAsync(Store, name, options, cancellation);
+
+    /// <inheritdoc/>
+    public Task<ILeadership> ElectAsync(
+        string name, string value, LockOptions? options = null, CancellationToken cancellation = default) =>
+        HeldLock.ElectAsync(Store, name, value, options, cancellation);
+
+    /// <inheritdoc/>
+    public Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
+        new LockLine(Store, name).LeaderAsync(cancellation);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
+        new LockLine(Store, name).ObserveAsync(cancellation);
+
+    /// <summary>A key may have changed, so the watches read now and not at their next poll. Cheap, and for any thread.</summary>
+    internal void WakeWatches() => _store?.Watches.Wake();
+
+    private static void WakeAfter(Command command, Task<Reply> reply, WatchPoller watches)
+    {
+        if (command is not (RenewLeases or GrantLease) && !KeyValueCodec.IsReadOnly(command))
+        {
+            reply.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(watches.Wake);
+        }
+    }
+
+    /// <summary>A client whose actor lives on can be used again, and begins anew then.</summary>
+    private void CloseStore() => Interlocked.Exchange(ref _store, null)?.Close();
+}

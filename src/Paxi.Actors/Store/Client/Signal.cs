@@ -1,0 +1,26 @@
+namespace Paxi.Actors.Store;
+
+/// <summary>Wakes one waiter. Set while nobody waits, it ends the next wait at once.</summary>
+internal sealed class Signal(TimeProvider time)
+{
+    private TaskCompletionSource _set = New();
+
+    public void Set() => Volatile.Read(ref _set).TrySetResult();
+
+    /// <summary>Until it is set, the time is over, or the wait is cancelled; never throws. Look at the state afterwards.</summary>
+    /// <returns>Whether it was set.</returns>
+    public async ValueTask<bool> WaitAsync(TimeSpan longest, CancellationToken cancellation)
+    {
+        var set = _set.Task;
+        await set.WaitAsync(longest, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!set.IsCompleted)
+        {
+            return false;
+        }
+
+        Interlocked.Exchange(ref _set, New());
+        return true;
+    }
+
+    private static TaskCompletionSource New() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+}

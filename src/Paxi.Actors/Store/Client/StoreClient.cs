@@ -1,0 +1,203 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>What the watches, leases and locks of one <see cref="IPaxiClient"/> share. It needs only its <c>SendAsync</c>.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
+internal sealed class StoreClient
+{
+    private static readonly ConditionalWeakTable<IPaxiClient, StoreClient> OfClients = [];
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
+
+    private readonly IPaxiClient _client;
+    private readonly CancellationTokenSource _closed = new();
+    private readonly long _origin;
+
+    public StoreClient(IPaxiClient client, TimeProvider time)
+    {
+        (_client, Time, _origin) = (client, time, time.GetTimestamp());
+        Watches = new WatchPoller(this);
+        Leases = new LeaseRenewer(this);
+    }
+
+    public TimeProvider Time { get; }
+
+    public WatchPoller Watches { get; }
+
+    public LeaseRenewer Leases { get; }
+
+    /// <summary>The client has stopped, or was disposed of.</summary>
+    public CancellationToken Closed => _closed.Token;
+
+    /// <summary>The monotonic clock, in ticks.</summary>
+    public long Now => Time.GetElapsedTime(_origin).Ticks;
+
+    /// <param name="time">Counts at the first call alone; null for the system's.</param>
+    public static StoreClient Of(IPaxiClient client, TimeProvider? time = null) => client is PaxiClient own
+        ? own.Store
+        : OfClients.GetOrAdd(client, static (client, time) => new StoreClient(client, time), time ?? TimeProvider.System);
+
+    /// <summary>Runs a loop that serves many callers, outside the trace of the one that happens to start it.</summary>
+    public static void Detach(Func<Task> loop) =>
+        ThreadPool.UnsafeQueueUserWorkItem(static loop => _ = loop(), loop, preferLocal: false);
+
+    /// <summary>Whether the same command may fare better later: nobody answered, or there was no room for it.</summary>
+    public static bool IsPassing(Reply reply) => reply switch
+    {
+        { Outcome: Outcome.Unknown } => true,
+        { Outcome: Outcome.Failed, Store: null, Error: { } error } => error.StartsWith("timed out", StringComparison.Ordinal)
+            || error.StartsWith(Replies.Overloaded, StringComparison.Ordinal)
+            || error.StartsWith("cancelled", StringComparison.Ordinal)
+            || error.StartsWith("no session", StringComparison.Ordinal),
+        _ => false,
+    };
+
+    public static PaxiException Fault(Reply reply) => reply switch
+    {
+        { Outcome: Outcome.Unknown } => new PaxiUnknownOutcomeException(reply),
+        { Store: StoreRefusal } => new StoreRefusedException(reply),
+        _ => new PaxiFailedException(reply),
+    };
+
+    /// <summary>Watches and waits throw from now on, and leases are lost.</summary>
+    public void Close()
+    {
+        _ = _closed.CancelAsync();
+        Leases.LoseAll();
+    }
+
+    /// <exception cref="PaxiFailedException">It is closed.</exception>
+    public void ThrowIfEnded(CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        if (_closed.IsCancellationRequested)
+        {
+            throw new PaxiFailedException(Replies.Failed(Replies.Stopped));
+        }
+    }
+
+    /// <summary>A read that names no mode is linearizable, whatever the client's default is.</summary>
+    public async Task<Reply> SendAsync(StoreCommand command, CancellationToken cancellation)
+    {
+        var sent = command.Mode is null ? command with { Mode = ReadMode.Log } : command;
+        var reply = await _client.SendAsync(sent, cancellation).ConfigureAwait(false);
+        if (reply.Error?.StartsWith(Replies.Stopped, StringComparison.Ordinal) == true)
+        {
+            Close();
+        }
+        else if (ChangesKeys(command))
+        {
+            Watches.Wake();
+        }
+
+        return reply;
+    }
+
+    /// <summary>Sends it once, and throws as the typed methods do.</summary>
+    public async Task<T> DoAsync<T>(StoreCommand command, CancellationToken cancellation)
+        where T : StoreResult
+    {
+        var reply = await SendAsync(command, cancellation).ConfigureAwait(false);
+        return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw Ending(command, reply, cancellation);
+    }
+
+    /// <summary>Sends a command that may be done twice until it is done or refused, however long that takes.</summary>
+    public async Task<T> InsistAsync<T>(StoreCommand command, CancellationToken cancellation)
+        where T : StoreResult
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Closed);
+        Reply? unknown = null;
+        for (var failures = 0; ; failures++)
+        {
+            var reply = await SendAsync(command, ended.Token).ConfigureAwait(false);
+            if (reply.Outcome == Outcome.Done)
+            {
+                return (T)reply.Store!;
+            }
+
+            unknown = reply.Outcome == Outcome.Unknown ? reply : unknown;
+            if (!ended.IsCancellationRequested && !IsPassing(reply))
+            {
+                throw Fault(reply);
+            }
+
+            await PauseAsync(failures, ended.Token).ConfigureAwait(false);
+            if (cancellation.IsCancellationRequested)
+            {
+                throw Ending(command, unknown ?? reply, cancellation);
+            }
+
+            ThrowIfEnded(CancellationToken.None);
+        }
+    }
+
+    /// <summary>Tries for a few seconds what the end of a lease does anyway; never throws for an outcome.</summary>
+    public async Task TidyAsync(StoreCommand command)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(5), Time);
+        for (var failures = 0; !patience.IsCancellationRequested; failures++)
+        {
+            if (!IsPassing(await SendAsync(command, patience.Token).ConfigureAwait(false)))
+            {
+                return;
+            }
+
+            await PauseAsync(failures, patience.Token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>The longer the more failures there were in a row; cancelling ends it without an exception.</summary>
+    public Task PauseAsync(int failures, CancellationToken cancellation) =>
+        SleepAsync(failures < 6 ? FirstPause * (1 << failures) : LongestPause, cancellation);
+
+    public async Task SleepAsync(TimeSpan time, CancellationToken cancellation) =>
+        await Task.Delay(time, Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    /// <summary>All pages of a scan in the order of keys, at the revision of the first.</summary>
+    public async IAsyncEnumerable<StoreEntry> ScanAsync(Scan scan, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var page = await DoAsync<ScanResult>(scan, cancellation).ConfigureAwait(false);
+            foreach (var entry in page.Entries)
+            {
+                yield return entry;
+            }
+
+            if (!page.HasMore)
+            {
+                yield break;
+            }
+
+            scan = scan with
+            {
+                Range = scan.Range.After(page.Entries[^1].Key),
+                Revision = scan.Revision == 0 ? page.Revision : scan.Revision,
+            };
+        }
+    }
+
+    public async Task<long> CountAsync(KeyRange range, CancellationToken cancellation) =>
+        (await DoAsync<ScanResult>(new Scan(range) { CountOnly = true }, cancellation).ConfigureAwait(false)).Count;
+
+    public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation) =>
+        (await DoAsync<ScanResult>(new Scan(KeyRange.Of(key)), cancellation).ConfigureAwait(false)).Entries is [var entry]
+            ? entry
+            : null;
+
+    private static bool ChangesKeys(StoreCommand command) => command switch
+    {
+        Conditional conditional => conditional.Then.Any(ChangesKeys) || conditional.Else.Any(ChangesKeys),
+        _ => command is Put or DeleteRange or RevokeLease,
+    };
+
+    /// <summary>A lease that nobody knows of ends by itself, so a grant counts as without effect.</summary>
+    private static Exception Ending(StoreCommand command, Reply reply, CancellationToken cancellation) =>
+        cancellation.IsCancellationRequested && (reply.Outcome == Outcome.Failed || !(ChangesKeys(command) || command is Compact))
+            ? new OperationCanceledException(reply.Error, Fault(reply), cancellation)
+            : Fault(reply);
+}

@@ -1,0 +1,24 @@
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>The store refused a command, without effect, for a reason that a program can tell apart.</summary>
+public sealed class StoreRefusedException : PaxiFailedException
+{
+    /// <summary>Of a reply that has failed.</summary>
+    /// <exception cref="ArgumentException">Its <see cref="Reply.Store"/> is no <see cref="StoreRefusal"/>.</exception>
+    public StoreRefusedException(Reply reply)
+        : base(reply)
+    {
+        (Fault, OldestRevision) = reply.Store as StoreRefusal ?? throw new ArgumentException("it has no refusal", nameof(reply));
+    }
+
+    /// <summary>Why.</summary>
+    public StoreFault Fault { get; }
+
+    /// <summary>With <see cref="StoreFault.Compacted"/>: the first revision that can still be read and watched from.</summary>
+    public long OldestRevision { get; }
+
+    internal static StoreRefusedException Of(StoreFault fault, string error) =>
+        new(Replies.Failed(error) with { Store = new StoreRefusal(fault, 0) });
+}

@@ -1,0 +1,185 @@
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Renews all leases of a client, many in a command, and tells when one is lost. Each lease is due once: to be renewed, or, while
+/// its renewal is under way, to be lost. The loop waits for no answer and calls no user's code, so neither can make it late.
+/// </summary>
+internal sealed class LeaseRenewer(StoreClient store)
+{
+    private static readonly long LongestWait = TimeSpan.TicksPerMinute;
+    private static readonly long RetryPause = 100 * TimeSpan.TicksPerMillisecond;
+
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<long, HashSet<HeldLease>> _due = [];
+    private readonly Signal _sooner = new(store.Time);
+    private long _wakesAt;
+    private bool _isRunning;
+
+    public async Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        var sentAt = store.Now;
+        var granted = await store.DoAsync<LeaseResult>(new GrantLease(timeToLive), cancellation).ConfigureAwait(false);
+        var lease = new HeldLease(store, granted.Id, granted.TimeToLive);
+        lock (_gate)
+        {
+            Confirm(lease, sentAt);
+        }
+
+        return lease;
+    }
+
+    public void Lose(HeldLease lease)
+    {
+        lock (_gate)
+        {
+            Unschedule(lease);
+            lease.TellLost();
+            if (_due.Count == 0)
+            {
+                _sooner.Set();
+            }
+        }
+    }
+
+    public void LoseAll()
+    {
+        lock (_gate)
+        {
+            foreach (var lease in _due.Values.SelectMany(static leases => leases).ToList())
+            {
+                Lose(lease);
+            }
+        }
+    }
+
+    private void Confirm(HeldLease lease, long sentAt)
+    {
+        lease.Confirm(sentAt);
+        Schedule(lease, lease.Rounded(sentAt + (lease.TimeToLive.Ticks / 3)));
+    }
+
+    private void Schedule(HeldLease lease, long time)
+    {
+        if (store.Closed.IsCancellationRequested)
+        {
+            Lose(lease);
+            return;
+        }
+
+        Unschedule(lease);
+        if (!_due.TryGetValue(time, out var leases))
+        {
+            _due[time] = leases = [];
+        }
+
+        leases.Add(lease);
+        lease.DueAt = time;
+        if (!_isRunning)
+        {
+            _isRunning = true;
+            StoreClient.Detach(RunAsync);
+        }
+        else if (time < _wakesAt)
+        {
+            _sooner.Set();
+        }
+    }
+
+    private void Unschedule(HeldLease lease)
+    {
+        if (_due.TryGetValue(lease.DueAt, out var leases) && leases.Remove(lease) && leases.Count == 0)
+        {
+            _due.Remove(lease.DueAt);
+        }
+    }
+
+    private async Task RunAsync()
+    {
+        var renew = new List<HeldLease>();
+        while (TakeDue(renew) is { } wakesAt)
+        {
+            foreach (var some in renew.Chunk(RenewLeases.MaxIds))
+            {
+                _ = RenewAsync(some);
+            }
+
+            renew.Clear();
+            var wait = Math.Clamp(wakesAt - store.Now, TimeSpan.TicksPerMillisecond, LongestWait);
+            await _sooner.WaitAsync(TimeSpan.FromTicks(wait), CancellationToken.None).ConfigureAwait(false);
+        }
+    }
+
+    /// <returns>When the next is due; null when no lease is left.</returns>
+    private long? TakeDue(List<HeldLease> renew)
+    {
+        lock (_gate)
+        {
+            var now = store.Now;
+            while (_due.Count > 0 && _due.First() is var (time, leases) && time <= now)
+            {
+                _due.Remove(time);
+                foreach (var lease in leases)
+                {
+                    if (lease.LostAt <= now)
+                    {
+                        lease.TellLost();
+                    }
+                    else
+                    {
+                        renew.Add(lease);
+                        Schedule(lease, lease.LostAt);
+                    }
+                }
+            }
+
+            _isRunning = _due.Count > 0;
+            return _isRunning ? _wakesAt = _due.First().Key : null;
+        }
+    }
+
+    private async Task RenewAsync(HeldLease[] leases)
+    {
+        // Soon enough to try again, and long enough for the client to turn to another replica.
+        var patience = Math.Clamp(leases.Min(static lease => lease.TimeToLive.Ticks) / 4, 2 * TimeSpan.TicksPerSecond, 10 * TimeSpan.TicksPerSecond);
+        var command = new RenewLeases([.. leases.Select(static lease => lease.Id)]) { Timeout = TimeSpan.FromTicks(patience) };
+        var sentAt = store.Now;
+        Reply? reply = null;
+        try
+        {
+            reply = await store.SendAsync(command, store.Closed).ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            // Somebody's own IPaxiClient threw. That is one more renewal that is not done.
+        }
+
+        Settle(leases, sentAt, reply is { Outcome: Outcome.Done, Store: RenewResult result } ? result.TimesToLive : null);
+    }
+
+    private void Settle(HeldLease[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)
+    {
+        lock (_gate)
+        {
+            var now = store.Now;
+            for (var at = 0; at < leases.Length; at++)
+            {
+                var lease = leases[at];
+                if (lease.IsLost || timesToLive?[at] < lease.TimeToLive)
+                {
+                    Lose(lease);
+                }
+                else if (timesToLive is null)
+                {
+                    Schedule(lease, Math.Min(now + RetryPause, lease.LostAt));
+                }
+                else
+                {
+                    Confirm(lease, sentAt);
+                }
+            }
+        }
+    }
+}

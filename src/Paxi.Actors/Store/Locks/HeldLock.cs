@@ -1,0 +1,173 @@
+using System.Text;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>A lock or leadership, with a lease of its own: whatever goes wrong, revoking that takes the key out for good.</summary>
+internal sealed class HeldLock : ILeadership
+{
+    private readonly StoreClient _store;
+    private readonly HeldLease _lease;
+    private long _written;
+
+    private HeldLock(StoreClient store, string name, HeldLease lease, StoreEntry own) =>
+        (_store, Name, _lease, Key, Fence, _written) = (store, name, lease, own.Key, own.CreateRevision, own.ModRevision);
+
+    public string Name { get; }
+
+    public string Key { get; }
+
+    public long Fence { get; }
+
+    public CancellationToken Lost => _lease.Lost;
+
+    public Condition IsHeld => Condition.CreatedAt(Key, Fence);
+
+    /// <summary>A waiter whose lease is lost, as in an outage, goes to the end of the line with a new one.</summary>
+    public static async Task<T> AcquireAsync<T>(StoreClient store, string name, LockOptions? options, CancellationToken cancellation)
+        where T : class, IHeldLock
+    {
+        for (var failures = 0; ; failures++)
+        {
+            try
+            {
+                return (T)(IHeldLock)(await AttemptAsync(store, name, options, waits: true, cancellation).ConfigureAwait(false))!;
+            }
+            catch (PaxiException fault)
+                when (StoreClient.IsPassing(fault.Reply) || fault is StoreRefusedException { Fault: StoreFault.NoSuchLease })
+            {
+                await store.PauseAsync(failures, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    public static async Task<IHeldLock?> TryAcquireAsync(
+        StoreClient store, string name, LockOptions? options, CancellationToken cancellation) =>
+        await AttemptAsync(store, name, options, waits: false, cancellation).ConfigureAwait(false);
+
+    public static Task<ILeadership> ElectAsync(
+        StoreClient store, string name, string value, LockOptions? options, CancellationToken cancellation) =>
+        AcquireAsync<ILeadership>(store, name, (options ?? new LockOptions()) with { Value = value }, cancellation);
+
+    public async Task ProclaimAsync(string value, CancellationToken cancellation = default)
+    {
+        var put = new Put(Key, Encoding.UTF8.GetBytes(value)) { Lease = _lease.Id };
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Lost);
+        try
+        {
+            while (true)
+            {
+                // On the last write and not on the fence, so that a late copy cannot undo a later proclamation.
+                var write = new Conditional([Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
+                var result = await _store.InsistAsync<ConditionalResult>(write, ended.Token).ConfigureAwait(false);
+                if (result.Succeeded)
+                {
+                    Volatile.Write(ref _written, result.Revision);
+                    return;
+                }
+
+                if (((ScanResult)result.Results[0]).Entries is not [var entry] || !IsOwn(entry))
+                {
+                    _store.Leases.Lose(_lease);
+                    throw Deposed();
+                }
+
+                Volatile.Write(ref _written, entry.ModRevision);
+                if (entry.Value.Span.SequenceEqual(put.Value.Span))
+                {
+                    return;
+                }
+            }
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw Deposed();
+        }
+    }
+
+    public ValueTask DisposeAsync() => _lease.DisposeAsync();
+
+    private static async Task<HeldLock?> AttemptAsync(
+        StoreClient store, string name, LockOptions? options, bool waits, CancellationToken cancellation)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        options ??= new LockOptions();
+        var value = Encoding.UTF8.GetBytes(options.Value);
+        store.ThrowIfEnded(cancellation);
+        var lease = (HeldLease)await store.Leases.GrantAsync(options.TimeToLive, cancellation).ConfigureAwait(false);
+        var line = new LockLine(store, name);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, lease.Lost);
+        HeldLock? held = null;
+        try
+        {
+            var place = await line.EnqueueAsync(lease.Id, value, ended.Token).ConfigureAwait(false);
+            if (!place.IsFirst)
+            {
+                place = waits
+                    ? await line.WaitAsync(place, ended.Token).ConfigureAwait(false)
+                    : (await line.LookAsync(place.Own, ended.Token).ConfigureAwait(false)).Place;
+            }
+
+            lease.Lost.ThrowIfCancellationRequested();
+            if (place.IsFirst)
+            {
+                held = new HeldLock(store, name, lease, place.Own);
+                StoreClient.Detach(() => held.GuardAsync(line, place.Revision));
+            }
+
+            return held;
+        }
+        catch (Exception fault) when (fault is OperationCanceledException or PaxiUnknownOutcomeException)
+        {
+            store.ThrowIfEnded(cancellation);
+            throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lease for the lock '{name}' could not be renewed in time");
+        }
+        finally
+        {
+            if (held is null)
+            {
+                await lease.DisposeAsync().ConfigureAwait(false);
+            }
+        }
+    }
+
+    private bool IsOwn(StoreEntry entry) => entry.CreateRevision == Fence && entry.Lease == _lease.Id;
+
+    private StoreRefusedException Deposed() =>
+        StoreRefusedException.Of(StoreFault.NoSuchKey, $"'{Key}' does not lead '{Name}' any more");
+
+    /// <summary>Watches the key. However that ends, nobody vouches for the lock afterwards.</summary>
+    private async Task GuardAsync(LockLine line, long revision)
+    {
+        var lost = Lost;
+        try
+        {
+            while (true)
+            {
+                await foreach (var written in line.FollowAsync(Key, revision, lost).ConfigureAwait(false))
+                {
+                    if (!IsOwn(written))
+                    {
+                        return;
+                    }
+                }
+
+                var found = await _store.InsistAsync<ScanResult>(new Scan(KeyRange.Of(Key)), lost).ConfigureAwait(false);
+                if (found.Entries is not [var entry] || !IsOwn(entry))
+                {
+                    return;
+                }
+
+                revision = found.Revision;
+            }
+        }
+        catch (Exception fault) when (fault is OperationCanceledException or PaxiException)
+        {
+            // It was released, or may not be watched.
+        }
+        finally
+        {
+            _store.Leases.Lose(_lease);
+        }
+    }
+}

@@ -1,0 +1,170 @@
+using System.Runtime.CompilerServices;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// The keys of one lock or election, laid out as etcd's: <c>name/&lt;lease&gt;</c>, in the order of their creation; the first
+/// holds. Keys further down, as those of the lock <c>name/other</c>, do not count. Every command here may be done twice.
+/// </summary>
+internal sealed class LockLine(StoreClient store, string name)
+{
+    private readonly KeyRange _range = KeyRange.Prefix(name + '/');
+
+    public string KeyOf(long lease) => lease < 0 ? $"{name}/-{unchecked(-lease):x}" : $"{name}/{lease:x}";
+
+    public async Task<Place> EnqueueAsync(long lease, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+    {
+        var key = KeyOf(lease);
+        var (put, own) = (new Put(key, value) { Lease = lease }, new Scan(KeyRange.Of(key)));
+        var count = new Scan(_range) { CountOnly = true };
+        StoreOperation[] again = value.IsEmpty ? [own, count] : [new Conditional([Condition.Holds(key, value)], [], [put]), own, count];
+        var result = await store.InsistAsync<ConditionalResult>(new Conditional([Condition.Absent(key)], [put, own, count], again), cancellation)
+            .ConfigureAwait(false);
+        return new Place(((ScanResult)result.Results[^2]).Entries[0], ((ScanResult)result.Results[^1]).Count == 1, result.Revision);
+    }
+
+    /// <summary>Until it is the first. It watches only the key before its own, so a release wakes one waiter.</summary>
+    /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchLease"/>: its key is gone.</exception>
+    public async Task<Place> WaitAsync(Place place, CancellationToken cancellation)
+    {
+        while (!place.IsFirst)
+        {
+            (place, var before) = await LookAsync(place.Own, cancellation).ConfigureAwait(false);
+            if (before is not null)
+            {
+                await foreach (var _ in FollowAsync(before.Key, place.Revision, cancellation).ConfigureAwait(false))
+                {
+                    // Its value is of no interest.
+                }
+            }
+        }
+
+        return place;
+    }
+
+    /// <summary>Where a key stands, and which is before it. No key can come to stand before it later.</summary>
+    /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchLease"/>: it is gone.</exception>
+    public async Task<(Place Place, StoreEntry? Before)> LookAsync(StoreEntry own, CancellationToken cancellation)
+    {
+        var earlier = new Scan(_range) { KeysOnly = true, MaxCreateRevision = own.CreateRevision - 1 };
+        var (before, revision) = await FindAsync(earlier, isLast: true, cancellation).ConfigureAwait(false);
+        if (before is not null && before.CreateRevision < own.CreateRevision)
+        {
+            return (new Place(own, IsFirst: false, revision), before);
+        }
+
+        // Its own lease may have ended with, or before, those that it waited for.
+        var found = await store.InsistAsync<ScanResult>(new Scan(KeyRange.Of(own.Key)), cancellation).ConfigureAwait(false);
+        return found.Entries is [var entry] && entry.CreateRevision == own.CreateRevision
+            ? (new Place(entry, IsFirst: true, found.Revision), null)
+            : throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lease of '{own.Key}' has ended, or the key was deleted");
+    }
+
+    /// <summary>
+    /// What a key is written to after that revision. It ends when the key is deleted, or may have been: where the history does
+    /// not reach back.
+    /// </summary>
+    public async IAsyncEnumerable<StoreEntry> FollowAsync(string key, long revision, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var changes = Watch.ChangesAsync(store, KeyRange.Of(key), revision + 1, cancellation).GetAsyncEnumerator(cancellation);
+        await using (changes.ConfigureAwait(false))
+        {
+            while (await MoveAsync(changes).ConfigureAwait(false) && changes.Current.Entry is { } entry)
+            {
+                yield return entry;
+            }
+        }
+    }
+
+    public async Task<StoreEntry?> LeaderAsync(CancellationToken cancellation) =>
+        (await FindAsync(new Scan(_range), isLast: false, cancellation, insists: false).ConfigureAwait(false)).Entry;
+
+    public async IAsyncEnumerable<StoreEntry> ObserveAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        StoreEntry? told = null;
+        while (true)
+        {
+            var (leader, revision) = await FindAsync(new Scan(_range), isLast: false, cancellation).ConfigureAwait(false);
+            if (leader is null)
+            {
+                var changes = Watch.ChangesAsync(store, _range, revision + 1, cancellation).GetAsyncEnumerator(cancellation);
+                await using (changes.ConfigureAwait(false))
+                {
+                    while (leader is null && await MoveAsync(changes).ConfigureAwait(false))
+                    {
+                        (leader, revision) = (Counts(changes.Current.Key) ? changes.Current.Entry : null, changes.Current.Revision);
+                    }
+                }
+            }
+
+            if (leader is null)
+            {
+                continue;
+            }
+
+            if (leader.Key != told?.Key || leader.ModRevision != told.ModRevision)
+            {
+                yield return told = leader;
+            }
+
+            await foreach (var entry in FollowAsync(leader.Key, revision, cancellation).ConfigureAwait(false))
+            {
+                yield return told = entry;
+            }
+        }
+    }
+
+    private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<KeyChange> changes)
+    {
+        try
+        {
+            return await changes.MoveNextAsync().ConfigureAwait(false);
+        }
+        catch (StoreRefusedException refusal) when (refusal.Fault == StoreFault.Compacted)
+        {
+            return false;
+        }
+    }
+
+    private bool Counts(string key) => key.IndexOf('/', name.Length + 1) < 0;
+
+    /// <summary>Of the keys of a scan that count, the one that was created first or last, and a revision in which it was there.</summary>
+    private async Task<(StoreEntry? Entry, long Revision)> FindAsync(Scan scan, bool isLast, CancellationToken cancellation, bool insists = true)
+    {
+        var page = await ReadAsync(scan with { SortBy = EntryField.CreateRevision, Descending = isLast, Limit = 1 }).ConfigureAwait(false);
+        if (page.Entries is not [var found] || Counts(found.Key))
+        {
+            return (page.Entries.Count == 0 ? null : page.Entries[0], page.Revision);
+        }
+
+        // It is of a lock further down, so all keys are looked through. One that is created meanwhile is left for the next look.
+        var revision = page.Revision;
+        scan = scan with { MaxCreateRevision = scan.MaxCreateRevision == 0 ? revision : scan.MaxCreateRevision };
+        (StoreEntry? Entry, long Revision) best = (null, revision);
+        while (true)
+        {
+            page = await ReadAsync(scan).ConfigureAwait(false);
+            foreach (var entry in page.Entries.Where(entry => Counts(entry.Key)))
+            {
+                if (best.Entry is null || entry.CreateRevision > best.Entry.CreateRevision == isLast)
+                {
+                    best = (entry, page.Revision);
+                }
+            }
+
+            if (!page.HasMore)
+            {
+                return best;
+            }
+
+            scan = scan with { Range = scan.Range.After(page.Entries[^1].Key) };
+        }
+
+        Task<ScanResult> ReadAsync(Scan read) =>
+            insists ? store.InsistAsync<ScanResult>(read, cancellation) : store.DoAsync<ScanResult>(read, cancellation);
+    }
+
+    /// <param name="IsFirst">False also where that is not known yet.</param>
+    /// <param name="Revision">In which that was so.</param>
+    public readonly record struct Place(StoreEntry Own, bool IsFirst, long Revision);
+}

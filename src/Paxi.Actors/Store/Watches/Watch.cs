@@ -1,0 +1,231 @@
+using System.Runtime.CompilerServices;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// One listener's cursor and buffer. While it is up to date the <see cref="WatchPoller"/> fills the buffer. When that is full, or
+/// the watch begins in the past, it reads for itself, a page whenever the listener asks, until it is up to date.
+/// </summary>
+internal sealed class Watch
+{
+    /// <summary>A buffer that holds this much takes no further page.</summary>
+    public const int BufferBytes = 1 << 20;
+
+    private const int BytesOfChange = 128;
+
+    private readonly StoreClient _store;
+    private readonly WatchOptions _options;
+    private readonly Signal _news;
+    private readonly Lock _gate = new();
+    private readonly Queue<(WatchBatch Batch, long Bytes)> _buffer = new();
+    private long _bytes;
+    private WatchCursor _cursor;
+    private bool _isPolled;
+
+    private Watch(StoreClient store, KeyRange range, WatchOptions options)
+    {
+        (_store, _options, _news) = (store, options, new Signal(store.Time));
+
+        // The bounds are keys of a dictionary, and the caller may reuse its arrays.
+        Range = new KeyRange(range.Start.ToArray(), range.End.ToArray());
+    }
+
+    public KeyRange Range { get; }
+
+    public bool WantsPrevious => _options.WantsPrevious;
+
+    /// <summary>Null while it reads for itself.</summary>
+    public WatchCursor? PolledCursor
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _isPolled ? _cursor : null;
+            }
+        }
+    }
+
+    public static IAsyncEnumerable<WatchBatch> BatchesAsync(
+        StoreClient store, KeyRange range, WatchOptions options, CancellationToken cancellation)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentOutOfRangeException.ThrowIfNegative(options.FromRevision);
+        if (options.ProgressInterval is { } interval)
+        {
+            ArgumentOutOfRangeException.ThrowIfLessThan(interval, TimeSpan.FromMilliseconds(1), nameof(options));
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(interval, TimeSpan.FromDays(1), nameof(options));
+        }
+
+        return ListenAsync(store, range, options, cancellation);
+    }
+
+    public static async IAsyncEnumerable<KeyChange> ChangesAsync(
+        StoreClient store, KeyRange range, long fromRevision, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var options = new WatchOptions { FromRevision = fromRevision };
+        await foreach (var batch in BatchesAsync(store, range, options, cancellation).ConfigureAwait(false))
+        {
+            foreach (var change in batch.Changes)
+            {
+                yield return change;
+            }
+        }
+    }
+
+    /// <summary>About what they take of memory.</summary>
+    public static long SizeOf(IReadOnlyList<KeyChange> changes)
+    {
+        var bytes = 0L;
+        for (var at = 0; at < changes.Count; at++)
+        {
+            var change = changes[at];
+            bytes += BytesOfChange + (2 * change.Key.Length) + (change.Entry?.Value.Length ?? 0) + (change.Previous?.Value.Length ?? 0);
+        }
+
+        return bytes;
+    }
+
+    /// <summary>From the poller: all changes of its range from <paramref name="start"/> up to <paramref name="end"/>.</summary>
+    public void Offer(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor start, WatchCursor end)
+    {
+        lock (_gate)
+        {
+            // Changes do not tell their index, so a watch in the middle of a revision needs a page that begins just there.
+            if (!_isPolled || !_cursor.IsBefore(end) || (_cursor.Index > 0 && _cursor != start))
+            {
+                return;
+            }
+
+            if (changes.Count > 0 && _bytes >= BufferBytes)
+            {
+                Release();
+                return;
+            }
+
+            Take(changes, bytes, end);
+        }
+    }
+
+    /// <summary>It reads for itself from now on.</summary>
+    public void Release()
+    {
+        lock (_gate)
+        {
+            _isPolled = false;
+            _store.Watches.Remove(this);
+        }
+
+        _news.Set();
+    }
+
+    private static async IAsyncEnumerable<WatchBatch> ListenAsync(
+        StoreClient store, KeyRange range, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var watch = new Watch(store, range, options);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, store.Closed);
+        using var waking = ended.Token.UnsafeRegister(static news => ((Signal)news!).Set(), watch._news);
+        try
+        {
+            yield return await watch.BeginAsync(cancellation).ConfigureAwait(false);
+            while (true)
+            {
+                yield return await watch.NextAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            watch.Release();
+        }
+    }
+
+    private async Task<WatchBatch> BeginAsync(CancellationToken cancellation)
+    {
+        var from = _options.FromRevision;
+        ChangesResult page;
+        try
+        {
+            page = await ReadAsync(new WatchCursor(from, 0), cancellation).ConfigureAwait(false);
+        }
+        catch (StoreRefusedException refusal) when (refusal.Fault == StoreFault.FutureRevision)
+        {
+            page = await ReadAsync(default, cancellation).ConfigureAwait(false);
+        }
+
+        // One that begins in the future goes along with the others, and drops what comes before its time.
+        var isAhead = from == 0 || from > page.Revision;
+        TakeOwn(isAhead ? page with { NextRevision = page.Revision + 1, NextIndex = 0 } : page);
+        return new WatchBatch([], isAhead ? page.Revision : from - 1);
+    }
+
+    private async ValueTask<WatchBatch> NextAsync(CancellationToken cancellation)
+    {
+        var progressAt = _options.ProgressInterval is { } interval ? _store.Now + interval.Ticks : (long?)null;
+        while (true)
+        {
+            _store.ThrowIfEnded(cancellation);
+            var wait = progressAt is { } at ? TimeSpan.FromTicks(at - _store.Now) : (TimeSpan?)null;
+            WatchCursor? own;
+            lock (_gate)
+            {
+                if (_buffer.TryDequeue(out var next))
+                {
+                    _bytes -= next.Bytes;
+                    return next.Batch;
+                }
+
+                if (wait < TimeSpan.FromMilliseconds(1) / 2)
+                {
+                    return new WatchBatch([], _cursor.Revision - 1);
+                }
+
+                own = _isPolled ? null : _cursor;
+            }
+
+            if (own is { } cursor)
+            {
+                TakeOwn(await ReadAsync(cursor, cancellation).ConfigureAwait(false));
+            }
+            else
+            {
+                await _news.WaitAsync(wait ?? Timeout.InfiniteTimeSpan, CancellationToken.None).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private Task<ChangesResult> ReadAsync(WatchCursor from, CancellationToken cancellation) =>
+        _store.InsistAsync<ChangesResult>(from.Read([Range], WantsPrevious), cancellation);
+
+    private void TakeOwn(ChangesResult page)
+    {
+        lock (_gate)
+        {
+            Take(page.Changes, SizeOf(page.Changes), WatchCursor.After(page));
+            if (page.NextRevision > page.Revision)
+            {
+                _isPolled = true;
+                _store.Watches.Add(this);
+            }
+        }
+    }
+
+    private void Take(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor end)
+    {
+        var first = Math.Max(_cursor.Revision, _options.FromRevision);
+        if (changes.Count > 0 && changes[0].Revision < first)
+        {
+            changes = From(first, changes);
+        }
+
+        _cursor = end;
+        if (changes.Count > 0)
+        {
+            _buffer.Enqueue((new WatchBatch(changes, end.Revision - 1), bytes));
+            _bytes += bytes;
+            _news.Set();
+        }
+    }
+
+    private static KeyChange[] From(long revision, IReadOnlyList<KeyChange> changes) =>
+        [.. changes.SkipWhile(change => change.Revision < revision)];
+}

@@ -1,0 +1,13 @@
+namespace Paxi.Actors.Store;
+
+/// <summary>The first change that was not read yet.</summary>
+/// <param name="Index">Among the changes of that revision in any key, so it means the same for every range.</param>
+internal readonly record struct WatchCursor(long Revision, int Index)
+{
+    public static WatchCursor After(ChangesResult page) => new(page.NextRevision, page.NextIndex);
+
+    public bool IsBefore(WatchCursor other) => Revision < other.Revision || (Revision == other.Revision && Index < other.Index);
+
+    public ReadChanges Read(IReadOnlyList<KeyRange> ranges, bool wantsPrevious) =>
+        new(ranges, Revision) { FromIndex = Index, WantsPrevious = wantsPrevious };
+}

@@ -1,0 +1,105 @@
+using System.Text;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>The watches that one <see cref="ReadChanges"/> serves.</summary>
+internal sealed class WatchGroup(bool wantsPrevious)
+{
+    public const int MaxRanges = 1024;
+    private const int MaxRangeBytes = 256 << 10;
+
+    private readonly List<KeyRange> _ranges = [];
+    private readonly List<Watch[]> _watches = [];
+    private int _bytes;
+
+    public static List<WatchGroup> Of(IEnumerable<Watch> watches)
+    {
+        var groups = new List<WatchGroup>();
+        foreach (var kind in watches.GroupBy(static watch => watch.WantsPrevious))
+        {
+            WatchGroup? group = null;
+            foreach (var alike in kind.GroupBy(static watch => watch.Range))
+            {
+                if (group is null || group._ranges.Count == MaxRanges || group._bytes > MaxRangeBytes)
+                {
+                    groups.Add(group = new WatchGroup(kind.Key));
+                }
+
+                group._ranges.Add(alike.Key);
+                group._watches.Add([.. alike]);
+                group._bytes += alike.Key.Start.Length + alike.Key.End.Length;
+            }
+        }
+
+        return groups;
+    }
+
+    /// <summary>From the watch that is furthest behind; null when none is left.</summary>
+    public ReadChanges? NextRead()
+    {
+        WatchCursor? least = null;
+        foreach (var alike in _watches)
+        {
+            foreach (var watch in alike)
+            {
+                if (watch.PolledCursor is { } cursor && (least is null || cursor.IsBefore(least.Value)))
+                {
+                    least = cursor;
+                }
+            }
+        }
+
+        return least?.Read(_ranges, wantsPrevious);
+    }
+
+    /// <summary>Gives each watch its part. The page is sorted by key once, so a range costs a search and not a pass.</summary>
+    public void Share(ReadChanges read, ChangesResult page)
+    {
+        var (start, end) = (new WatchCursor(read.FromRevision, read.FromIndex), WatchCursor.After(page));
+        var byKey = _ranges.Count == 1 ? [] : SortedByKey(page.Changes);
+        for (var at = 0; at < _ranges.Count; at++)
+        {
+            var part = _ranges.Count == 1 ? page.Changes : PartOf(_ranges[at], page.Changes, byKey);
+            var bytes = Watch.SizeOf(part);
+            foreach (var watch in _watches[at])
+            {
+                watch.Offer(part, bytes, start, end);
+            }
+        }
+    }
+
+    /// <summary>Each reads for itself, and so learns whether a refusal is meant for it.</summary>
+    public void Release()
+    {
+        foreach (var watch in _watches.SelectMany(static alike => alike))
+        {
+            watch.Release();
+        }
+    }
+
+    private static (byte[] Key, int Place)[] SortedByKey(IReadOnlyList<KeyChange> changes)
+    {
+        var sorted = changes.Select(static (change, place) => (Key: Encoding.UTF8.GetBytes(change.Key), place)).ToArray();
+        Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
+        return sorted;
+    }
+
+    private static KeyChange[] PartOf(KeyRange range, IReadOnlyList<KeyChange> changes, (byte[] Key, int Place)[] byKey)
+    {
+        var (first, past) = (0, byKey.Length);
+        while (first < past)
+        {
+            var middle = (first + past) / 2;
+            (first, past) = byKey[middle].Key.AsSpan().SequenceCompareTo(range.Start.Span) < 0 ? (middle + 1, past) : (first, middle);
+        }
+
+        while (past < byKey.Length && range.Contains(byKey[past].Key))
+        {
+            past++;
+        }
+
+        return past == first
+            ? []
+            : [.. byKey[first..past].Select(static found => found.Place).Order().Select(place => changes[place])];
+    }
+}
