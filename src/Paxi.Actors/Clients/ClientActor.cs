@@ -125,7 +125,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
         catch (InvalidCommandException fault)
         {
-            Sender.Tell(Replies.Failed(fault.Message));
+            Sender.Tell(Replies.Unsendable(command, fault));
             return;
         }
 

@@ -175,7 +175,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         }
         catch (InvalidCommandException fault)
         {
-            return Task.FromResult(Replies.Failed(fault.Message));
+            return Task.FromResult(Replies.Unsendable(command, fault));
         }
 
         _intake.Add(pending);

@@ -1,6 +1,8 @@
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
@@ -14,6 +16,14 @@ internal static class Replies
 
     public static Reply Failed(string error) => new() { Outcome = Outcome.Failed, Error = error };
 
+    /// <summary>Of a command that was refused; null when the reason names no <see cref="StoreFault"/>.</summary>
+    public static Reply? Refused(Command? command, string reason) =>
+        command is StoreCommand && StoreRefusals.Read(reason, out var line) is { } refusal ? Failed(line) with { Store = refusal } : null;
+
+    /// <summary>Of a command that the codec has refused.</summary>
+    public static Reply Unsendable(Command command, InvalidCommandException fault) =>
+        Refused(command, fault.Message) ?? Failed(fault.Message);
+
     public static Reply Unknown(string error) => new() { Outcome = Outcome.Unknown, Error = error };
 
     /// <summary>What a status that ends a command means for it; <see cref="CommandStatus.SessionExpired"/> is not among them.</summary>
@@ -25,12 +35,14 @@ internal static class Replies
                 return Done(command, body, from);
             case CommandStatus.Invalid when command.IsRead || !command.WasSentUnlike:
                 var reason = Encoding.UTF8.GetString(body.Span);
-                return Failed(command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}");
+                return Refused(command.Command, reason)
+                    ?? Failed(command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}");
             case CommandStatus.Invalid:
                 // The table refuses a number that is too far above the lowest one; another copy, with a higher lowest one, may have passed.
                 return Unknown($"one copy was invalid: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.Refused when command.IsRead || command.Copies == 1:
-                return Failed($"refused: {Encoding.UTF8.GetString(body.Span)}");
+                var refusal = Encoding.UTF8.GetString(body.Span);
+                return Refused(command.Command, refusal) ?? Failed($"refused: {refusal}");
             case CommandStatus.Refused:
                 return Unknown($"one copy was refused, and another may take effect: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.AlreadyAnswered:

@@ -1,5 +1,7 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -12,6 +14,9 @@ internal sealed class FrozenKeys : ISnapshotParts
     private const int PageBits = 8;
 
     private readonly KeyTable _table;
+
+    /// <summary>Null without revisions. A slot changes only right after its key, and is saved with it: behind the key's bytes.</summary>
+    private readonly Segments<KeySlot>? _slots;
     private KeyRecords _records = new();
     private Action? _thaw;
     private KeyOrder.Cursor _order;
@@ -26,9 +31,9 @@ internal sealed class FrozenKeys : ISnapshotParts
     private byte[] _last = [];
     private bool _isBegun;
 
-    public FrozenKeys(KeyTable table, KeyOrder.Cursor order, Action thaw)
+    public FrozenKeys(KeyTable table, KeyOrder.Cursor order, Segments<KeySlot>? slots, Action thaw)
     {
-        (_table, _order, _thaw) = (table, order, thaw);
+        (_table, _order, _slots, _thaw) = (table, order, slots, thaw);
         (_left, _end) = (table.Count, table.End);
         _saved = new uint[(_end >> PageBits) + 1];
     }
@@ -53,7 +58,13 @@ internal sealed class FrozenKeys : ISnapshotParts
         if (saved == 0)
         {
             var versions = _table.VersionsOf(number);
-            saved = 1 + _records.Add(_table.KeyOf(number), versions.Ring is { } ring ? new Versions(ring.Copy()) : versions);
+            var key = _table.KeyOf(number);
+            if (_slots?.Read(number).Facts is { } facts)
+            {
+                key = (byte[])[.. key, .. MemoryMarshal.AsBytes(new ReadOnlySpan<KeyFacts>(in facts))];
+            }
+
+            saved = 1 + _records.Add(key, versions.Ring is { } ring ? new Versions(ring.Copy()) : versions);
         }
     }
 
@@ -74,9 +85,17 @@ internal sealed class FrozenKeys : ISnapshotParts
             var (records, record) = saved == 0 ? (_table.Records, _table.RecordOf(number)) : (_records, saved - 1);
             key = records.KeyOf(record);
             var versions = records.VersionsOf(record);
+            var facts = _slots?.Read(number).Facts;
+            if (facts is not null && saved != 0)
+            {
+                facts = MemoryMarshal.Read<KeyFacts>(key[^Unsafe.SizeOf<KeyFacts>()..]);
+                key = key[..^Unsafe.SizeOf<KeyFacts>()];
+            }
+
             part.WriteBytes(key);
+            facts?.Write(part);
             versions.Write(part);
-            written += BufferWriting.SizeOfBytes(key.Length) + 1 + versions.Size;
+            written += BufferWriting.SizeOfBytes(key.Length) + (facts?.Size ?? 0) + 1 + versions.Size;
         }
 
         _last = key.ToArray();

@@ -19,6 +19,12 @@ internal sealed class KeyOrder(KeyTable table)
     /// <summary>The order as it is now.</summary>
     public Cursor Read() => new(_blocks, _count);
 
+    /// <summary>The keys from the start up to the end, without that; good until the next change.</summary>
+    public Walk Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndless) =>
+        _count == 0 || (!isEndless && start.SequenceCompareTo(end) >= 0)
+            ? default
+            : new Walk(_blocks, PlaceOf(start), isEndless ? (_count, 0) : PlaceOf(end));
+
     /// <summary>The order as it is now, until <see cref="Thaw"/>, whatever is added and removed.</summary>
     public Cursor Freeze()
     {
@@ -143,6 +149,14 @@ internal sealed class KeyOrder(KeyTable table)
         return low;
     }
 
+    /// <summary>Of the first key that is not below this one.</summary>
+    private (int Block, int Index) PlaceOf(ReadOnlySpan<byte> key)
+    {
+        var block = Find(key);
+        var index = Find(_blocks[block], key);
+        return index == _blocks[block].Count ? (block + 1, 0) : (block, index);
+    }
+
     private int Compare(int number, ReadOnlySpan<byte> key) => table.KeyOf(number).SequenceCompareTo(key);
 
     /// <summary>Reads an order from its beginning.</summary>
@@ -165,6 +179,51 @@ internal sealed class KeyOrder(KeyTable table)
             if (_index == block.Count)
             {
                 (_block, _index) = (_block + 1, 0);
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>Reads a piece of the order from either end.</summary>
+    public struct Walk(Block[] blocks, (int Block, int Index) start, (int Block, int Index) end)
+    {
+        private (int Block, int Index) _start = start;
+        private (int Block, int Index) _end = end;
+
+        /// <summary>How many are left; counted by blocks.</summary>
+        public readonly int Count
+        {
+            get
+            {
+                var count = _end.Index - _start.Index;
+                for (var block = _start.Block; block < _end.Block; block++)
+                {
+                    count += blocks[block].Count;
+                }
+
+                return count;
+            }
+        }
+
+        /// <summary>The number of the least key that is left, or of the greatest; false and -1 when there is none.</summary>
+        public bool TryNext(bool descends, out int number)
+        {
+            if (_start == _end)
+            {
+                number = -1;
+                return false;
+            }
+
+            if (descends)
+            {
+                _end = _end.Index > 0 ? (_end.Block, _end.Index - 1) : (_end.Block - 1, blocks[_end.Block - 1].Count - 1);
+                number = blocks[_end.Block].Numbers[_end.Index];
+            }
+            else
+            {
+                number = blocks[_start.Block].Numbers[_start.Index];
+                _start = _start.Index + 1 < blocks[_start.Block].Count ? (_start.Block, _start.Index + 1) : (_start.Block + 1, 0);
             }
 
             return true;

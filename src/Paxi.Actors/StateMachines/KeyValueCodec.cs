@@ -2,6 +2,8 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
@@ -37,6 +39,9 @@ public static class KeyValueCodec
             case Transact transaction:
                 WriteTransaction(transaction, writer);
                 break;
+            case StoreCommand revised:
+                StoreCommandWriter.Write(revised, writer);
+                break;
             case Invoke { Body.Length: > BatchReader.MaxCommandBytes } invoke:
                 throw new InvalidCommandException(string.Create(CultureInfo.InvariantCulture,
                     $"a command has at most {BatchReader.MaxCommandBytes} bytes; this one has {invoke.Body.Length}"));
@@ -56,6 +61,7 @@ public static class KeyValueCodec
         Get or GetHistory or GetSiblings => true,
         Invoke invoke => invoke.IsReadOnly,
         Transact transaction => AllReads(transaction.Commands),
+        StoreCommand revised => StoreBodies.IsReadOnly(revised),
         _ => false,
     };
 
@@ -68,6 +74,11 @@ public static class KeyValueCodec
         if (command is Invoke)
         {
             return new Reply { Outcome = Outcome.Done, Value = result };
+        }
+
+        if (command is StoreCommand revised)
+        {
+            return new Reply { Outcome = Outcome.Done, Store = StoreResultReader.Read(revised, result) };
         }
 
         if (command is GetSiblings siblings)

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Unicode;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
@@ -12,6 +13,16 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc/>
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects)
     {
+        if (StoreBodies.CodeOf(command) == StoreCode.MarkedConditional)
+        {
+            foreach (var key in SingleKeys.Of(command).Keys)
+            {
+                objects.Add(key);
+            }
+
+            return;
+        }
+
         var reader = new KeyValueReader(command);
         if (!reader.IsTransaction)
         {
@@ -47,6 +58,11 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc/>
     public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state)
     {
+        if (_revised is not null)
+        {
+            throw new InvalidOperationException("a store with revisions is restored as a whole, not key by key");
+        }
+
         if (key.Length is 0 or > MaxKeyBytes || !Utf8.IsValid(key.Span))
         {
             // Of no command of the store; such an object is always absent.
@@ -76,5 +92,5 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     }
 
     /// <inheritdoc/>
-    public void OrderEachObject() => _mostContentBytes = long.MaxValue;
+    public void OrderEachObject() => (_mostContentBytes, _hasNoOrder) = (long.MaxValue, true);
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
@@ -7,10 +8,22 @@ namespace Paxi.Actors.StateMachines;
 //
 //   snapshot := count varint, (key, versions){count}
 //   versions := count varint from 1, value{count}, the newest first
+//
+// Once revisions have begun it is a RevisedSnapshot.
 public sealed partial class KeyValueStore : IPartedStateMachine
 {
     /// <inheritdoc/>
-    public void WriteSnapshot(IBufferWriter<byte> snapshot) => _keys.Write(snapshot);
+    public void WriteSnapshot(IBufferWriter<byte> snapshot)
+    {
+        if (_revised is null)
+        {
+            _keys.Write(snapshot);
+        }
+        else
+        {
+            RevisedSnapshot.Write(_revised, snapshot);
+        }
+    }
 
     /// <summary>Keeps the newest <see cref="MaxVersions"/> of a snapshot that has more. It is taken even where it is over <see cref="MaxContentBytes"/>.</summary>
     /// <exception cref="WireFormatException">The bytes are no snapshot; the store is as it was.</exception>
@@ -23,8 +36,8 @@ public sealed partial class KeyValueStore : IPartedStateMachine
 
     /// <inheritdoc/>
     /// <remarks>What it takes is bounded by what is written until it is disposed of.</remarks>
-    public ISnapshotParts BeginSnapshot() => _keys.Freeze();
+    public ISnapshotParts BeginSnapshot() => _revised is null ? _keys.Freeze() : new RevisedSnapshot(_revised);
 
     /// <inheritdoc cref="ReadSnapshot"/>
-    public ISnapshotTarget BeginRestore() => new KeysTarget(MaxVersions, keys => _keys = keys);
+    public ISnapshotTarget BeginRestore() => new KeysTarget(MaxVersions, Restored);
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -21,7 +22,7 @@ namespace Paxi.Actors.StateMachines;
 /// optional           := 0 (absent) | 1 value | 2 (not known; by protocols without an order)
 /// value              := length varint, byte{length}
 /// </code>
-/// Commands are as in <see cref="KeyValueReader"/>.
+/// Commands are as in <see cref="KeyValueReader"/>; those of <see cref="Store.StoreCommand"/> are in docs/store.md.
 /// </summary>
 public sealed partial class KeyValueStore
 {
@@ -77,8 +78,8 @@ public sealed partial class KeyValueStore
         }
     }
 
-    /// <summary>Bytes of all keys and versions, each with its length: a function of the state alone.</summary>
-    public long ContentBytes => _keys.Bytes;
+    /// <summary>Bytes of all keys and versions, each with its length, and 128 for each lease: a function of the state alone.</summary>
+    public long ContentBytes => _revised is null ? _keys.Bytes : _revised.Bytes;
 
     /// <summary>How many keys have a value.</summary>
     public int Count => _keys.Count;
@@ -86,18 +87,15 @@ public sealed partial class KeyValueStore
     /// <inheritdoc/>
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        var reader = new KeyValueReader(command);
-        if (reader.IsTransaction)
+        var code = StoreBodies.CodeOf(command);
+        if (_revised is null && code == StoreCode.None)
         {
-            reader.Validate();
-            ExecuteTransaction(new KeyValueReader(command), result);
-            return;
+            ExecutePlain(command, result);
         }
-
-        // The second call checks that nothing follows: before the effect.
-        reader.Next();
-        reader.Next();
-        ExecuteSingle(in reader, result);
+        else
+        {
+            ExecuteRevised(code, command, result);
+        }
     }
 
     /// <inheritdoc/>
@@ -105,7 +103,7 @@ public sealed partial class KeyValueStore
     {
         if (command.IsEmpty || (KeyValueOperation)command[0] != KeyValueOperation.Transaction)
         {
-            return !command.IsEmpty && IsRead((KeyValueOperation)command[0]);
+            return !command.IsEmpty && (IsRead((KeyValueOperation)command[0]) || StoreBodies.IsReadOnly(command));
         }
 
         try
@@ -133,6 +131,12 @@ public sealed partial class KeyValueStore
     {
         try
         {
+            if (StoreBodies.CodeOf(left) == StoreCode.MarkedConditional || StoreBodies.CodeOf(right) == StoreCode.MarkedConditional)
+            {
+                var others = SingleKeys.Of(right);
+                return SingleKeys.Of(left).Any(key => others.TryGetValue(key.Key, out var writes) && (writes || key.Value));
+            }
+
             for (var one = new KeyValueReader(left); one.Next();)
             {
                 for (var other = new KeyValueReader(right); other.Next();)
@@ -168,7 +172,34 @@ public sealed partial class KeyValueStore
     /// <inheritdoc cref="IObjectStateMachine.Removes"/>
     public bool Removes(ReadOnlySpan<byte> command) => !command.IsEmpty && (KeyValueOperation)command[0] == KeyValueOperation.Delete;
 
+    /// <summary>
+    /// How many versions the key may have with the one that is written next: only that where there is no room for one more, and 0
+    /// where there is none even so.
+    /// </summary>
+    internal int VersionsWithRoom(int keyBytes, int valueBytes, in Versions before)
+    {
+        var added = BufferWriting.SizeOfBytes(valueBytes) + (before.IsAbsent ? BufferWriting.SizeOfBytes(keyBytes) : 0);
+        var room = _mostContentBytes - ContentBytes;
+        return added <= room ? MaxVersions : added - before.Size <= Math.Max(room, 0) ? 1 : 0;
+    }
+
     private static bool IsRead(KeyValueOperation operation) => operation is KeyValueOperation.Get or KeyValueOperation.History;
+
+    private void ExecutePlain(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    {
+        var reader = new KeyValueReader(command);
+        if (reader.IsTransaction)
+        {
+            reader.Validate();
+            ExecuteTransaction(new KeyValueReader(command), result);
+            return;
+        }
+
+        // The second call checks that nothing follows: before the effect.
+        reader.Next();
+        reader.Next();
+        ExecuteSingle(in reader, result);
+    }
 
     private void ExecuteSingle(in KeyValueReader command, IBufferWriter<byte> result)
     {
@@ -185,7 +216,11 @@ public sealed partial class KeyValueStore
                 break;
             case KeyValueOperation.Delete:
                 WriteNewest(result, in before);
-                if (number >= 0)
+                if (number >= 0 && _revised is not null)
+                {
+                    _revised.Delete(number);
+                }
+                else if (number >= 0)
                 {
                     _keys.Remove(number);
                 }
@@ -216,7 +251,11 @@ public sealed partial class KeyValueStore
 
     private void Put(in KeyValueReader command, int number, int mostVersions)
     {
-        if (number < 0)
+        if (_revised is not null)
+        {
+            _revised.Put(number, command.Key, command.Value, 0, mostVersions);
+        }
+        else if (number < 0)
         {
             _keys.Add(command.Key, command.Value);
         }
@@ -226,21 +265,11 @@ public sealed partial class KeyValueStore
         }
     }
 
-    /// <summary>How many versions the key may have with the one that is written next: only that where there is no room for one more.</summary>
-    /// <exception cref="InvalidCommandException">There is no room even so.</exception>
-    private int MostVersions(in KeyValueReader command, in Versions before)
-    {
-        var added = BufferWriting.SizeOfBytes(command.Value.Length) + (before.IsAbsent ? BufferWriting.SizeOfBytes(command.Key.Length) : 0);
-        if (added <= _mostContentBytes - _keys.Bytes)
-        {
-            return MaxVersions;
-        }
-
-        var freed = before.Size;
-        return added <= freed || added - freed <= _mostContentBytes - _keys.Bytes
-            ? 1
+    /// <exception cref="InvalidCommandException">There is no room.</exception>
+    private int MostVersions(in KeyValueReader command, in Versions before) =>
+        VersionsWithRoom(command.Key.Length, command.Value.Length, in before) is > 0 and var most
+            ? most
             : throw new InvalidCommandException(KeyValueLimits.Content(_mostContentBytes));
-    }
 
     /// <summary>
     /// The command was read through once, so that only its results can still be too long, or the store too full; then all is undone.
@@ -249,11 +278,12 @@ public sealed partial class KeyValueStore
     {
         _results.ResetWrittenCount();
         _undo.Clear();
+        _revised?.BeginUndoable();
         try
         {
             while (reader.Next())
             {
-                if (!IsRead(reader.Operation))
+                if (_revised is null && !IsRead(reader.Operation))
                 {
                     Remember(reader.Key);
                 }
@@ -267,6 +297,7 @@ public sealed partial class KeyValueStore
         }
         catch (InvalidCommandException)
         {
+            _revised?.Undo();
             Undo();
             throw;
         }

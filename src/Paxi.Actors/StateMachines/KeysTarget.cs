@@ -1,12 +1,13 @@
 using System.Text.Unicode;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the snapshot of a key-value store.</summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>
-/// <param name="take">Takes all keys at the end.</param>
-internal sealed class KeysTarget(int maxVersions, Action<StoredKeys> take) : ItemsTarget
+/// <param name="take">Takes all keys at the end, and their revisions where they have begun.</param>
+internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys?> take) : ItemsTarget
 {
     private readonly StoredKeys _keys = new();
     private readonly VersionsReader _versions = new(maxVersions);
@@ -18,14 +19,21 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys> take) : Ite
     private readonly WireWriter _key = new(KeyValueStore.MaxKeyBytes);
     private int _last = -1;
 
-    protected override bool IsWhole => _left == 0;
+    /// <summary>Reads all behind the mark of a store with revisions.</summary>
+    private RevisedSnapshotReader? _revised;
+
+    protected override bool IsWhole => _revised?.IsWhole ?? _left == 0;
 
     protected override bool TryItem(PartReader reader)
     {
+        if (_revised is not null)
+        {
+            return _revised.TryItem(reader);
+        }
+
         if (_left is null)
         {
-            _left = reader.TryVarInt(out var count) ? count : null;
-            return _left is not null;
+            return TryBegin(reader);
         }
 
         if ((_key.Length == 0 && !TryKey(reader)) || !_versions.TryRead(reader))
@@ -39,7 +47,30 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys> take) : Ite
         return true;
     }
 
-    protected override void Take() => take(_keys);
+    protected override void Take() => take(_revised?.Store.Keys ?? _keys, _revised?.Store);
+
+    private bool TryBegin(PartReader reader)
+    {
+        var start = reader.Position;
+        if (reader.TryByte(out var first) && first == RevisedSnapshot.Mark[0])
+        {
+            if (!reader.TryByte(out var second))
+            {
+                reader.Position = start;
+                return false;
+            }
+
+            if (second == RevisedSnapshot.Mark[1])
+            {
+                _revised = new RevisedSnapshotReader(maxVersions);
+                return true;
+            }
+        }
+
+        reader.Position = start;
+        _left = reader.TryVarInt(out var count) ? count : null;
+        return _left is not null;
+    }
 
     private bool TryKey(PartReader reader)
     {

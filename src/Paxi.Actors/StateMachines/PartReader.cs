@@ -91,6 +91,28 @@ internal sealed class PartReader
         return false;
     }
 
+    /// <summary>A number of 64 bits, as <see cref="WireReader.VarUInt"/>.</summary>
+    public bool TryVarUInt(out ulong value)
+    {
+        value = 0;
+        var unread = _input.Span[Position..];
+        for (var index = 0; index < unread.Length; index++)
+        {
+            if (index == BufferWriting.MaxVarUIntBytes)
+            {
+                throw new WireFormatException("a number is longer than ten bytes");
+            }
+
+            value |= (ulong)(unread[index] & 0x7F) << (7 * index);
+            if (unread[index] < 0x80)
+            {
+                return TryPass(index + 1);
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>A byte string after its length; valid until <see cref="End"/>.</summary>
     /// <param name="most">Its most bytes: a longer one is refused before it is there.</param>
     /// <param name="value">The bytes.</param>

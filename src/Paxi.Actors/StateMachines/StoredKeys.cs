@@ -1,4 +1,5 @@
 using System.Buffers;
+using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -27,6 +28,12 @@ internal sealed class StoredKeys
     /// <summary>The key of that number; good until the next change.</summary>
     public ReadOnlySpan<byte> KeyOf(int number) => _table.KeyOf(number);
 
+    /// <summary>The versions of the key of that number; good until the next change.</summary>
+    public Versions VersionsOf(int number) => _table.VersionsOf(number);
+
+    /// <inheritdoc cref="KeyOrder.Between"/>
+    public KeyOrder.Walk Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndless) => _order.Between(start, end, isEndless);
+
     /// <summary>Adds a key that is absent; its number.</summary>
     public int Add(ReadOnlySpan<byte> key, Versions versions)
     {
@@ -36,13 +43,12 @@ internal sealed class StoredKeys
         return number;
     }
 
-    /// <summary>Adds a key that is absent, with one version.</summary>
-    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    /// <summary>Adds a key that is absent, with one version; its number.</summary>
+    public int Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (value.Length > PackedVersions.MaxBytes - BufferWriting.MaxVarUIntBytes)
         {
-            Add(key, new Versions(new KeyVersions(value.ToArray())));
-            return;
+            return Add(key, new Versions(new KeyVersions(value.ToArray())));
         }
 
         if (_packed.Length < BufferWriting.SizeOfBytes(value.Length))
@@ -50,7 +56,7 @@ internal sealed class StoredKeys
             _packed = new byte[BufferWriting.SizeOfBytes(value.Length) * 2];
         }
 
-        Add(key, new Versions(_packed.AsSpan(0, PackedVersions.Put(_packed, value))));
+        return Add(key, new Versions(_packed.AsSpan(0, PackedVersions.Put(_packed, value))));
     }
 
     /// <summary>The key of that number gets a version more.</summary>
@@ -91,20 +97,22 @@ internal sealed class StoredKeys
     }
 
     /// <summary>Writes the number of keys and each key with its versions, in their order.</summary>
-    public void Write(IBufferWriter<byte> writer)
+    /// <param name="slots">Where there are revisions: the numbers that follow each key.</param>
+    public void Write(IBufferWriter<byte> writer, Segments<KeySlot>? slots = null)
     {
         writer.WriteVarUInt((ulong)Count);
         for (var cursor = _order.Read(); cursor.TryNext(out var number);)
         {
             writer.WriteBytes(_table.KeyOf(number));
+            slots?.Read(number).Facts.Write(writer);
             _table.VersionsOf(number).Write(writer);
         }
     }
 
     /// <summary>Freezes what is there now, until it is disposed of; the parts, joined, are what <see cref="Write"/> writes now.</summary>
     /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
-    public FrozenKeys Freeze() => _frozen = _frozen is null
-        ? new FrozenKeys(_table, _order.Freeze(), Thaw)
+    public FrozenKeys Freeze(Segments<KeySlot>? slots = null) => _frozen = _frozen is null
+        ? new FrozenKeys(_table, _order.Freeze(), slots, Thaw)
         : throw new InvalidOperationException("there is one snapshot at a time; the one before was not disposed of");
 
     private void Thaw()

@@ -122,4 +122,8 @@ public sealed record ListLeases(long From = long.MinValue) : StoreCommand;
 public sealed record GetStoreStatus : StoreCommand;
 
 /// <summary>Revisions are counted from here on; nothing if they are already. A plain <see cref="StoreResult"/>.</summary>
-internal sealed record BeginRevisions : StoreCommand;
+internal sealed record BeginRevisions : StoreCommand
+{
+    /// <summary>The most bytes of the history, from now on.</summary>
+    public long HistoryBytes { get; init; } = Revisions.StoreLimits.DefaultHistoryBytes;
+}

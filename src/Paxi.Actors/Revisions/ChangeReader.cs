@@ -1,0 +1,77 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>Executes <see cref="ReadChanges"/>.</summary>
+internal static class ChangeReader
+{
+    public static void Execute(ReadChanges read, RevisedKeys store, Effort effort)
+    {
+        var (from, oldest) = (read.FromRevision == 0 ? store.Revision + 1 : read.FromRevision, store.History.Oldest);
+        if (from < oldest)
+        {
+            throw store.Refusal(StoreFault.Compacted, $"revision {from} is compacted; the history begins at {oldest}");
+        }
+
+        var changes = store.History.Changes;
+        var start = from > store.Revision ? changes.End : Math.Min(changes.Find(from) + read.FromIndex, changes.Find(from + 1));
+        var chosen = new List<long>();
+        var next = start == changes.End ? start : Choose(read, changes, start, chosen);
+        effort.Add(chosen.Count);
+        foreach (var number in chosen)
+        {
+            effort.Result.Raw(Told(read, changes[number]));
+            if (!read.WantsPrevious)
+            {
+                effort.Result.Bool(false);
+            }
+        }
+
+        var revision = next == changes.End ? Math.Max(from, store.Revision + 1) : changes.RevisionOf(next);
+        effort.Add(revision);
+        effort.Add(next - changes.Find(revision));
+    }
+
+    private static ReadOnlySpan<byte> Told(ReadChanges read, Change change) => read.WantsPrevious ? change.Bytes : change.WithoutBefore;
+
+    /// <summary>Adds the changes of one page; the first change behind it.</summary>
+    private static long Choose(ReadChanges read, ChangeLog changes, long start, List<long> chosen)
+    {
+        var ranges = new RangeSet(read.Ranges);
+        var (bytes, revisionStart, chosenBefore) = (0L, start, 0);
+        for (var number = start; number < changes.End; number++)
+        {
+            if (changes.RevisionOf(number) != changes.RevisionOf(revisionStart))
+            {
+                (revisionStart, chosenBefore) = (number, chosen.Count);
+                if (number - start >= StoreLimits.VisitedChanges)
+                {
+                    return number;
+                }
+            }
+
+            var change = changes[number];
+            if (!ranges.Contains(change.Key))
+            {
+                continue;
+            }
+
+            bytes += Told(read, change).Length + 1;
+            if (bytes > StoreLimits.PageBytes && chosen.Count > 0)
+            {
+                // A revision is cut only where it has the page to itself.
+                if (chosenBefore == 0)
+                {
+                    return number;
+                }
+
+                chosen.RemoveRange(chosenBefore, chosen.Count - chosenBefore);
+                return revisionStart;
+            }
+
+            chosen.Add(number);
+        }
+
+        return changes.End;
+    }
+}

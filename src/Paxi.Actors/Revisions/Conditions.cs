@@ -1,0 +1,113 @@
+using System.Text;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>What is decided about a transaction before any of it is done.</summary>
+internal static class Conditions
+{
+    /// <summary>0 for a field that is no number.</summary>
+    public static long NumberOf(in KeyFacts facts, EntryField field) => field switch
+    {
+        EntryField.Version => facts.Version,
+        EntryField.CreateRevision => facts.Create,
+        EntryField.ModRevision => facts.Mod,
+        EntryField.Lease => facts.Lease,
+        _ => 0,
+    };
+
+    /// <summary>Adds whether the conditions hold, of it and of each transaction in the branch that is taken, in their order.</summary>
+    public static void Decide(Conditional conditional, RevisedKeys store, Effort effort, Queue<bool> decisions)
+    {
+        var holds = true;
+        for (var index = 0; holds && index < conditional.When.Count; index++)
+        {
+            holds = Holds(conditional.When[index], store, effort);
+        }
+
+        decisions.Enqueue(holds);
+        foreach (var operation in holds ? conditional.Then : conditional.Else)
+        {
+            if (operation is Conditional inner)
+            {
+                Decide(inner, store, effort, decisions);
+            }
+        }
+    }
+
+    /// <summary>Whichever branches are taken, no key is put twice, or put and deleted. Deletes may overlap.</summary>
+    /// <exception cref="InvalidCommandException">One may be.</exception>
+    public static void CheckWrites(Conditional conditional, RevisedKeys store) => Collect(conditional, store, []);
+
+    private static void Collect(StoreOperation operation, RevisedKeys store, List<(KeyRange Range, bool IsPut)> writes)
+    {
+        switch (operation)
+        {
+            case Put put:
+                writes.Add((KeyRange.Of(put.Key), true));
+                break;
+            case DeleteRange delete:
+                writes.Add((delete.Range, false));
+                break;
+            case Conditional conditional:
+                Collect(conditional.Then, store, writes);
+                Collect(conditional.Else, store, writes);
+                break;
+        }
+    }
+
+    private static void Collect(IReadOnlyList<StoreOperation> branch, RevisedKeys store, List<(KeyRange Range, bool IsPut)> writes)
+    {
+        var first = writes.Count;
+        foreach (var operation in branch)
+        {
+            var own = writes.Count;
+            Collect(operation, store, writes);
+            for (var later = own; later < writes.Count; later++)
+            {
+                for (var earlier = first; earlier < own; earlier++)
+                {
+                    var (put, other) = writes[later].IsPut ? (writes[later], writes[earlier]) : (writes[earlier], writes[later]);
+                    if (put.IsPut && other.Range.Contains(put.Range.Start.Span))
+                    {
+                        throw store.Refusal(StoreFault.DuplicateKey, $"a transaction would write the key {Shown(put.Range.Start.Span)} twice");
+                    }
+                }
+            }
+        }
+    }
+
+    /// <summary>A key, short enough and in one line.</summary>
+    public static string Shown(ReadOnlySpan<byte> key) =>
+        $"\"{Encoding.UTF8.GetString(key[..Math.Min(key.Length, 100)]).ReplaceLineEndings(" ")}{(key.Length > 100 ? "…" : "")}\"";
+
+    private static bool Holds(Condition condition, RevisedKeys store, Effort effort)
+    {
+        var isEmpty = true;
+        for (var walk = new RangeWalk(store, condition.Range, RangeWalk.Now); walk.TryNext(out var found); isEmpty = false)
+        {
+            effort.Visit(1);
+            if (!Holds(condition, found.StateIn(store)))
+            {
+                return false;
+            }
+        }
+
+        return !isEmpty || (condition.Field != EntryField.Value && Holds(condition, default));
+    }
+
+    private static bool Holds(Condition condition, in KeyState state)
+    {
+        var order = condition.Field == EntryField.Value
+            ? state.Value.SequenceCompareTo(condition.Value.Span)
+            : NumberOf(state.Facts, condition.Field).CompareTo(condition.Number);
+        return condition.Relation switch
+        {
+            Relation.Equal => order == 0,
+            Relation.Greater => order > 0,
+            Relation.Less => order < 0,
+            _ => order != 0,
+        };
+    }
+}

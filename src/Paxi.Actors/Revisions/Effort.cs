@@ -1,0 +1,59 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>The result of the command that is executed, and the work that it has done; both are bounded.</summary>
+internal sealed class Effort(RevisedKeys store)
+{
+    private long _visited;
+
+    /// <summary>Without the revision before it.</summary>
+    public WireWriter Result { get; } = new();
+
+    public void Begin()
+    {
+        _visited = 0;
+        Result.Clear();
+    }
+
+    /// <exception cref="InvalidCommandException">They are too many.</exception>
+    public void Visit(long keys)
+    {
+        if ((_visited += keys) > StoreLimits.VisitedKeys)
+        {
+            throw store.Refusal(StoreFault.TooLarge,
+                $"a command deletes, compares, sorts or filters at most {StoreLimits.VisitedKeys} keys; take a smaller range");
+        }
+    }
+
+    /// <summary>Writes 1 and the entry, if the result has room for it.</summary>
+    public bool TryAdd(ReadOnlySpan<byte> key, in KeyState state)
+    {
+        if (Result.Length + BufferWriting.SizeOfBytes(key.Length) + state.Size > StoreLimits.PageBytes)
+        {
+            return false;
+        }
+
+        Result.Bool(true);
+        Result.Bytes(key);
+        state.Facts.Write(Result);
+        Result.Bytes(state.Value);
+        return true;
+    }
+
+    /// <exception cref="InvalidCommandException">The result has no room for it.</exception>
+    public void Add(ReadOnlySpan<byte> key, in KeyState state)
+    {
+        if (!TryAdd(key, state))
+        {
+            throw TooLong();
+        }
+    }
+
+    public void Add(long number) => Result.VarUInt((ulong)number);
+
+    public InvalidCommandException TooLong() => store.Refusal(StoreFault.TooLarge,
+        $"a result has at most {StoreLimits.PageBytes} bytes; this one would have more, so nothing was done");
+}

@@ -1,0 +1,88 @@
+using System.Buffers.Binary;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// The changes from the oldest revision on. Each has the key as it was before, and leads to the change of that key before it; so
+/// the past of a key is found from its last change. That of a key which is absent now stands in <see cref="Deleted"/>.
+/// </summary>
+/// <param name="mostBytes">Past it, the oldest revisions are forgotten.</param>
+internal sealed class History(long mostBytes, long oldest)
+{
+    /// <summary>Forgotten changes that a command drops, beyond twice its own.</summary>
+    private const int DroppedAtOnce = 16_384;
+
+    public ChangeLog Changes { get; } = new();
+
+    /// <summary>Keys that are absent, each with the number of its last change as its value.</summary>
+    public StoredKeys Deleted { get; } = new();
+
+    public long MostBytes => mostBytes;
+
+    /// <summary>Its changes and all later ones are there. It is the next revision when the last alone was over the bound.</summary>
+    public long Oldest { get; private set; } = oldest;
+
+    /// <summary>The last change of the key of that number in <see cref="Deleted"/>.</summary>
+    public long LastChangeOf(int deleted) => BinaryPrimitives.ReadInt64LittleEndian(Deleted.VersionsOf(deleted).Newest);
+
+    /// <summary>The last change of a key that is absent; 0 for none.</summary>
+    public long LastChangeOf(ReadOnlySpan<byte> key) =>
+        Deleted.Count > 0 && Deleted.Find(key, out _) is >= 0 and var number ? LastChangeOf(number) : 0;
+
+    /// <summary>The key is absent, and that is its last change; 0 when it has none, or is there.</summary>
+    public void NoteDeleted(ReadOnlySpan<byte> key, long change)
+    {
+        Span<byte> packed = stackalloc byte[1 + sizeof(long)];
+        packed[0] = sizeof(long);
+        BinaryPrimitives.WriteInt64LittleEndian(packed[1..], change);
+        Deleted.Replace(key, change == 0 ? default : new Versions(packed));
+    }
+
+    /// <summary>A key's first change after that revision, from its last one; 0 when it has none.</summary>
+    public long FirstAfter(long revision, long last)
+    {
+        var first = 0L;
+        for (; last >= Changes.First && Changes.RevisionOf(last) > revision; last = Changes.EarlierThan(last))
+        {
+            first = last;
+        }
+
+        return first;
+    }
+
+    /// <summary>Forgets the revisions before that one.</summary>
+    public void Compact(long revision)
+    {
+        Changes.Forget(Changes.Find(revision));
+        Oldest = revision;
+    }
+
+    /// <summary>Keeps the bound, and frees some of what is forgotten.</summary>
+    /// <param name="added">How many changes came since the last call.</param>
+    public void Trim(long added)
+    {
+        while (Changes.Bytes > mostBytes)
+        {
+            Oldest = Changes.RevisionOf(Changes.First) + 1;
+            var next = Changes.First + 1;
+            Changes.Forget(next == Changes.End || Changes.RevisionOf(next) >= Oldest ? next : Changes.Find(Oldest));
+        }
+
+        var end = Math.Min(Changes.First, Changes.Kept + DroppedAtOnce + (2 * added));
+        if (end == Changes.Kept)
+        {
+            return;
+        }
+
+        for (var number = Changes.Kept; number < end && Deleted.Count > 0; number++)
+        {
+            if (Changes.GrowthBy(number) < 0 && LastChangeOf(Changes[number].Key) == number)
+            {
+                NoteDeleted(Changes[number].Key, 0);
+            }
+        }
+
+        Changes.Drop(end);
+    }
+}

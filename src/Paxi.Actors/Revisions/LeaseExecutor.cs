@@ -1,0 +1,158 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// Executes the commands of leases. The time of a lease counts from a tick behind its grant or renewal, since the credit of that
+/// tick may be for time that passed before.
+/// </summary>
+internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
+{
+    private readonly LeaseTable _leases = store.Leases;
+
+    /// <summary>Whether the last tick has left work undone. No part of the state.</summary>
+    public bool IsBehind { get; private set; }
+
+    /// <summary>One more key may have that lease.</summary>
+    /// <exception cref="InvalidCommandException">It may not.</exception>
+    public void CheckRoom(long id, bool hasItAlready)
+    {
+        var number = Existing(id);
+        if (_leases.IsDue(_leases[number]))
+        {
+            throw NoSuchLease(id);
+        }
+
+        if (!hasItAlready && _leases.KeyCount(number) >= StoreLimits.LeaseKeys)
+        {
+            throw store.Refusal(StoreFault.TooLarge, $"a lease has at most {StoreLimits.LeaseKeys} keys; lease {id:x} has them");
+        }
+    }
+
+    public void Grant(GrantLease grant, long mostBytes)
+    {
+        if (grant.Id != 0 && _leases.Find(grant.Id) >= 0)
+        {
+            throw store.Refusal(StoreFault.LeaseExists, $"there is a lease {grant.Id:x} already");
+        }
+
+        if (StoreLimits.LeaseBytes > mostBytes - store.Bytes)
+        {
+            throw store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(mostBytes)}");
+        }
+
+        var timeToLive = Math.Max(grant.TimeToLive.Ticks, StoreLimits.MinTimeToLive.Ticks);
+        var lease = new Lease(grant.Id == 0 ? _leases.DrawId() : grant.Id, timeToLive, 0);
+        _leases.Add(lease);
+        Write(lease, []);
+    }
+
+    public void Renew(RenewLeases renew)
+    {
+        foreach (var id in renew.Ids)
+        {
+            var number = _leases.Find(id);
+            var lives = number >= 0 && !_leases.IsDue(_leases[number]);
+            effort.Add(lives ? _leases[number].TimeToLive : 0);
+            if (lives)
+            {
+                _leases.SetDeadline(number, 0);
+            }
+        }
+    }
+
+    public void Revoke(RevokeLease revoke) => End(Existing(revoke.Id));
+
+    public void Get(GetLease get)
+    {
+        var number = Existing(get.Id);
+        Write(_leases[number], get.WantsKeys ? SortedKeys(number) : []);
+    }
+
+    public void List(ListLeases list)
+    {
+        var walk = _leases.From(list.From);
+        var count = walk.Count;
+        effort.Add(Math.Min(count, StoreLimits.ListedLeases));
+        for (var listed = 0; listed < StoreLimits.ListedLeases && walk.TryNext(false, out var number); listed++)
+        {
+            effort.Add(_leases[number].Id);
+        }
+
+        effort.Result.Bool(count > StoreLimits.ListedLeases);
+    }
+
+    public void Tick(Tick tick)
+    {
+        var counts = tick.After == _leases.LastTick;
+        if (counts)
+        {
+            _leases.LastTick++;
+            _leases.Clock += Math.Min(tick.Elapsed.Ticks, StoreLimits.MaxTickCredit.Ticks);
+            EndDue();
+            foreach (var id in _leases.Queued(0, 0, StoreLimits.StartsPerTick))
+            {
+                var number = _leases.Find(id);
+                _leases.SetDeadline(number, _leases.Clock + _leases[number].TimeToLive);
+            }
+        }
+
+        var hasWork = _leases.Queued(0, _leases.Clock, 1).Count > 0;
+        IsBehind = counts ? hasWork : IsBehind;
+        effort.Add(_leases.LastTick);
+        effort.Add(_leases.Count);
+        effort.Result.Bool(hasWork);
+    }
+
+    private void EndDue()
+    {
+        var (keys, bytes) = (store.Keys.Count, store.Keys.Bytes);
+        foreach (var id in _leases.Queued(1, _leases.Clock, StoreLimits.EndsPerTick))
+        {
+            End(_leases.Find(id));
+            if (keys - store.Keys.Count >= StoreLimits.KeysPerTick || bytes - store.Keys.Bytes >= StoreLimits.BytesPerTick)
+            {
+                return;
+            }
+        }
+    }
+
+    private void End(int number)
+    {
+        foreach (var key in SortedKeys(number))
+        {
+            store.Delete(key);
+        }
+
+        _leases.Remove(number);
+        store.Commit();
+    }
+
+    private int[] SortedKeys(int number)
+    {
+        var keys = _leases.KeysOf(number);
+        Array.Sort(keys, (left, right) => store.Keys.KeyOf(left).SequenceCompareTo(store.Keys.KeyOf(right)));
+        return keys;
+    }
+
+    private void Write(in Lease lease, int[] keys)
+    {
+        effort.Add(lease.Id);
+        effort.Add(lease.TimeToLive);
+        effort.Add(lease.Deadline == 0 ? lease.TimeToLive : Math.Max(0, lease.Deadline - _leases.Clock));
+        effort.Add(keys.Length);
+        foreach (var key in keys)
+        {
+            effort.Result.Bytes(store.Keys.KeyOf(key));
+            if (effort.Result.Length > StoreLimits.PageBytes)
+            {
+                throw effort.TooLong();
+            }
+        }
+    }
+
+    private int Existing(long id) => _leases.Find(id) is >= 0 and var number ? number : throw NoSuchLease(id);
+
+    private InvalidCommandException NoSuchLease(long id) => store.Refusal(StoreFault.NoSuchLease, $"lease {id:x} has ended, or never was");
+}

@@ -1,0 +1,158 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>Executes a <see cref="Scan"/>.</summary>
+internal sealed class RangeScanner(RevisedKeys store, Effort effort)
+{
+    private const int RememberedCounts = 256;
+
+    /// <summary>
+    /// How many keys are left behind pages that were read. Counting the past reads all changes since, which the next page is
+    /// spared. No part of the state: it changes no result.
+    /// </summary>
+    private readonly Dictionary<(long Revision, KeyRange Range), long> _counts = [];
+
+    /// <summary>Whether it leaves keys out by their revisions.</summary>
+    public static bool Filters(Scan scan) =>
+        (scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision) != 0;
+
+    public void Execute(Scan scan)
+    {
+        var revision = RevisionOf(scan);
+        var count = Count(scan.Range, revision);
+        effort.Add(count);
+        var hasMore = !scan.CountOnly && count > 0
+            && (scan.SortBy == EntryField.Key ? WriteByKey(scan, revision, count) : WriteSorted(scan, revision, count));
+        effort.Result.Bool(false);
+        effort.Result.Bool(hasMore);
+    }
+
+    private static bool Passes(Scan scan, in KeyFacts facts) =>
+        facts.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || facts.Mod <= scan.MaxModRevision)
+        && facts.Create >= scan.MinCreateRevision && (scan.MaxCreateRevision == 0 || facts.Create <= scan.MaxCreateRevision);
+
+    private long RevisionOf(Scan scan)
+    {
+        var (revision, oldest) = (scan.Revision, store.History.Oldest);
+        if (revision == 0 || revision == store.Revision)
+        {
+            return revision != 0 && store.IsWritten ? revision : RangeWalk.Now;
+        }
+
+        return revision > store.Revision
+            ? throw store.Refusal(StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {store.Revision}")
+            : revision < oldest
+            ? throw store.Refusal(StoreFault.Compacted, $"revision {revision} is compacted; the history begins at {oldest}")
+            : revision;
+    }
+
+    private long Count(KeyRange range, long revision)
+    {
+        if (range.IsSingle)
+        {
+            return new RangeWalk(store, range, revision).TryNext(out _) ? 1 : 0;
+        }
+
+        if (_counts.TryGetValue((revision, range), out var count))
+        {
+            return count;
+        }
+
+        count = RangeWalk.Count(store.Keys, range);
+        var changes = store.History.Changes;
+        for (var number = revision == RangeWalk.Now ? changes.End : changes.Find(revision + 1); number < changes.End; number++)
+        {
+            var growth = changes.GrowthBy(number);
+            count -= growth != 0 && range.Contains(changes[number].Key) ? growth : 0;
+        }
+
+        return count;
+    }
+
+    /// <summary>Whether entries were left out.</summary>
+    private bool WriteByKey(Scan scan, long revision, long count)
+    {
+        var (written, passed, last) = (0L, 0L, default(Found));
+        for (var walk = new RangeWalk(store, scan.Range, revision, scan.Descending); walk.TryNext(out var found);)
+        {
+            var state = found.StateIn(store);
+            if (!Passes(scan, state.Facts))
+            {
+                effort.Visit(1);
+                passed++;
+            }
+            else if (TryWrite(scan, found, state, written))
+            {
+                (count, passed, last) = (count - passed - 1, 0, found);
+                written++;
+            }
+            else
+            {
+                Remember(scan, revision, last.KeyIn(store), count);
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether entries were left out.</summary>
+    private bool WriteSorted(Scan scan, long revision, long count)
+    {
+        effort.Visit(count);
+        var candidates = new List<(Found, Rank)>();
+        for (var walk = new RangeWalk(store, scan.Range, revision); walk.TryNext(out var found);)
+        {
+            var facts = found.StateIn(store).Facts;
+            if (Passes(scan, facts))
+            {
+                candidates.Add((found, new Rank(Conditions.NumberOf(facts, scan.SortBy), candidates.Count)));
+            }
+        }
+
+        // A heap, since most who sort want the first alone.
+        var heap = new PriorityQueue<Found, Rank>(candidates, Comparer<Rank>.Create((left, right) =>
+        {
+            var order = scan.SortBy == EntryField.Value
+                ? candidates[left.Place].Item1.StateIn(store).Value.SequenceCompareTo(candidates[right.Place].Item1.StateIn(store).Value)
+                : left.Number.CompareTo(right.Number);
+            return order == 0 ? left.Place - right.Place : scan.Descending ? -order : order;
+        }));
+        for (var written = 0; heap.TryDequeue(out var found, out _); written++)
+        {
+            if (!TryWrite(scan, found, found.StateIn(store), written))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>A page is never empty for lack of room: that would look like an absent key.</summary>
+    private bool TryWrite(Scan scan, Found found, in KeyState state, long written) => (written == 0 || written != scan.Limit)
+        && (effort.TryAdd(found.KeyIn(store), scan.KeysOnly ? new KeyState(state.Facts, default) : state)
+            || (written == 0 ? throw effort.TooLong() : false));
+
+    private void Remember(Scan scan, long revision, ReadOnlySpan<byte> last, long left)
+    {
+        if (revision == RangeWalk.Now && store.IsWritten)
+        {
+            return;
+        }
+
+        if (_counts.Count == RememberedCounts)
+        {
+            _counts.Clear();
+        }
+
+        var rest = scan.Descending
+            ? new KeyRange(scan.Range.Start.ToArray(), last.ToArray())
+            : new KeyRange((byte[])[.. last, 0], scan.Range.End.ToArray());
+        _counts[(revision == RangeWalk.Now ? store.Revision : revision, rest)] = left;
+    }
+
+    /// <param name="Place">In the order of the keys.</param>
+    private readonly record struct Rank(long Number, int Place);
+}

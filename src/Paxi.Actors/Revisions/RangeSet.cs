@@ -1,0 +1,40 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>The keys of several ranges, each found by a binary search.</summary>
+internal readonly struct RangeSet
+{
+    /// <summary>By their starts; each ends behind the one before, so the last that starts at or before a key decides.</summary>
+    private readonly List<KeyRange> _ranges;
+
+    public RangeSet(IReadOnlyList<KeyRange> ranges)
+    {
+        var sorted = ranges.ToArray();
+        Array.Sort(sorted, static (left, right) => left.Start.Span.SequenceCompareTo(right.Start.Span));
+        _ranges = new List<KeyRange>(sorted.Length);
+        foreach (var range in sorted)
+        {
+            if (range.Contains(range.Start.Span) && (_ranges.Count == 0 || !Covers(_ranges[^1], range)))
+            {
+                _ranges.Add(range);
+            }
+        }
+    }
+
+    public bool Contains(ReadOnlySpan<byte> key)
+    {
+        var (low, high) = (0, _ranges.Count);
+        while (low < high)
+        {
+            var middle = (low + high) >> 1;
+            (low, high) = _ranges[middle].Start.Span.SequenceCompareTo(key) <= 0 ? (middle + 1, high) : (low, middle);
+        }
+
+        return low > 0 && _ranges[low - 1].Contains(key);
+    }
+
+    private static bool Covers(KeyRange earlier, KeyRange later) => later.IsSingle
+        ? earlier.Contains(later.Start.Span)
+        : earlier.IsEndless || (!earlier.IsSingle && !later.IsEndless && later.End.Span.SequenceCompareTo(earlier.End.Span) <= 0);
+}

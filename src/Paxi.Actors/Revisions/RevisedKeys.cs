@@ -1,0 +1,193 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// The state of a store with revisions. Every write goes through here, and belongs to the next revision until
+/// <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it writes the keys and keeps nothing else.
+/// </summary>
+internal sealed class RevisedKeys
+{
+    private readonly List<Saved> _undo = [];
+    private bool _isUndoable;
+
+    /// <summary>The first change of the next revision.</summary>
+    private long _open = 1;
+
+    public RevisedKeys(StoredKeys keys, long revision, History history)
+    {
+        (Keys, Revision, History) = (keys, revision, history);
+        Leases = new LeaseTable(Slots);
+    }
+
+    public StoredKeys Keys { get; }
+
+    /// <summary>By the numbers of the keys.</summary>
+    public Segments<KeySlot> Slots { get; } = new();
+
+    public History History { get; }
+
+    public LeaseTable Leases { get; }
+
+    /// <summary>The last that is committed.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>Whether the next revision has a write.</summary>
+    public bool IsWritten => History.Changes.End > _open;
+
+    /// <summary>Of the keys that were written since <see cref="BeginUndoable"/>, with all their versions before.</summary>
+    public long UndoBytes { get; private set; }
+
+    /// <summary>What counts towards the store's bound.</summary>
+    public long Bytes => Keys.Bytes + ((long)Leases.Count * StoreLimits.LeaseBytes);
+
+    /// <summary>The key of that number; absent for -1.</summary>
+    public KeyState StateOf(int number) => number < 0
+        ? default
+        : new KeyState(Revision == 0 ? new KeyFacts(0, 0, 1, 0) : Slots.Read(number).Facts, Keys.VersionsOf(number).Newest);
+
+    /// <summary>To be thrown.</summary>
+    public InvalidCommandException Refusal(StoreFault fault, FormattableString line) =>
+        StoreRefusals.Of(fault, FormattableString.Invariant(line), History.Oldest, Revision);
+
+    /// <param name="number">The key's; -1 when it is absent.</param>
+    /// <param name="value">Not the store's own memory.</param>
+    /// <param name="lease">One that is there, or 0.</param>
+    public void Put(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, int mostVersions)
+    {
+        Save(number, key);
+        if (Revision == 0)
+        {
+            Write(number, key, value, mostVersions);
+            return;
+        }
+
+        var before = StateOf(number);
+        var facts = new KeyFacts(number < 0 ? Revision + 1 : before.Facts.Create, Revision + 1, before.Facts.Version + 1, lease);
+        var earlier = LastChangeOf(number, key);
+        var change = History.Changes.Append(Revision + 1, key, new KeyState(facts, value), before, earlier);
+        if (number < 0 && earlier != 0)
+        {
+            History.NoteDeleted(key, 0);
+        }
+
+        // The keys first: a frozen state saves the slot when they change.
+        Note(Write(number, key, value, mostVersions), facts, change);
+    }
+
+    public void Delete(int number)
+    {
+        var key = Keys.KeyOf(number);
+        Save(number, key);
+
+        // A revision that is over the bound by itself will be forgotten at once, so the rest of it is not worth copying.
+        if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MostBytes))
+        {
+            History.NoteDeleted(key, History.Changes.Append(Revision + 1, key, default, StateOf(number), LastChangeOf(number, key)));
+        }
+
+        Keys.Remove(number);
+        Note(number, default, 0);
+    }
+
+    /// <summary>What is written from now on can be taken back by <see cref="Undo"/>.</summary>
+    public void BeginUndoable() => _isUndoable = true;
+
+    /// <summary>What was written becomes a revision; none when nothing was.</summary>
+    public void Commit()
+    {
+        EndUndoable();
+        var added = History.Changes.End - _open;
+        Revision += added > 0 ? 1 : 0;
+        _open = History.Changes.End;
+        History.Trim(added);
+    }
+
+    /// <summary>Takes back all since <see cref="BeginUndoable"/>.</summary>
+    public void Undo()
+    {
+        for (var index = _undo.Count - 1; index >= 0; index--)
+        {
+            var (key, packed, ring, facts, change) = _undo[index];
+            var versions = ring is null ? new Versions(packed) : new Versions(ring);
+            var written = Keys.Find(key, out _);
+            Keys.Replace(key, versions);
+            var number = versions.IsAbsent ? written : Keys.Find(key, out _);
+            if (number >= 0)
+            {
+                Note(number, facts, versions.IsAbsent ? 0 : change);
+            }
+
+            History.NoteDeleted(key, versions.IsAbsent ? change : 0);
+        }
+
+        History.Changes.Truncate(_open);
+        EndUndoable();
+    }
+
+    /// <summary>Gives the key of that number its numbers, and with them its lease.</summary>
+    public void Note(int number, in KeyFacts facts, long lastChange)
+    {
+        if (Revision > 0)
+        {
+            ref var slot = ref Slots[number];
+            Leases.Move(number, slot.Written.Lease, facts.Lease);
+            (slot.Written, slot.LastChange) = (facts, lastChange);
+        }
+    }
+
+    /// <summary>Adds a change of a snapshot, behind its keys.</summary>
+    public void Restore(in Change change)
+    {
+        var number = Keys.Find(change.Key, out _);
+        var added = History.Changes.Append(change.Revision, change.Key, change.After, change.Before, LastChangeOf(number, change.Key));
+        _open = History.Changes.End;
+        if (number >= 0)
+        {
+            Slots[number].LastChange = added;
+        }
+        else
+        {
+            History.NoteDeleted(change.Key, added);
+        }
+    }
+
+    private long LastChangeOf(int number, ReadOnlySpan<byte> key) => number < 0 ? History.LastChangeOf(key) : Slots.Read(number).LastChange;
+
+    private int Write(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int mostVersions)
+    {
+        if (number < 0)
+        {
+            return Keys.Add(key, value);
+        }
+
+        Keys.Add(number, value, mostVersions);
+        return number;
+    }
+
+    private void Save(int number, ReadOnlySpan<byte> key)
+    {
+        if (!_isUndoable)
+        {
+            return;
+        }
+
+        var versions = number < 0 ? default : Keys.VersionsOf(number);
+        var facts = number < 0 ? default : Slots.Read(number).Written;
+        _undo.Add(new Saved(key.ToArray(), versions.Packed.ToArray(), versions.Ring?.Copy(), facts, LastChangeOf(number, key)));
+        UndoBytes += key.Length + versions.Size;
+    }
+
+    private void EndUndoable()
+    {
+        if (_isUndoable)
+        {
+            _undo.Clear();
+            _undo.Capacity = Math.Min(_undo.Capacity, StoreLimits.Parts);
+            (_isUndoable, UndoBytes) = (false, 0);
+        }
+    }
+
+    private readonly record struct Saved(byte[] Key, byte[] Packed, KeyVersions? Ring, KeyFacts Facts, long LastChange);
+}

@@ -1,0 +1,119 @@
+using System.Buffers;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// The snapshot of a store with revisions at one moment, read while the store goes on. It begins as the plain form would with an
+/// empty key, which no reader of that form takes. Numbers are varints.
+/// <code>
+/// snapshot := 1 0, form (2), head, leases, keys, changes
+/// head     := revision, oldest revision, history bytes, last tick, clock, ids drawn, count of changes
+/// leases   := count, (8 id, 1, 16 time-to-live deadline){count}, as in <see cref="LeaseTable.ById"/>
+/// keys     := count, (key, create revision, mod revision, version, lease, versions){count}
+/// changes  := (length, <see cref="Change"/>)*
+/// </code>
+/// </summary>
+internal sealed class RevisedSnapshot : ISnapshotParts
+{
+    public const int Form = 2;
+
+    private readonly ArrayBufferWriter<byte> _head = new();
+    private readonly FrozenKeys _keys;
+    private readonly FrozenKeys _leases;
+    private readonly Queue<ReadOnlyMemory<byte>> _changes;
+    private ChangeLog? _log;
+    private ReadOnlyMemory<byte> _piece;
+    private bool _hasLeases = true;
+    private bool _hasKeys = true;
+
+    /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
+    public RevisedSnapshot(RevisedKeys store)
+    {
+        _keys = store.Keys.Freeze(store.Slots);
+        _leases = store.Leases.ById.Freeze();
+        WriteHead(store, _head);
+        _log = store.History.Changes;
+        _log.IsFrozen = true;
+        _changes = new Queue<ReadOnlyMemory<byte>>(_log.Read());
+    }
+
+    public static ReadOnlySpan<byte> Mark => [1, 0];
+
+    /// <summary>The whole at once.</summary>
+    public static void Write(RevisedKeys store, IBufferWriter<byte> writer)
+    {
+        WriteHead(store, writer);
+        store.Leases.ById.Write(writer);
+        store.Keys.Write(writer, store.Slots);
+        foreach (var piece in store.History.Changes.Read())
+        {
+            writer.Write(piece.Span);
+        }
+    }
+
+    public bool Write(IBufferWriter<byte> part, int bytes)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(bytes, 1);
+        var counted = new CountingWriter(part);
+        counted.Write(_head.WrittenSpan);
+        _head.ResetWrittenCount();
+        if (_hasLeases && counted.Count < bytes)
+        {
+            _hasLeases = _leases.Write(counted, (int)(bytes - counted.Count));
+        }
+
+        if (!_hasLeases && _hasKeys && counted.Count < bytes)
+        {
+            _hasKeys = _keys.Write(counted, (int)(bytes - counted.Count));
+        }
+
+        while (!_hasKeys && counted.Count < bytes && (!_piece.IsEmpty || _changes.TryDequeue(out _piece)))
+        {
+            var length = (int)Math.Min(_piece.Length, bytes - counted.Count);
+            counted.Write(_piece.Span[..length]);
+            _piece = _piece[length..];
+        }
+
+        return _hasKeys || !_piece.IsEmpty || _changes.Count > 0;
+    }
+
+    public void Dispose()
+    {
+        _keys.Dispose();
+        _leases.Dispose();
+        _changes.Clear();
+        _log?.IsFrozen = false;
+        (_log, _piece) = (null, default);
+    }
+
+    private static void WriteHead(RevisedKeys store, IBufferWriter<byte> writer)
+    {
+        var (history, leases) = (store.History, store.Leases);
+        writer.Write(Mark);
+        ReadOnlySpan<long> numbers =
+        [
+            Form, store.Revision, history.Oldest, history.MostBytes, leases.LastTick, leases.Clock, leases.Drawn,
+            history.Changes.End - history.Changes.First,
+        ];
+        foreach (var number in numbers)
+        {
+            writer.WriteVarUInt((ulong)number);
+        }
+    }
+
+    private sealed class CountingWriter(IBufferWriter<byte> inner) : IBufferWriter<byte>
+    {
+        public long Count { get; private set; }
+
+        public void Advance(int count)
+        {
+            inner.Advance(count);
+            Count += count;
+        }
+
+        public Memory<byte> GetMemory(int sizeHint = 0) => inner.GetMemory(sizeHint);
+
+        public Span<byte> GetSpan(int sizeHint = 0) => inner.GetSpan(sizeHint);
+    }
+}

@@ -1,0 +1,171 @@
+using System.Text.Unicode;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>Reads a <see cref="RevisedSnapshot"/> behind its mark, item by item.</summary>
+internal sealed class RevisedSnapshotReader(int maxVersions)
+{
+    /// <summary>No revision or count comes near it, and sums of them cannot overflow.</summary>
+    private const long MostNumber = 1L << 59;
+    private const long MostClock = 1L << 62;
+
+    private readonly VersionsReader _versions = new(maxVersions);
+
+    /// <summary>Read with its numbers, and its versions not yet; else empty.</summary>
+    private readonly WireWriter _key = new(KeyValueStore.MaxKeyBytes);
+    private KeyFacts _facts;
+    private RevisedKeys? _store;
+
+    /// <summary>How many are left; null before their count.</summary>
+    private long? _leases;
+    private long? _keys;
+    private long _changes;
+
+    private long? _lastLease;
+    private int _lastKey = -1;
+    private long _lastRevision;
+
+    public bool IsWhole => _keys == 0 && _changes == 0;
+
+    /// <summary>What was read.</summary>
+    public RevisedKeys Store => _store!;
+
+    /// <summary>Reads the next item; false when not all of it is there yet.</summary>
+    /// <exception cref="WireFormatException">It is none.</exception>
+    public bool TryItem(PartReader reader)
+    {
+        var start = reader.Position;
+        if (_key.Length > 0)
+        {
+            return TryVersions(reader);
+        }
+
+        var isRead = _store is null ? TryHead(reader)
+            : _leases is null ? TryCount(reader, out _leases)
+            : _leases > 0 ? TryLease(reader)
+            : _keys is null ? TryCount(reader, out _keys)
+            : _keys > 0 ? TryKey(reader)
+            : TryChange(reader);
+        reader.Position = isRead ? reader.Position : start;
+        return isRead;
+    }
+
+    private static bool TryCount(PartReader reader, out long? count)
+    {
+        count = reader.TryVarInt(out var number) ? number : null;
+        return count is not null;
+    }
+
+    private static void Require(bool holds, string rule)
+    {
+        if (!holds)
+        {
+            throw new WireFormatException($"in a snapshot of the store {rule}");
+        }
+    }
+
+    private static bool IsKey(ReadOnlySpan<byte> key) => !key.IsEmpty && Utf8.IsValid(key);
+
+    private static bool AreUpTo(in KeyFacts facts, long revision) =>
+        facts.Create >= 1 && facts.Create <= facts.Mod && facts.Mod <= revision && facts.Version is >= 1 and <= MostNumber;
+
+    private bool TryHead(PartReader reader)
+    {
+        if (!reader.TryVarInt(out var form))
+        {
+            return false;
+        }
+
+        if (form != RevisedSnapshot.Form)
+        {
+            throw new WireFormatException($"a snapshot of the store has form {form}; this version knows up to {RevisedSnapshot.Form}");
+        }
+
+        if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest) && reader.TryVarInt(out var historyBytes)
+            && reader.TryVarInt(out var tick) && reader.TryVarInt(out var clock) && reader.TryVarInt(out var drawn)
+            && reader.TryVarInt(out _changes)))
+        {
+            return false;
+        }
+
+        Require(revision is >= 1 and <= MostNumber && oldest >= 1 && oldest <= revision + 1 && historyBytes <= StoreLimits.MaxHistoryBytes
+            && tick <= MostNumber && clock <= MostClock && drawn <= MostNumber, "the numbers of the head are within their ranges");
+        _store = new RevisedKeys(new StoredKeys(), revision, new History(historyBytes, oldest));
+        (_store.Leases.LastTick, _store.Leases.Clock, _store.Leases.Drawn) = (tick, clock, drawn);
+        _lastRevision = Math.Max(oldest, 2);
+        return true;
+    }
+
+    private bool TryLease(PartReader reader)
+    {
+        if (!(reader.TryBytes(sizeof(long), out var key) && reader.TryByte(out var versions) && reader.TryBytes(2 * sizeof(long), out var value)))
+        {
+            return false;
+        }
+
+        Require(key.Length == sizeof(long) && versions == 1 && value.Length == 2 * sizeof(long), "a lease is an id and two times");
+        var lease = LeaseTable.Read(key, value);
+        Require(lease.Id != 0 && !(lease.Id <= _lastLease), "the ids of the leases ascend");
+        Require(lease.TimeToLive >= StoreLimits.MinTimeToLive.Ticks && lease.TimeToLive <= StoreLimits.MaxTimeToLive.Ticks
+            && lease.Deadline >= 0 && lease.Deadline <= Store.Leases.Clock + lease.TimeToLive, "the times of a lease are within their ranges");
+        Store.Leases.Add(lease);
+        _lastLease = lease.Id;
+        _leases--;
+        return true;
+    }
+
+    private bool TryKey(PartReader reader)
+    {
+        if (!(reader.TryBytes(KeyValueStore.MaxKeyBytes, out var key) && reader.TryVarInt(out var create) && reader.TryVarInt(out var mod)
+            && reader.TryVarInt(out var version) && reader.TryVarUInt(out var lease)))
+        {
+            return false;
+        }
+
+        _facts = new KeyFacts(create, mod, version, (long)lease);
+        Require(IsKey(key) && (_lastKey < 0 || key.SequenceCompareTo(Store.Keys.KeyOf(_lastKey)) > 0), "the keys are UTF-8 and ascend");
+        Require(AreUpTo(_facts, Store.Revision), "the revisions of a key are in order");
+        Require(lease == 0 || Store.Leases.Find(_facts.Lease) >= 0, "the lease of a key is there");
+        _key.Raw(key);
+        return true;
+    }
+
+    private bool TryVersions(PartReader reader)
+    {
+        if (!_versions.TryRead(reader))
+        {
+            return false;
+        }
+
+        _lastKey = Store.Keys.Add(_key.WrittenSpan, _versions.Versions);
+        if (_facts != KeyFacts.First)
+        {
+            Store.Note(_lastKey, _facts, 0);
+        }
+
+        _key.Clear();
+        _keys--;
+        return true;
+    }
+
+    private bool TryChange(PartReader reader)
+    {
+        if (!reader.TryBytes(Change.MaxBytes, out var bytes))
+        {
+            return false;
+        }
+
+        var change = new Change(bytes);
+        var (revision, after, before) = (change.Revision, change.After.Facts, change.Before.Facts);
+        Require(IsKey(change.Key) && revision >= _lastRevision && revision <= Store.Revision, "the changes are of keys, and in order");
+        Require((after.Version == 0 ? before.Version > 0 : AreUpTo(after, revision)) && (before.Version == 0 || AreUpTo(before, revision)),
+            "the revisions of a change are in order");
+        Store.Restore(change);
+        Require(Store.History.Changes.Bytes <= Store.History.MostBytes, "the history is within its bound");
+        _lastRevision = revision;
+        _changes--;
+        return true;
+    }
+}

@@ -1,0 +1,30 @@
+namespace Paxi.Actors.Revisions;
+
+/// <summary>An array without an end, in segments that are made when they are first written: nothing is copied for it to grow.</summary>
+internal sealed class Segments<T>
+    where T : unmanaged
+{
+    private const int Bits = 9;
+    private const int Mask = (1 << Bits) - 1;
+
+    private T[]?[] _segments = [];
+
+    /// <summary>To be written.</summary>
+    public ref T this[int index]
+    {
+        get
+        {
+            var segment = index >> Bits;
+            if (segment >= _segments.Length)
+            {
+                Array.Resize(ref _segments, (segment + 1) * 2);
+            }
+
+            // Pinned ones are never copied by the garbage collector.
+            return ref (_segments[segment] ??= GC.AllocateArray<T>(1 << Bits, pinned: segment > 0))[index & Mask];
+        }
+    }
+
+    /// <summary>The default where nothing was written.</summary>
+    public T Read(int index) => index >> Bits < _segments.Length && _segments[index >> Bits] is { } segment ? segment[index & Mask] : default;
+}

@@ -1,0 +1,96 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>The first byte of a <see cref="StoreCommand"/>; those below are <see cref="KeyValueOperation"/>.</summary>
+internal enum StoreCode : byte
+{
+    /// <summary>No such command.</summary>
+    None = 0,
+    Begin = 7,
+    MarkedBegin = 8,
+    Conditional = 9,
+    MarkedConditional = 10,
+    Put = 11,
+    DeleteRange = 12,
+    Scan = 13,
+    Compact = 14,
+    ReadChanges = 15,
+    GrantLease = 16,
+    RenewLeases = 17,
+    RevokeLease = 18,
+    GetLease = 19,
+    ListLeases = 20,
+    Status = 21,
+    Tick = 22,
+}
+
+/// <summary>
+/// What a gateway does with the body of a <see cref="StoreCommand"/>. Its mark says that every voter knows the command.
+/// </summary>
+internal static class StoreBodies
+{
+    /// <summary>By the first byte alone.</summary>
+    public static StoreCode CodeOf(ReadOnlySpan<byte> body) =>
+        !body.IsEmpty && (StoreCode)body[0] is >= StoreCode.Begin and <= StoreCode.Tick ? (StoreCode)body[0] : StoreCode.None;
+
+    /// <summary>The marked body of <see cref="BeginRevisions"/>.</summary>
+    public static byte[] MarkedBegin(long historyBytes)
+    {
+        var writer = new WireWriter(16);
+        StoreCommandWriter.Write(new BeginRevisions { HistoryBytes = historyBytes }, writer);
+        return Mark(writer.WrittenSpan);
+    }
+
+    /// <summary>A marked copy, as long as the body, which is of <see cref="BeginRevisions"/> or a <see cref="Conditional"/>.</summary>
+    public static byte[] Mark(ReadOnlySpan<byte> body)
+    {
+        var marked = body.ToArray();
+        marked[0] = (byte)(CodeOf(body) switch
+        {
+            StoreCode.Begin or StoreCode.MarkedBegin => StoreCode.MarkedBegin,
+            StoreCode.Conditional or StoreCode.MarkedConditional => StoreCode.MarkedConditional,
+            _ => throw new ArgumentException("only the beginning of revisions and a conditional take a mark", nameof(body)),
+        });
+        return marked;
+    }
+
+    /// <summary>Whether it is a <see cref="Conditional"/>, marked or not, that a store without revisions can execute.</summary>
+    public static bool IsOnSingleKeys(ReadOnlySpan<byte> body) =>
+        TryConditional(body) is { } conditional && SingleKeys.Of(conditional) is not null;
+
+    /// <summary>Never throws.</summary>
+    public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
+    {
+        StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status => true,
+        StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
+        _ => false,
+    };
+
+    /// <summary>Whether it changes nothing, whatever the store holds.</summary>
+    public static bool IsReadOnly(StoreCommand command) => command switch
+    {
+        Scan or ReadChanges or GetLease or ListLeases or GetStoreStatus => true,
+        Conditional conditional => OnlyReads(conditional, 1),
+        _ => false,
+    };
+
+    private static bool OnlyReads(Conditional conditional, int depth) => depth <= StoreLimits.Depth
+        && conditional.Then.Concat(conditional.Else).All(part => part is Scan || (part is Conditional inner && OnlyReads(inner, depth + 1)));
+
+    private static Conditional? TryConditional(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return CodeOf(body) is StoreCode.Conditional or StoreCode.MarkedConditional
+                ? (Conditional)StoreCommandReader.Read(body.ToArray())
+                : null;
+        }
+        catch (InvalidCommandException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,173 @@
+using System.Text;
+using System.Text.Unicode;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>Reads what <see cref="StoreCommandWriter"/> wrote, with a gateway's mark or without.</summary>
+internal ref struct StoreCommandReader
+{
+    private WireReader _reader;
+    private int _parts;
+
+    /// <summary>The command; its values and ranges are slices of the body.</summary>
+    /// <exception cref="InvalidCommandException">The bytes are no command, or it is against a rule or over a limit.</exception>
+    public static StoreCommand Read(ReadOnlyMemory<byte> body)
+    {
+        StoreCommandRules.AtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
+        try
+        {
+            var reader = new StoreCommandReader { _reader = new WireReader(body) };
+            var command = reader.Command();
+            StoreCommandRules.Check(command);
+            return reader._reader.End ? command : throw Malformed();
+        }
+        catch (WireFormatException)
+        {
+            throw Malformed();
+        }
+    }
+
+    private static InvalidCommandException Malformed() => new("the bytes are no command of the key-value store");
+
+    private StoreCommand Command()
+    {
+        var code = (StoreCode)_reader.Byte();
+        return code switch
+        {
+            StoreCode.Begin or StoreCode.MarkedBegin => new BeginRevisions { HistoryBytes = Number() },
+            StoreCode.Conditional or StoreCode.MarkedConditional => Outermost(_reader.Bool()),
+            StoreCode.Compact => new Compact(Number()),
+            StoreCode.ReadChanges => Changes(_reader.Bool()),
+            StoreCode.GrantLease => new GrantLease(new TimeSpan(Number())) { Id = Number() },
+            StoreCode.RenewLeases => Renewal(),
+            StoreCode.RevokeLease => new RevokeLease(Number()),
+            StoreCode.GetLease => Lease(_reader.Bool()),
+            StoreCode.ListLeases => new ListLeases(Number()),
+            StoreCode.Status => new GetStoreStatus(),
+            StoreCode.Tick => new Tick(Number(), new TimeSpan(Number())),
+            _ => Operation(code, 1),
+        };
+    }
+
+    private StoreOperation Operation(StoreCode code, int depth) => code switch
+    {
+        StoreCode.Put => Put(_reader.Byte(7)),
+        StoreCode.DeleteRange => Delete(_reader.Bool()),
+        StoreCode.Scan => Scan(_reader.Byte(7), (EntryField)_reader.Byte()),
+        StoreCode.Conditional => Branches(depth),
+        _ => throw Malformed(),
+    };
+
+    private Put Put(byte flags)
+    {
+        var key = _reader.Bytes().Span;
+        if (!Utf8.IsValid(key))
+        {
+            throw new InvalidCommandException("a key is UTF-8 text; this one is not");
+        }
+
+        return new Put(Encoding.UTF8.GetString(key), _reader.Bytes())
+        {
+            Lease = Number(),
+            WantsPrevious = (flags & 1) != 0,
+            KeepsValue = (flags & 2) != 0,
+            KeepsLease = (flags & 4) != 0,
+        };
+    }
+
+    private DeleteRange Delete(bool wantsPrevious) => new(Range()) { WantsPrevious = wantsPrevious };
+
+    private Scan Scan(byte flags, EntryField sortBy) => new(Range())
+    {
+        KeysOnly = (flags & 1) != 0,
+        CountOnly = (flags & 2) != 0,
+        Descending = (flags & 4) != 0,
+        SortBy = sortBy,
+        Revision = Number(),
+        Limit = Number(),
+        MinModRevision = Number(),
+        MaxModRevision = Number(),
+        MinCreateRevision = Number(),
+        MaxCreateRevision = Number(),
+    };
+
+    /// <summary>The flag spares those who look for reads the reading of every transaction that writes.</summary>
+    private Conditional Outermost(bool onlyReads)
+    {
+        var conditional = Branches(1);
+        return StoreBodies.IsReadOnly(conditional) == onlyReads ? conditional : throw Malformed();
+    }
+
+    private Conditional Branches(int depth)
+    {
+        StoreCommandRules.AtMost(depth, StoreLimits.Depth, "transactions in one another");
+        var conditions = new Condition[Parts()];
+        for (var index = 0; index < conditions.Length; index++)
+        {
+            conditions[index] = new Condition(Range(), (EntryField)_reader.Byte(), (Relation)_reader.Byte())
+            {
+                Number = Number(),
+                Value = _reader.Bytes(),
+            };
+        }
+
+        return new Conditional(conditions, Operations(depth), Operations(depth));
+    }
+
+    private StoreOperation[] Operations(int depth)
+    {
+        var operations = new StoreOperation[Parts()];
+        for (var index = 0; index < operations.Length; index++)
+        {
+            operations[index] = Operation((StoreCode)_reader.Byte(), depth + 1);
+        }
+
+        return operations;
+    }
+
+    private int Parts()
+    {
+        var count = _reader.Count();
+        StoreCommandRules.AtMost(_parts += count, StoreLimits.Parts, "conditions and operations in a transaction");
+        return count;
+    }
+
+    private ReadChanges Changes(bool wantsPrevious)
+    {
+        var count = _reader.Count();
+        StoreCommandRules.AtMost(count, StoreLimits.WatchedRanges, "ranges in a read of changes");
+        var ranges = new KeyRange[count];
+        for (var index = 0; index < count; index++)
+        {
+            ranges[index] = Range();
+        }
+
+        return new ReadChanges(ranges, Number())
+        {
+            FromIndex = Number() is >= 0 and <= int.MaxValue and var from ? (int)from : throw Malformed(),
+            WantsPrevious = wantsPrevious,
+        };
+    }
+
+    private RenewLeases Renewal()
+    {
+        var count = _reader.Count();
+        StoreCommandRules.AtMost(count, RenewLeases.MaxIds, "leases in a renewal");
+        var ids = new long[count];
+        for (var index = 0; index < count; index++)
+        {
+            ids[index] = Number();
+        }
+
+        return new RenewLeases(ids);
+    }
+
+    private GetLease Lease(bool wantsKeys) => new(Number()) { WantsKeys = wantsKeys };
+
+    private KeyRange Range() => new(_reader.Bytes(), _reader.Bytes());
+
+    private long Number() => (long)_reader.VarUInt();
+}

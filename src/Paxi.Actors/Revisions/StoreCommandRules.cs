@@ -1,0 +1,145 @@
+using System.Text;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using static System.FormattableString;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>What a <see cref="StoreCommand"/> must be, whatever the store holds; the same on the client's side and in the store.</summary>
+internal static class StoreCommandRules
+{
+    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    /// <exception cref="InvalidCommandException">It is not.</exception>
+    public static void Check(StoreCommand command)
+    {
+        switch (command)
+        {
+            case StoreOperation operation:
+                var (parts, pastScans) = (0, 0);
+                Check(operation, 1, ref parts, ref pastScans);
+                break;
+            case ReadChanges read:
+                AtMost(read.Ranges.Count, StoreLimits.WatchedRanges, "ranges in a read of changes");
+                Require(read is { FromRevision: >= 0, FromIndex: >= 0 }, "changes are read from a revision and an index of 0 or more");
+                foreach (var range in read.Ranges)
+                {
+                    Check(range);
+                }
+
+                break;
+            case GrantLease grant when grant.TimeToLive > StoreLimits.MaxTimeToLive:
+                throw TooLarge((long)Math.Ceiling(grant.TimeToLive.TotalSeconds), (long)StoreLimits.MaxTimeToLive.TotalSeconds,
+                    "seconds in a time to live");
+            case RenewLeases renew:
+                AtMost(renew.Ids.Count, RenewLeases.MaxIds, "leases in a renewal");
+                break;
+            case BeginRevisions begin:
+                Require(begin.HistoryBytes is >= 0 and <= StoreLimits.MaxHistoryBytes, "the history has 0 bytes to 1 TiB");
+                break;
+            case Tick tick:
+                Require(tick.Elapsed >= TimeSpan.Zero, "a tick cannot set the clock back");
+                break;
+        }
+    }
+
+    /// <exception cref="InvalidCommandException">There are more.</exception>
+    public static void AtMost(long count, long most, string what)
+    {
+        if (count > most)
+        {
+            throw TooLarge(count, most, what);
+        }
+    }
+
+    private static InvalidCommandException TooLarge(long count, long most, string what) =>
+        StoreRefusals.Of(StoreFault.TooLarge, Invariant($"there may be at most {most} {what}; here are {count}"));
+
+    private static void Check(StoreOperation operation, int depth, ref int parts, ref int pastScans)
+    {
+        switch (operation)
+        {
+            case Put put:
+                Check(put);
+                break;
+            case DeleteRange delete:
+                Check(delete.Range);
+                break;
+            case Scan scan:
+                Check(scan.Range);
+                Require(scan.SortBy <= EntryField.Value, "a scan is sorted by key, version, create revision, mod revision or value");
+                Require((scan.Revision | scan.Limit | scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision
+                    | scan.MaxCreateRevision) >= 0, "the limit and the revisions of a scan are 0 or more");
+                pastScans += scan is { Revision: > 0, Range.IsSingle: false } ? 1 : 0;
+                AtMost(pastScans, StoreLimits.PastScans, "scans of ranges at a given revision in a transaction");
+                break;
+            case Conditional conditional:
+                AtMost(depth, StoreLimits.Depth, "transactions in one another");
+                parts += conditional.When.Count + conditional.Then.Count + conditional.Else.Count;
+                AtMost(parts, StoreLimits.Parts, "conditions and operations in a transaction");
+                foreach (var condition in conditional.When)
+                {
+                    Check(condition);
+                }
+
+                foreach (var part in conditional.Then.Concat(conditional.Else))
+                {
+                    Check(part, depth + 1, ref parts, ref pastScans);
+                }
+
+                break;
+            default:
+                throw new InvalidCommandException($"{operation?.GetType().Name ?? "null"} is not a command of the key-value store");
+        }
+    }
+
+    private static void Check(Put put)
+    {
+        int bytes;
+        try
+        {
+            bytes = Utf8.GetByteCount(put.Key);
+        }
+        catch (EncoderFallbackException)
+        {
+            throw new InvalidCommandException("a key is Unicode text; this one has half a surrogate pair");
+        }
+
+        if (bytes is 0 or > KeyValueStore.MaxKeyBytes)
+        {
+            throw bytes == 0 ? new InvalidCommandException(KeyValueLimits.Key(0)) : StoreRefusals.Of(StoreFault.TooLarge, KeyValueLimits.Key(bytes));
+        }
+
+        Check(put.Value);
+        Require(!put.KeepsValue || put.Value.IsEmpty, "a put that keeps the value has none of its own");
+        Require(!put.KeepsLease || put.Lease == 0, "a put that keeps the lease has none of its own");
+    }
+
+    private static void Check(Condition condition)
+    {
+        Check(condition.Range);
+        Check(condition.Value);
+        Require(condition.Field is > EntryField.Key and <= EntryField.Lease,
+            "a condition is on the version, create revision, mod revision, value or lease");
+        Require(condition.Relation <= Relation.NotEqual, "the relation of a condition is equal, greater, less or not equal");
+    }
+
+    private static void Check(ReadOnlyMemory<byte> value)
+    {
+        if (value.Length > KeyValueStore.MaxValueBytes)
+        {
+            throw StoreRefusals.Of(StoreFault.TooLarge, KeyValueLimits.Value(value.Length));
+        }
+    }
+
+    private static void Check(KeyRange range) =>
+        AtMost(Math.Max(range.Start.Length, range.End.Length), StoreLimits.BoundBytes, "bytes in the start or end of a range");
+
+    private static void Require(bool holds, string rule)
+    {
+        if (!holds)
+        {
+            throw new InvalidCommandException(rule);
+        }
+    }
+}

@@ -1,0 +1,160 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// A <see cref="StoreCommand"/> as bytes: its <see cref="StoreCode"/>, and then as below. Numbers are the varints of their 64 bits,
+/// times are in units of 100 ns, flags are the bits of one byte from the lowest, and a list follows its count.
+/// <code>
+/// begin       := history-bytes
+/// conditional := only-reads (0 | 1), branches
+/// branches    := condition*, operation*, operation*
+/// operation   := code, put | delete | scan | branches
+/// condition   := range, field byte, relation byte, number, value
+/// put         := flags (previous, keeps value, keeps lease), key, value, lease
+/// delete      := flags (previous), range
+/// scan        := flags (keys only, count only, descending), field byte, range, revision, limit, min and max mod, min and max create
+/// changes     := flags (previous), range*, revision, index
+/// compact     := revision            grant  := time-to-live, id       renew  := id*          revoke := id
+/// get-lease   := flags (keys), id    list   := id                     status := nothing      tick   := after, elapsed
+/// range       := start, end; these, key and value are bytes after their length
+/// </code>
+/// </summary>
+internal static class StoreCommandWriter
+{
+    /// <exception cref="InvalidCommandException">It is against a rule or over a limit; nothing was written.</exception>
+    public static void Write(StoreCommand command, WireWriter writer)
+    {
+        StoreCommandRules.Check(command);
+        if (command is not (Conditional or ReadChanges))
+        {
+            WriteChecked(command, writer);
+            return;
+        }
+
+        // These alone can be too long as a whole.
+        var body = new WireWriter();
+        if (command is Conditional conditional)
+        {
+            body.Byte((byte)StoreCode.Conditional);
+            body.Bool(StoreBodies.IsReadOnly(conditional));
+            WriteBranches(conditional, body);
+        }
+        else
+        {
+            WriteChecked(command, body);
+        }
+
+        StoreCommandRules.AtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
+        writer.Raw(body.WrittenSpan);
+    }
+
+    private static void WriteChecked(StoreCommand command, WireWriter writer)
+    {
+        switch (command)
+        {
+            case Put put:
+                Head(writer, StoreCode.Put, put.WantsPrevious, put.KeepsValue, put.KeepsLease);
+                writer.Text(put.Key);
+                writer.Bytes(put.Value.Span);
+                Numbers(writer, put.Lease);
+                break;
+            case DeleteRange delete:
+                Head(writer, StoreCode.DeleteRange, delete.WantsPrevious);
+                Range(writer, delete.Range);
+                break;
+            case Scan scan:
+                Head(writer, StoreCode.Scan, scan.KeysOnly, scan.CountOnly, scan.Descending);
+                writer.Byte((byte)scan.SortBy);
+                Range(writer, scan.Range);
+                Numbers(writer, scan.Revision, scan.Limit, scan.MinModRevision, scan.MaxModRevision);
+                Numbers(writer, scan.MinCreateRevision, scan.MaxCreateRevision);
+                break;
+            case Conditional conditional:
+                writer.Byte((byte)StoreCode.Conditional);
+                WriteBranches(conditional, writer);
+                break;
+            case ReadChanges read:
+                Head(writer, StoreCode.ReadChanges, read.WantsPrevious);
+                writer.VarInt(read.Ranges.Count);
+                foreach (var range in read.Ranges)
+                {
+                    Range(writer, range);
+                }
+
+                Numbers(writer, read.FromRevision, read.FromIndex);
+                break;
+            case GetLease get:
+                Head(writer, StoreCode.GetLease, get.WantsKeys);
+                Numbers(writer, get.Id);
+                break;
+            default:
+                var (code, numbers) = OfNumbers(command);
+                writer.Byte((byte)code);
+                Numbers(writer, numbers);
+                break;
+        }
+    }
+
+    private static (StoreCode Code, long[] Numbers) OfNumbers(StoreCommand command) => command switch
+    {
+        BeginRevisions begin => (StoreCode.Begin, [begin.HistoryBytes]),
+        Compact compact => (StoreCode.Compact, [compact.Revision]),
+        GrantLease grant => (StoreCode.GrantLease, [grant.TimeToLive.Ticks, grant.Id]),
+        RenewLeases renew => (StoreCode.RenewLeases, [renew.Ids.Count, .. renew.Ids]),
+        RevokeLease revoke => (StoreCode.RevokeLease, [revoke.Id]),
+        ListLeases list => (StoreCode.ListLeases, [list.From]),
+        GetStoreStatus => (StoreCode.Status, []),
+        Tick tick => (StoreCode.Tick, [tick.After, tick.Elapsed.Ticks]),
+        _ => throw new InvalidCommandException($"{command.GetType().Name} is not a command of the key-value store"),
+    };
+
+    private static void WriteBranches(Conditional conditional, WireWriter writer)
+    {
+        writer.VarInt(conditional.When.Count);
+        foreach (var condition in conditional.When)
+        {
+            Range(writer, condition.Range);
+            writer.Byte((byte)condition.Field);
+            writer.Byte((byte)condition.Relation);
+            Numbers(writer, condition.Number);
+            writer.Bytes(condition.Value.Span);
+            StoreCommandRules.AtMost(writer.Length, StoreLimits.PageBytes, "bytes in a command");
+        }
+
+        WriteOperations(conditional.Then, writer);
+        WriteOperations(conditional.Else, writer);
+    }
+
+    private static void WriteOperations(IReadOnlyList<StoreOperation> operations, WireWriter writer)
+    {
+        writer.VarInt(operations.Count);
+        foreach (var operation in operations)
+        {
+            WriteChecked(operation, writer);
+            StoreCommandRules.AtMost(writer.Length, StoreLimits.PageBytes, "bytes in a command");
+        }
+    }
+
+    private static void Head(WireWriter writer, StoreCode code, bool first, bool second = false, bool third = false)
+    {
+        writer.Byte((byte)code);
+        writer.Byte((byte)((first ? 1 : 0) | (second ? 2 : 0) | (third ? 4 : 0)));
+    }
+
+    private static void Range(WireWriter writer, KeyRange range)
+    {
+        writer.Bytes(range.Start.Span);
+        writer.Bytes(range.End.Span);
+    }
+
+    private static void Numbers(WireWriter writer, params ReadOnlySpan<long> numbers)
+    {
+        foreach (var number in numbers)
+        {
+            writer.VarUInt((ulong)number);
+        }
+    }
+}

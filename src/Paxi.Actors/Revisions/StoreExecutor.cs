@@ -1,0 +1,206 @@
+using System.Buffers;
+using System.Text;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// Executes a <see cref="StoreCommand"/>; results are as in <see cref="StoreResultReader"/>. A command that stands alone is refused
+/// before its first write; a transaction is undone.
+/// </summary>
+internal sealed class StoreExecutor
+{
+    private readonly KeyValueStore _bounds;
+    private readonly RevisedKeys _store;
+    private readonly Effort _effort;
+    private readonly RangeScanner _scanner;
+    private readonly LeaseExecutor _leases;
+    private readonly Queue<bool> _decisions = [];
+    private readonly List<int> _deleted = [];
+    private readonly byte[] _key = new byte[KeyValueStore.MaxKeyBytes];
+
+    /// <param name="bounds">Tells how much there may be.</param>
+    public StoreExecutor(KeyValueStore bounds, RevisedKeys store)
+    {
+        (_bounds, _store, _effort) = (bounds, store, new Effort(store));
+        _scanner = new RangeScanner(store, _effort);
+        _leases = new LeaseExecutor(store, _effort);
+    }
+
+    public StorePulse Pulse => new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind);
+
+    /// <exception cref="InvalidCommandException">It is refused, and had no effect.</exception>
+    public void Execute(StoreCommand command, IBufferWriter<byte> result)
+    {
+        _effort.Begin();
+        switch (command)
+        {
+            case Conditional conditional:
+                Transact(conditional);
+                break;
+            case StoreOperation operation:
+                Execute(operation);
+                break;
+            case ReadChanges read:
+                ChangeReader.Execute(read, _store, _effort);
+                break;
+            case Compact compact:
+                Compact(compact.Revision);
+                break;
+            case GrantLease grant:
+                _leases.Grant(grant, _bounds.MaxContentBytes);
+                break;
+            case RenewLeases renew:
+                _leases.Renew(renew);
+                break;
+            case RevokeLease revoke:
+                _leases.Revoke(revoke);
+                break;
+            case GetLease get:
+                _leases.Get(get);
+                break;
+            case ListLeases list:
+                _leases.List(list);
+                break;
+            case Tick tick:
+                _leases.Tick(tick);
+                break;
+            case GetStoreStatus:
+                _effort.Add(_store.History.Oldest);
+                _effort.Add(_store.Keys.Count);
+                _effort.Add(_store.Leases.Count);
+                _effort.Add(_store.Bytes + _store.History.Changes.Bytes);
+                break;
+        }
+
+        _store.Commit();
+        result.WriteVarUInt((ulong)_store.Revision);
+        result.Write(_effort.Result.WrittenSpan);
+    }
+
+    private void Transact(Conditional conditional)
+    {
+        Conditions.CheckWrites(conditional, _store);
+        _decisions.Clear();
+        Conditions.Decide(conditional, _store, _effort, _decisions);
+        _store.BeginUndoable();
+        try
+        {
+            Execute(conditional);
+        }
+        catch (InvalidCommandException)
+        {
+            _store.Undo();
+            throw;
+        }
+    }
+
+    private void Execute(StoreOperation operation)
+    {
+        switch (operation)
+        {
+            case Put put:
+                Put(put);
+                break;
+            case DeleteRange delete:
+                Delete(delete);
+                break;
+            case Scan scan:
+                _scanner.Execute(scan);
+                break;
+            case Conditional conditional:
+                var holds = _decisions.Dequeue();
+                _effort.Result.Bool(holds);
+                foreach (var part in holds ? conditional.Then : conditional.Else)
+                {
+                    Execute(part);
+                }
+
+                break;
+        }
+    }
+
+    private void Put(Put put)
+    {
+        var key = _key.AsSpan(0, Encoding.UTF8.GetBytes(put.Key, _key));
+        var number = _store.Keys.Find(key, out var versions);
+        var before = _store.StateOf(number);
+        if (number < 0 && (put.KeepsValue || put.KeepsLease))
+        {
+            throw _store.Refusal(StoreFault.NoSuchKey, $"the key {Conditions.Shown(key)} is absent, so it has no value or lease to keep");
+        }
+
+        if (put.Lease != 0)
+        {
+            _leases.CheckRoom(put.Lease, hasItAlready: before.Facts.Lease == put.Lease);
+        }
+
+        var value = put.KeepsValue ? before.Value.ToArray() : put.Value.Span;
+        var mostVersions = _bounds.VersionsWithRoom(key.Length, value.Length, versions);
+        if (mostVersions == 0)
+        {
+            throw _store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(_bounds.MaxContentBytes)}");
+        }
+
+        if (put.WantsPrevious && number >= 0)
+        {
+            _effort.Add(key, before);
+        }
+        else
+        {
+            _effort.Result.Bool(false);
+        }
+
+        _store.Put(number, key, value, put.KeepsLease ? before.Facts.Lease : put.Lease, mostVersions);
+        CheckUndoBytes();
+    }
+
+    private void Delete(DeleteRange delete)
+    {
+        var count = RangeWalk.Count(_store.Keys, delete.Range);
+        _effort.Visit(count);
+        _effort.Add(count);
+        _deleted.Clear();
+        for (var walk = new RangeWalk(_store, delete.Range, RangeWalk.Now); walk.TryNext(out var found);)
+        {
+            _deleted.Add(found.Number);
+            if (delete.WantsPrevious)
+            {
+                _effort.Add(found.KeyIn(_store), found.StateIn(_store));
+            }
+        }
+
+        _effort.Result.Bool(false);
+        foreach (var number in _deleted)
+        {
+            _store.Delete(number);
+            CheckUndoBytes();
+        }
+    }
+
+    private void CheckUndoBytes()
+    {
+        if (_store.UndoBytes > StoreLimits.UndoBytes)
+        {
+            throw _store.Refusal(StoreFault.TooLarge,
+                $"a transaction overwrites and deletes at most {StoreLimits.UndoBytes} bytes of keys and their versions");
+        }
+    }
+
+    private void Compact(long revision)
+    {
+        var oldest = _store.History.Oldest;
+        if (revision > _store.Revision)
+        {
+            throw _store.Refusal(StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {_store.Revision}");
+        }
+
+        if (revision < oldest || (revision == oldest && oldest > 1))
+        {
+            throw _store.Refusal(StoreFault.Compacted, $"what is before revision {revision} is compacted; the history begins at {oldest}");
+        }
+
+        _store.History.Compact(revision);
+    }
+}

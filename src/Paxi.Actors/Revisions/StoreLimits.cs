@@ -1,0 +1,52 @@
+namespace Paxi.Actors.Revisions;
+
+/// <summary>What bounds a command's size and work. Replicas refuse by these, so they are the same in every version.</summary>
+internal static class StoreLimits
+{
+    public const long DefaultHistoryBytes = 64 << 20;
+    public const long MaxHistoryBytes = 1L << 40;
+
+    /// <summary>Of a command, and of the entries of its result.</summary>
+    public const int PageBytes = 2 << 20;
+
+    /// <summary>Of the start or end of a range.</summary>
+    public const int BoundBytes = 4096;
+
+    /// <summary>Conditions and operations of a transaction, with all that is nested in it.</summary>
+    public const int Parts = 1024;
+    public const int Depth = 16;
+
+    /// <summary>Scans of ranges at a given revision in one transaction: each may read all the history.</summary>
+    public const int PastScans = 16;
+
+    /// <summary>Keys that one command deletes, compares, sorts or leaves out by their revisions.</summary>
+    public const int VisitedKeys = 250_000;
+
+    /// <summary>What a transaction may overwrite and delete: it is kept until the end, to be put back.</summary>
+    public const long UndoBytes = 128 << 20;
+
+    public const int WatchedRanges = 1024;
+
+    /// <summary>After so many, a read of changes ends with the revision that it is in.</summary>
+    public const int VisitedChanges = 65_536;
+
+    public const int LeaseKeys = 100_000;
+    public const int ListedLeases = 65_536;
+
+    /// <summary>What a lease counts towards the store's bound.</summary>
+    public const int LeaseBytes = 128;
+
+    /// <summary>Leases whose time one tick begins to count, and leases that it ends.</summary>
+    public const int StartsPerTick = 8192;
+    public const int EndsPerTick = 2048;
+
+    /// <summary>A tick that has ended so many keys, or bytes, ends no further lease.</summary>
+    public const int KeysPerTick = 8192;
+    public const int BytesPerTick = 16 << 20;
+
+    public static readonly TimeSpan MinTimeToLive = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan MaxTimeToLive = TimeSpan.FromSeconds(9_000_000_000);
+
+    /// <summary>The most by which one tick advances the clock.</summary>
+    public static readonly TimeSpan MaxTickCredit = TimeSpan.FromSeconds(1);
+}

@@ -1,0 +1,55 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// A <see cref="StoreRefusal"/> travels as the reason of a command that is invalid or refused: one line, and behind it
+/// <c>[fault 3, oldest 12, revision 40]</c>.
+/// </summary>
+internal static partial class StoreRefusals
+{
+    public const string NotBegun = "revisions have not begun: every voter must be of a version that has them, and must have said so";
+
+    /// <summary>To be thrown by the store.</summary>
+    public static InvalidCommandException Of(StoreFault fault, string line, long oldest = 0, long revision = 0) =>
+        new(Reason(fault, line, oldest, revision));
+
+    /// <summary>To be answered by a gateway, with the status for invalid or for refused.</summary>
+    public static byte[] Body(StoreFault fault, string line) => Encoding.UTF8.GetBytes(Reason(fault, line, 0, 0));
+
+    /// <summary>
+    /// What a store without revisions says. These are the words of a version that knows no such command: sessions keep them, and
+    /// must be equal on replicas of both versions.
+    /// </summary>
+    public static InvalidCommandException Unknown(StoreCode code) =>
+        new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} is not a command of the key-value store"));
+
+    /// <summary>The refusal that the reason of a <see cref="StoreCommand"/> stands for, and its line; else null and the reason.</summary>
+    public static StoreRefusal? Read(string reason, out string line)
+    {
+        if (UnknownCommand().IsMatch(reason))
+        {
+            line = NotBegun;
+            return new StoreRefusal(StoreFault.NotBegun, 0);
+        }
+
+        var match = Figures().Match(reason);
+        line = match.Success ? reason[..match.Index] : reason;
+        return match.Success ? new StoreRefusal((StoreFault)Number(1), Number(2)) { Revision = Number(3) } : null;
+
+        long Number(int group) => long.Parse(match.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
+    }
+
+    private static string Reason(StoreFault fault, string line, long oldest, long revision) =>
+        string.Create(CultureInfo.InvariantCulture, $"{line} [fault {(byte)fault}, oldest {oldest}, revision {revision}]");
+
+    [GeneratedRegex(@" \[fault ([0-9]{1,2}), oldest ([0-9]{1,18}), revision ([0-9]{1,18})\]$")]
+    private static partial Regex Figures();
+
+    [GeneratedRegex("^[0-9]{1,2} is not a command of the key-value store$")]
+    private static partial Regex UnknownCommand();
+}

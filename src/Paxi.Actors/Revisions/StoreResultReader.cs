@@ -1,0 +1,118 @@
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// Reads the result of a <see cref="StoreCommand"/>: the store's revision, and then as below. Numbers are as in commands.
+/// <code>
+/// put         := 0 | 1 entry
+/// delete      := deleted, (1 entry)*, 0
+/// scan        := count, (1 entry)*, 0, more (0 | 1)
+/// conditional := succeeded (0 | 1), what each operation of that branch gave
+/// changes     := count, (revision, key, 0 | 1 state, 0 | 1 previous state){count}, next revision, next index
+/// grant, get  := id, time-to-live, remaining, count, key{count}
+/// renew       := time-to-live of each id
+/// list        := count, id{count}, more (0 | 1)
+/// status      := oldest revision, keys, leases, bytes
+/// tick        := last tick, leases, behind (0 | 1)
+/// entry       := key, state
+/// state       := create revision, mod revision, version, lease, value
+/// </code>
+/// </summary>
+internal ref struct StoreResultReader
+{
+    private WireReader _reader;
+    private long _revision;
+
+    /// <summary>The result; its values are slices of the bytes.</summary>
+    /// <exception cref="WireFormatException">The bytes are no result of this command.</exception>
+    public static StoreResult Read(StoreCommand command, ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new StoreResultReader { _reader = new WireReader(bytes) };
+        reader._revision = reader.Number();
+        var result = reader.Result(command);
+        return reader._reader.End
+            ? result
+            : throw new WireFormatException($"{reader._reader.Remaining} bytes after the result of a {command.GetType().Name}");
+    }
+
+    private StoreResult Result(StoreCommand command) => command switch
+    {
+        Put => new PutResult(_reader.Bool() ? State(_reader.Text()) : null) { Revision = _revision },
+        DeleteRange => new DeleteResult(Number(), Entries()) { Revision = _revision },
+        Scan => new ScanResult(Count: Number(), Entries: Entries(), HasMore: _reader.Bool()) { Revision = _revision },
+        Conditional conditional => Branch(conditional, _reader.Bool()),
+        ReadChanges => new ChangesResult(Changes(), Number(), (int)Number()) { Revision = _revision },
+        GrantLease or GetLease => new LeaseResult(Number(), Time(), Time(), Keys()) { Revision = _revision },
+        RenewLeases renew => new RenewResult(Array.ConvertAll(Numbers(renew.Ids.Count), TimeSpan.FromTicks)) { Revision = _revision },
+        ListLeases => new LeasesResult(Numbers(_reader.Count()), _reader.Bool()) { Revision = _revision },
+        GetStoreStatus => new StoreStatus(Number(), Number(), Number(), Number()) { Revision = _revision },
+        Tick => new TickResult(Number(), Number(), _reader.Bool()) { Revision = _revision },
+        _ => new StoreResult { Revision = _revision },
+    };
+
+    private ConditionalResult Branch(Conditional conditional, bool succeeded)
+    {
+        var operations = succeeded ? conditional.Then : conditional.Else;
+        var results = new StoreResult[operations.Count];
+        for (var index = 0; index < results.Length; index++)
+        {
+            results[index] = Result(operations[index]);
+        }
+
+        return new ConditionalResult(succeeded, results) { Revision = _revision };
+    }
+
+    private List<StoreEntry> Entries()
+    {
+        var entries = new List<StoreEntry>();
+        while (_reader.Bool())
+        {
+            entries.Add(State(_reader.Text()));
+        }
+
+        return entries;
+    }
+
+    private KeyChange[] Changes()
+    {
+        var changes = new KeyChange[_reader.Count()];
+        for (var index = 0; index < changes.Length; index++)
+        {
+            var (revision, key) = (Number(), _reader.Text());
+            changes[index] = new KeyChange(key, revision, _reader.Bool() ? State(key) : null, _reader.Bool() ? State(key) : null);
+        }
+
+        return changes;
+    }
+
+    private StoreEntry State(string key) =>
+        new(key, CreateRevision: Number(), ModRevision: Number(), Version: Number(), Lease: Number(), Value: _reader.Bytes());
+
+    private string[] Keys()
+    {
+        var keys = new string[_reader.Count()];
+        for (var index = 0; index < keys.Length; index++)
+        {
+            keys[index] = _reader.Text();
+        }
+
+        return keys;
+    }
+
+    private long[] Numbers(int count)
+    {
+        var numbers = new long[count];
+        for (var index = 0; index < count; index++)
+        {
+            numbers[index] = Number();
+        }
+
+        return numbers;
+    }
+
+    private TimeSpan Time() => new(Number());
+
+    private long Number() => (long)_reader.VarUInt();
+}

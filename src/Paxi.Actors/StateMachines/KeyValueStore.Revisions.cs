@@ -1,0 +1,94 @@
+using System.Buffers;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.StateMachines;
+
+// The commands that know of revisions and leases. Until revisions begin, nothing is kept for them.
+public sealed partial class KeyValueStore
+{
+    /// <summary>Null until revisions begin.</summary>
+    private RevisedKeys? _revised;
+
+    /// <summary>Of the present keys, with revisions or without; null until it is needed.</summary>
+    private StoreExecutor? _executor;
+    private byte[] _command = [];
+    private bool _hasNoOrder;
+
+    /// <summary>All 0 until revisions begin.</summary>
+    internal StorePulse Pulse => _revised is null ? default : Executor.Pulse;
+
+    /// <summary>
+    /// Called after each command that changed <see cref="Pulse"/>, and after each restore; on the thread that executes, so it must
+    /// be cheap and must not call the store, but for that.
+    /// </summary>
+    internal Action<StorePulse>? Pulsed { get; set; }
+
+    /// <summary>Whether revisions begin only by a command that a gateway has marked.</summary>
+    private static bool NeedsMark => false;
+
+    private StoreExecutor Executor => _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
+
+    private void ExecuteRevised(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    {
+        var before = Pulse;
+        if (code == StoreCode.None)
+        {
+            ExecutePlain(command, result);
+            _revised!.Commit();
+        }
+        else if (_revised is null)
+        {
+            ExecuteWithoutRevisions(code, command, result);
+        }
+        else
+        {
+            Executor.Execute(Read(command), result);
+        }
+
+        if (Pulsed is { } pulsed && Pulse is var after && after != before)
+        {
+            pulsed(after);
+        }
+    }
+
+    private void ExecuteWithoutRevisions(StoreCode code, ReadOnlySpan<byte> body, IBufferWriter<byte> result)
+    {
+        if (code is not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status) && (NeedsMark || code != StoreCode.Begin))
+        {
+            throw StoreRefusals.Unknown(code);
+        }
+
+        var command = Read(body);
+        if (command is Conditional conditional ? SingleKeys.Of(conditional) is null : _hasNoOrder)
+        {
+            throw StoreRefusals.Of(StoreFault.NoOrder,
+                command is Conditional ? SingleKeys.Rule : "revisions need one order of all commands, which this protocol has not");
+        }
+
+        if (command is BeginRevisions begin)
+        {
+            (_revised, _executor) = (new RevisedKeys(_keys, 1, new History(begin.HistoryBytes, 1)), null);
+        }
+
+        Executor.Execute(command, result);
+    }
+
+    /// <summary>Good until the next one is read.</summary>
+    private StoreCommand Read(ReadOnlySpan<byte> body)
+    {
+        if (_command.Length < body.Length)
+        {
+            _command = new byte[Math.Max(body.Length, Math.Min(2 * body.Length, StoreLimits.PageBytes))];
+        }
+
+        body.CopyTo(_command);
+        return StoreCommandReader.Read(_command.AsMemory(0, body.Length));
+    }
+
+    private void Restored(StoredKeys keys, RevisedKeys? revised)
+    {
+        (_keys, _revised, _executor) = (keys, revised, null);
+        Pulsed?.Invoke(Pulse);
+    }
+}
