@@ -50,6 +50,6 @@ internal static partial class StoreRefusals
     [GeneratedRegex(@" \[fault ([0-9]{1,2}), oldest ([0-9]{1,18}), revision ([0-9]{1,18})\]$")]
     private static partial Regex Figures();
 
-    [GeneratedRegex("^[0-9]{1,2} is not a command of the key-value store$")]
+    [GeneratedRegex("^[0-9]{1,3} is not a command of the key-value store$")]
     private static partial Regex UnknownCommand();
 }
