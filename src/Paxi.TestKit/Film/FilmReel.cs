@@ -14,10 +14,15 @@ internal sealed record FilmHeading(string Title, string Note, string Verdict, IE
 /// <summary>The last steps of a run, as many as the bounds allow: a violation is at the end.</summary>
 internal sealed class FilmReel(int mostSteps = FilmPage.MaxSteps, int mostCharacters = FilmPage.MaxCharacters)
 {
+    private const int MostLeads = 4_096;
+
     private readonly Queue<FilmStep> _steps = new();
 
     /// <summary>Of what was dropped, the last word on each machine and on the links: it still holds where the film begins.</summary>
     private readonly Dictionary<int, FilmStep> _lasting = [];
+
+    /// <summary>And the steps by which replicas came to lead the logs that they still lead there.</summary>
+    private readonly Dictionary<(int Lane, string Log), FilmStep> _leads = [];
     private long _count;
     private long _characters;
 
@@ -38,10 +43,7 @@ internal sealed class FilmReel(int mostSteps = FilmPage.MaxSteps, int mostCharac
         {
             var dropped = _steps.Dequeue();
             _characters -= dropped.Characters;
-            if (dropped.Kind is StepKind.Up or StepKind.Down or StepKind.Pause or StepKind.Cut)
-            {
-                _lasting[dropped.Lane] = dropped;
-            }
+            KeepWhatLasts(dropped);
         }
     }
 
@@ -58,12 +60,35 @@ internal sealed class FilmReel(int mostSteps = FilmPage.MaxSteps, int mostCharac
         return Convert.ToBase64String(packed.GetBuffer(), 0, (int)packed.Length);
     }
 
+    private void KeepWhatLasts(FilmStep step)
+    {
+        if (step.Kind is StepKind.Up or StepKind.Down or StepKind.Pause or StepKind.Cut)
+        {
+            _lasting[step.Lane] = step;
+        }
+
+        var where = (step.Lane, step.Log);
+        if (step.Kind is StepKind.Down or StepKind.Epoch)
+        {
+            _leads.Keys.Where(lead => lead.Lane == step.Lane).ToList().ForEach(lead => _leads.Remove(lead));
+        }
+        else if (step.Ballot.Length > 0 && _leads.TryGetValue(where, out var lead) && lead.Ballot != step.Ballot)
+        {
+            _leads.Remove(where);
+        }
+
+        if (step.Kind == StepKind.Lead && _leads.Count < MostLeads)
+        {
+            _leads.TryAdd(where, step);
+        }
+    }
+
     private void Write(Utf8JsonWriter json, FilmHeading heading)
     {
         var dropped = _count - _steps.Count;
         FilmStep[] steps =
         [
-            .. _lasting.Values.OrderBy(static step => step.Number),
+            .. _lasting.Values.Concat(_leads.Values).OrderBy(static step => step.Number),
             .. _steps.Where(step => step.Kind is not (StepKind.Arrive or StepKind.Lose) || step.Sent >= dropped),
         ];
         var numbers = Array.ConvertAll(steps, static step => step.Number);

@@ -50,10 +50,35 @@ public sealed class FilmTests
         reel.Add(new FilmStep(StepKind.Send) { Text = "half \ud83d" }, 2);
         reel.Add(new FilmStep(StepKind.Arrive) { Sent = 1 }, 3);
         reel.Add(new FilmStep(StepKind.Lose) { Sent = 2 }, 4);
-        var packed = Convert.FromBase64String(reel.Encode(new FilmHeading("", "", "", [])));
-        using var json = new GZipStream(new MemoryStream(packed), CompressionMode.Decompress);
-        var film = JsonNode.Parse(json)!;
+        var film = Read(reel);
         Assert.Equal([StepKind.Down, StepKind.Send, StepKind.Lose], film["kind"]!.AsArray().Select(kind => (StepKind)(int)kind!));
         Assert.Equal((2, "[0,0,1]"), ((int)film["dropped"]!, film["sent"]!.ToJsonString()));
+    }
+
+    [Fact]
+    public void A_full_reel_keeps_who_still_leads()
+    {
+        var reel = new FilmReel(mostSteps: 1);
+        for (var lane = 0; lane < 4; lane++)
+        {
+            reel.Add(new FilmStep(StepKind.Lead, lane) { Log = $"log {lane}", Ballot = "1.1.1" }, 0);
+        }
+
+        reel.Add(new FilmStep(StepKind.Promise, 0) { Log = "log 0", Ballot = "2.1.2" }, 1);
+        reel.Add(new FilmStep(StepKind.Epoch, 1), 1);
+        reel.Add(new FilmStep(StepKind.Down, 2), 1);
+        reel.Add(new FilmStep(StepKind.Up, 2), 1);
+        reel.Add(new FilmStep(StepKind.Vote, 3) { Log = "log 3", Ballot = "1.1.1" }, 1);
+        reel.Add(new FilmStep(StepKind.Send, 0), 2);
+        var film = Read(reel);
+        Assert.Equal([StepKind.Lead, StepKind.Up, StepKind.Send], film["kind"]!.AsArray().Select(kind => (StepKind)(int)kind!));
+        Assert.Equal("[3,2,0]", film["lane"]!.ToJsonString());
+    }
+
+    private static JsonNode Read(FilmReel reel)
+    {
+        var packed = Convert.FromBase64String(reel.Encode(new FilmHeading("", "", "", [])));
+        using var json = new GZipStream(new MemoryStream(packed), CompressionMode.Decompress);
+        return JsonNode.Parse(json)!;
     }
 }
