@@ -1,5 +1,6 @@
 import { seriesCount } from "../shared/colours";
 import { Film, Kind, lastUpTo } from "./film";
+import { Labels } from "./labels";
 import { type Pen, SvgPen } from "./pens";
 import { type Arrow, inset, letter, markWidth, Scene, stub } from "./scene";
 import { time } from "./words";
@@ -75,9 +76,8 @@ export class Drawing {
         for (const lane of scene.lanes) pen.line(this.margin, this.y(lane), this.margin + view.width, this.y(lane), "line", { width: 2 });
         this.times();
         if (view.now) pen.line(this.x(view.now.place), top - 4, this.x(view.now.place), this.floor, "accent", { width: 1.5 });
-        const arrows = [...scene.arrowsWithin(view.left, this.right)];
-        for (const arrow of arrows) this.arrow(arrow);
-        if (this.isClose) for (const arrow of arrows) this.arrowLabel(arrow);
+        for (const arrow of scene.arrowsWithin(view.left, this.right)) this.arrow(arrow);
+        if (this.isClose) this.labels();
         const last = lastUpTo(scene.places, this.right + inset);
         for (let index = lastUpTo(scene.places, view.left - widestMark) + 1; index <= last; index++) this.mark(scene.steps[index], scene.places[index]);
         pen.opacity = 1;
@@ -185,31 +185,43 @@ export class Drawing {
         }
     }
 
-    /** Between the sender's lane and the next, where no mark is. */
-    private arrowLabel(arrow: Arrow): void {
-        if (this.isStubs(arrow)) return this.stubLabels(arrow);
-        if (arrow.twins.some(twin => !this.isStubs(twin))) return;
-        const { x1, y1, x2, y2, ink } = this.course(arrow);
-        const text = this.scene.label(arrow.send);
-        const [length, angle] = [Math.hypot(x2 - x1, y2 - y1), Math.atan2(y2 - y1, x2 - x1)];
-        const along = Math.min(length / 2, text.length * letter / 2 + 8 + 14 / Math.abs(Math.sin(angle)));
-        // On the side that faces away from the sender's next marks.
-        const aside = angle > 0 ? -8 : 8;
-        const [x, y] = [x1 + along * Math.cos(angle) + aside * Math.sin(angle), y1 + along * Math.sin(angle) - aside * Math.cos(angle)];
-        this.fade(arrow.send);
-        if (this.isInView(x)) this.pen.text(text, x, y, ink, { centred: true, angle, halo: true });
+    /** What is just out of view takes its room too, or labels would jump as the view moves. */
+    private labels(): void {
+        const { film, scene } = this;
+        const [left, right] = [this.view.left - widestMark, this.right + widestMark];
+        const near = [...scene.arrowsWithin(left, right)];
+        const whole = near.filter(arrow => !this.isStubs(arrow));
+        const labels = new Labels(whole.map(arrow => this.course(arrow)));
+        for (let index = lastUpTo(scene.places, left) + 1; scene.places[index] <= right; index++) {
+            const step = scene.steps[index];
+            if (looks[film.kind(step)]) labels.addMark(scene.label(step), this.x(scene.places[index]) - inset, this.y(film.lane(step)));
+        }
+        for (const arrow of near) if (this.isStubs(arrow)) this.stubLabels(arrow, labels);
+        const broadcasts = new Map<Arrow, Arrow[]>();
+        for (const arrow of whole) {
+            const first = arrow.twins.find(twin => !this.isStubs(twin)) ?? arrow;
+            broadcasts.set(first, [...broadcasts.get(first) ?? [], arrow]);
+        }
+        for (const arrows of broadcasts.values()) {
+            const [text, courses] = [scene.label(arrows[0].send), arrows.map(arrow => this.course(arrow))];
+            const place = labels.place(text, courses.filter(course => course.ink === courses[0].ink));
+            if (!place || !this.isInView(place.x)) continue;
+            this.fade(arrows[0].send);
+            this.pen.text(text, place.x, place.y, courses[0].ink, { centred: true, angle: place.angle, halo: true });
+        }
     }
 
-    private stubLabels(arrow: Arrow): void {
-        const leaves = arrow.hasRoomAtSender && this.isInView(this.x(arrow.from));
-        const arrives = arrow.hasRoomAtReceiver && this.isInView(this.x(arrow.to));
-        if (!leaves && !arrives) return;
+    private stubLabels(arrow: Arrow, labels: Labels): void {
+        if (!arrow.hasRoomAtSender && !arrow.hasRoomAtReceiver) return;
         const { x1, y1, x2, slope, ink } = this.course(arrow);
         const [text, rise] = [this.scene.label(arrow.send), slope * stubHeight];
-        this.fade(arrow.send);
-        if (leaves) this.pen.text(text, x1 + stub, y1 + rise, ink, { halo: true });
-        this.fade(arrow.end);
-        if (arrives) this.pen.text(text, x2 - stub - text.length * letter, this.y(this.film.to(arrow.send)) - rise, ink, { halo: true });
+        const write = (step: number, x: number, y: number) => {
+            labels.addLabel(text, x, y);
+            this.fade(step);
+            if (this.isInView(x)) this.pen.text(text, x, y, ink, { halo: true });
+        };
+        if (arrow.hasRoomAtSender) write(arrow.send, x1 + stub, y1 + rise);
+        if (arrow.hasRoomAtReceiver) write(arrow.end, x2 - stub - text.length * letter, this.y(this.film.to(arrow.send)) - rise);
     }
 
     private mark(step: number, place: number): void {

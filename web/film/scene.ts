@@ -85,6 +85,8 @@ export class Scene {
         // By lane + 1, the first is the strip of flags: from where on there is room, and the sendings that leave from one point.
         const free = new Float64Array(film.reel.lanes.length + 1);
         const fans: Arrow[][] = Array.from(free, () => []);
+        // Where each lane's last mark ends, which would hide the head of an arrow right behind it.
+        const marked = new Float64Array(free.length);
         const sent = new Map<number, Arrow>();
         const flight = film.isTranscript ? 84 : 52;
         let now = 24;
@@ -109,7 +111,7 @@ export class Scene {
                 const length = this.label(arrow.send).length * letter + 26;
                 const soonest = arrow.from + Math.max(flight, Math.sqrt(Math.max(0, length ** 2 - 70 ** 2)));
                 if (kind === Kind.Arrive) {
-                    now = Math.max(now, free[lane], soonest);
+                    now = Math.max(now, free[lane], marked[lane] + 12, soonest);
                     free[lane] = now + 6;
                 }
                 arrow.end = step;
@@ -120,7 +122,7 @@ export class Scene {
                 if (text || kind >= Kind.Vote && kind <= Kind.Execute) {
                     now = Math.max(now + (lane ? 0 : 8), free[lane] + inset);
                     if (kind === Kind.Command) now = Math.max(now, ...free.map(place => place + inset));
-                    free[lane] = now - inset + markWidth(text) + (lane ? 3 : 10);
+                    free[lane] = marked[lane] = now - inset + markWidth(text) + (lane ? 3 : 10);
                     fans[lane].length = 0;
                 } else if (kind !== Kind.Command) {
                     now = Math.max(now + 2, free[lane]);

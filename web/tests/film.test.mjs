@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -115,6 +115,33 @@ test("what users stored stays text, in the page and in its picture", async conte
     const svg = readFileSync(await download.path(), "utf8");
     assert.match(svg, /set &lt;\/script&gt;/);
     assert.doesNotMatch(svg, /<script|<img|\u0001/);
+});
+
+/** The pairs of texts in an SVG file that lie on each other, by the browser's measure. */
+function overlaps(page, svg) {
+    return page.evaluate(source => {
+        const picture = document.body.appendChild(new DOMParser().parseFromString(source, "image/svg+xml").documentElement);
+        // The names of the lanes stand on a ground of their own.
+        const texts = [...picture.querySelectorAll("text:not([x='8'])")]
+            .map(text => ({ words: text.textContent, box: text.getBBox(), turn: text.getCTM() }));
+        picture.remove();
+        const covers = (one, { box, turn }) => Array.from(one.words, (_, index) =>
+            new DOMPoint(one.box.x + one.box.width * (index + 0.5) / one.words.length, one.box.y + one.box.height / 2)
+                .matrixTransform(one.turn).matrixTransform(turn.inverse()))
+            .some(({ x, y }) => x > box.x && x < box.x + box.width && y > box.y && y < box.y + box.height);
+        return texts.flatMap((one, index) => texts.slice(0, index).filter(other => covers(one, other)).map(other => `${one.words} / ${other.words}`));
+    }, svg);
+}
+
+test("no label lies on another, in a crowded run and in the pictures of the docs", async context => {
+    const page = await show(context, "seed", "step=3000");
+    const [download] = await Promise.all([page.waitForEvent("download"), page.click("#save")]);
+    const pictures = join(root, "docs/pictures");
+    const found = [];
+    for (const file of [await download.path(), ...readdirSync(pictures).map(name => join(pictures, name))]) {
+        found.push(...(await overlaps(page, readFileSync(file, "utf8"))).map(pair => `${file}: ${pair}`));
+    }
+    assert.deepEqual(found, []);
 });
 
 test("on a phone in the dark it fits, steps and plays by the keyboard, and tells the states", async context => {
