@@ -98,7 +98,11 @@ public sealed record PaxiSettings
 /// <param name="Id">Its name.</param>
 /// <param name="Remote">Where its actor system listens.</param>
 /// <param name="Rest">Where it serves REST; null when it does not.</param>
-public sealed record ReplicaAddress(ReplicaId Id, Address Remote, Uri? Rest);
+public sealed record ReplicaAddress(ReplicaId Id, Address Remote, Uri? Rest)
+{
+    /// <summary>Where it serves the gRPC interface of etcd; null when it does not.</summary>
+    public Uri? Etcd { get; init; }
+}
 
 /// <summary>Where journals are kept.</summary>
 public enum JournalKind

@@ -8,7 +8,7 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>The sections <c>address</c> and <c>http-address</c>: who the replicas are and where.</summary>
+/// <summary>The sections <c>address</c>, <c>http-address</c> and <c>etcd-address</c>: who the replicas are and where.</summary>
 internal static class ReplicaAddresses
 {
     /// <summary>Akka's name for its protocol over TCP.</summary>
@@ -25,7 +25,6 @@ internal static class ReplicaAddresses
     public static ImmutableArray<ReplicaAddress> Read(HoconFile file, bool anySystem = false)
     {
         var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        var rest = new SortedDictionary<ReplicaId, Uri>();
         var remote = new List<(ReplicaId Id, Address Address)>();
         foreach (var (id, text) in Section(file, "address"))
         {
@@ -40,20 +39,41 @@ internal static class ReplicaAddresses
             throw new ConfigurationException($"paxi.address is empty: it must name every replica, as \"1.1\" = \"{Form}\" ({file.Locate("address")})");
         }
 
-        foreach (var (id, text) in Section(file, "http-address"))
+        var (rest, etcd) = (Served("http-address"), Served("etcd-address"));
+        return [.. remote.Select(replica =>
+            new ReplicaAddress(replica.Id, replica.Address, rest.GetValueOrDefault(replica.Id)) { Etcd = etcd.GetValueOrDefault(replica.Id) })];
+
+        Dictionary<ReplicaId, Uri> Served(string name)
         {
-            var key = $"paxi.http-address.\"{id}\" = {text}";
-            if (!remote.Exists(replica => replica.Id == id))
+            var served = new Dictionary<ReplicaId, Uri>();
+            foreach (var (id, text) in Section(file, name))
             {
-                throw new ConfigurationException($"{key}: no such replica in paxi.address; it may be {string.Join(", ", remote.Select(replica => replica.Id))} ({file.Locate("http-address")})");
+                var key = $"paxi.{name}.\"{id}\" = {text}";
+                if (!remote.Exists(replica => replica.Id == id))
+                {
+                    throw new ConfigurationException($"{key}: no such replica in paxi.address; it may be {string.Join(", ", remote.Select(replica => replica.Id))} ({file.Locate(name)})");
+                }
+
+                var uri = ParseRest(key, text, file.Locate(name));
+                Take(taken, uri.Host, uri.Port, key, file);
+                served.Add(id, uri);
             }
 
-            var uri = ParseRest(key, text, file.Locate("http-address"));
-            Take(taken, uri.Host, uri.Port, key, file);
-            rest.Add(id, uri);
+            return served;
         }
+    }
 
-        return [.. remote.Select(replica => new ReplicaAddress(replica.Id, replica.Address, rest.GetValueOrDefault(replica.Id)))];
+    /// <summary>With the interface of etcd at that port and the next ones: on each replica's own host, with TLS where it has that.</summary>
+    /// <exception cref="ConfigurationException">There are not so many ports.</exception>
+    public static ImmutableArray<ReplicaAddress> WithEtcd(ImmutableArray<ReplicaAddress> replicas, int firstPort)
+    {
+        var last = ushort.MaxValue + 1 - replicas.Length;
+        return firstPort < 1 || firstPort > last
+            ? throw new ConfigurationException($"--etcd-port {firstPort}: with {replicas.Length} replicas it may be 1 to {last}")
+            : [.. replicas.Select((replica, index) => replica with
+            {
+                Etcd = new UriBuilder(replica.Remote.Protocol == Secure ? "https" : "http", replica.Remote.Host, firstPort + index).Uri,
+            })];
     }
 
     /// <summary>Zones of replicas on this machine: remoting at 4111, 4112, …, 4121, … (zone and node in the port), REST from 8080 in order.</summary>

@@ -7,10 +7,11 @@ namespace Paxi.Actors.Configuration;
 internal static class SettingsCheck
 {
     /// <summary>Sections whose keys are ids of replicas, Akka's own, or checked by who reads them: a protocol, the rules of access.</summary>
-    private static readonly string[] OpenSections = ["address", "http-address", "dispatcher", "client.dispatcher", "protocol", "access"];
+    private static readonly string[] OpenSections =
+        ["address", "http-address", "etcd-address", "dispatcher", "client.dispatcher", "protocol", "access"];
 
     /// <summary>Those that null empties; the others have defaults, and need them.</summary>
-    private static readonly string[] ReplicaSections = ["address", "http-address"];
+    private static readonly string[] ReplicaSections = ["address", "http-address", "etcd-address"];
 
     /// <summary>The sections of a file.</summary>
     private static readonly string[] TopSections = ["paxi", "akka"];

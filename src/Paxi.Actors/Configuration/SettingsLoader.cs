@@ -116,6 +116,12 @@ internal static class SettingsLoader
             // Objects merge key by key, so replicas of the file would stay beside those of the command line.
             written.Root.GetObject().Items.Remove("address");
             written.Root.GetObject().Items.Remove("http-address");
+            written.Root.GetObject().Items.Remove("etcd-address");
+        }
+
+        if (overrides.EtcdPort is { } port)
+        {
+            replicas = ReplicaAddresses.WithEtcd(replicas, port);
         }
 
         var front = ConfigurationFactory.ParseString(Front(replicas, overrides));
@@ -178,6 +184,11 @@ internal static class SettingsLoader
             if (replica.Rest is { } rest)
             {
                 text.AppendLine(CultureInfo.InvariantCulture, $"http-address.{Quote(replica.Id.ToString())} = {Quote(rest.GetLeftPart(UriPartial.Authority))}");
+            }
+
+            if (replica.Etcd is { } etcd)
+            {
+                text.AppendLine(CultureInfo.InvariantCulture, $"etcd-address.{Quote(replica.Id.ToString())} = {Quote(etcd.GetLeftPart(UriPartial.Authority))}");
             }
         }
 

@@ -32,4 +32,7 @@ public sealed record SettingsOverrides
 
     /// <summary><c>--nodes N</c>: replicas in each zone.</summary>
     public int? Nodes { get; init; }
+
+    /// <summary><c>--etcd-port PORT</c>: the replicas serve the interface of etcd at this port and the next ones, in their order.</summary>
+    public int? EtcdPort { get; init; }
 }

@@ -14,6 +14,7 @@ public static class NodeRoles
     private const string ZonePrefix = "zone-";
     private const string IdPrefix = "id-";
     private const string RestPrefix = "rest-";
+    private const string EtcdPrefix = "etcd-";
 
     /// <summary>The roles of a replica: <c>replica</c>, <c>zone-1</c>, <c>id-1.1</c>.</summary>
     public static IReadOnlyList<string> Of(ReplicaId id) => [Replica, $"{ZonePrefix}{id.Zone}", $"{IdPrefix}{id}"];
@@ -21,9 +22,17 @@ public static class NodeRoles
     /// <summary>The role by which a node tells where it serves REST; null for nowhere. Escaped: Akka.Hosting writes roles without quotes.</summary>
     public static string OfRest(Uri? rest) => RestPrefix + Uri.EscapeDataString(rest?.GetLeftPart(UriPartial.Authority) ?? "");
 
-    internal static string? FindRest(Member member) =>
-        member.Roles.FirstOrDefault(static role => role.StartsWith(RestPrefix, StringComparison.Ordinal)) is { } found
-            ? Uri.UnescapeDataString(found[RestPrefix.Length..])
+    /// <summary>The roles by which a node tells where it serves the interface of etcd: one, or none for null.</summary>
+    public static IReadOnlyList<string> OfEtcd(Uri? etcd) =>
+        etcd is null ? [] : [EtcdPrefix + Uri.EscapeDataString(etcd.GetLeftPart(UriPartial.Authority))];
+
+    internal static string? FindRest(Member member) => FindPlace(member, RestPrefix);
+
+    internal static string? FindEtcd(Member member) => FindPlace(member, EtcdPrefix);
+
+    private static string? FindPlace(Member member, string prefix) =>
+        member.Roles.FirstOrDefault(role => role.StartsWith(prefix, StringComparison.Ordinal)) is { } found
+            ? Uri.UnescapeDataString(found[prefix.Length..])
             : null;
 
     /// <summary>Which replica a member is, by its roles; null for a member that is none, or says so wrongly.</summary>
@@ -91,7 +100,11 @@ public sealed class MembershipActor : ReceiveActor
 
         // A restarted node joins under the same address before its old incarnation is removed: the newer one counts.
         _members.RemoveAll(known => known.Id == id && known.Address.Address.Equals(member.Address));
-        _members.Add(new MemberView(id, member.UniqueAddress, member.Status.ToString(), isReachable) { Rest = NodeRoles.FindRest(member) });
+        _members.Add(new MemberView(id, member.UniqueAddress, member.Status.ToString(), isReachable)
+        {
+            Rest = NodeRoles.FindRest(member),
+            Etcd = NodeRoles.FindEtcd(member),
+        });
         Changed(id);
         _links.Tell(new PeerSeen(id));
     }
@@ -160,4 +173,7 @@ public sealed record MemberView(ReplicaId Id, UniqueAddress Address, string Stat
 {
     /// <summary>Where it says that it serves REST, unchecked: empty for nowhere, null when it does not say.</summary>
     public string? Rest { get; init; }
+
+    /// <summary>Where it says that it serves the interface of etcd, unchecked; null for nowhere.</summary>
+    public string? Etcd { get; init; }
 }

@@ -42,6 +42,11 @@ public static class Exposure
         {
             yield return (rest.Host, rest.Port, rest.Scheme == Uri.UriSchemeHttps);
         }
+
+        if (replica.Etcd is { } etcd)
+        {
+            yield return (etcd.Host, etcd.Port, etcd.Scheme == Uri.UriSchemeHttps);
+        }
     }
 
     /// <summary>No name is looked up: that would wait for a network.</summary>

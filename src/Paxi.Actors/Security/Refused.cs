@@ -6,7 +6,7 @@ namespace Paxi.Actors.Security;
 /// Counts the peers that a port turns away, as <c>paxi.security.refused</c> of the meter <c>Paxi</c>, and names each once:
 /// who keeps trying must fill neither the log nor the memory. Thread-safe.
 /// </summary>
-/// <param name="port">Which one, for the lines and the tag <c>port</c>: <c>remote</c> or <c>rest</c>.</param>
+/// <param name="port">Which one, for the lines and the tag <c>port</c>: <c>remote</c>, <c>rest</c> or <c>etcd</c>.</param>
 /// <param name="say">Takes a line for the log.</param>
 public sealed class Refused(string port, Action<string> say)
 {

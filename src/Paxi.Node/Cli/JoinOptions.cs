@@ -21,6 +21,9 @@ internal sealed class JoinOptions
     private readonly Option<string?> _rest = Inputs.Word(
         "--http-address", "HOST:PORT", "with --address: where it serves REST, by which status and the faults ask it (default: nowhere)");
 
+    private readonly Option<string?> _etcd = Inputs.Word(
+        "--etcd-address", "HOST:PORT", "with --address: where it serves clients of etcd (default: nowhere)");
+
     private readonly Option<string?> _with = Inputs.Word(
         "--with", "IDS", "with --address: the new replicas that get their votes in one step, as a zone: 4.1,4.2,4.3");
 
@@ -31,7 +34,7 @@ internal sealed class JoinOptions
             + "The same command restarts the replica, also while nobody answers at ADDRESS.",
     ];
 
-    public Option[] All => [_join, _address, _rest, _with];
+    public Option[] All => [_join, _address, _rest, _etcd, _with];
 
     /// <inheritdoc cref="NodeHost.RunServerAsync"/>
     public async Task<int> RunAsync(
@@ -44,11 +47,11 @@ internal sealed class JoinOptions
             var contacts = Contact.ParseList(
                 _join.Name, join ?? throw new UsageException("--address goes with --join ADDRESS of a running replica"));
             var own = await Files.LoadAsync(() => MachineSettings.Load(config, overrides), cancellation);
-            var (self, with) = (Self(id, address, parsed.GetValue(_rest), own.Tls is not null), Ids(parsed.GetValue(_with)));
+            var (self, with) = (Self(id, address, parsed, own.Tls is not null), Ids(parsed.GetValue(_with)));
             return await new Newcomer(self, with, own).RunAsync(contacts, output, cancellation);
         }
 
-        if (Array.Find([_rest, _with], option => parsed.GetValue(option) is not null) is { } stray)
+        if (Array.Find([_rest, _etcd, _with], option => parsed.GetValue(option) is not null) is { } stray)
         {
             throw new UsageException($"{stray.Name} goes with --address and --join");
         }
@@ -75,11 +78,18 @@ internal sealed class JoinOptions
     }
 
     /// <param name="hasTls">Then an address without a scheme is one with TLS.</param>
-    private ReplicaAddress Self(ReplicaId id, string address, string? rest, bool hasTls) => new(
+    private ReplicaAddress Self(ReplicaId id, string address, ParseResult parsed, bool hasTls) => new(
         id,
         PaxiSettings.ParseAddress(_address.Name, Contact.Parse(_address.Name, address, Contact.RemoteScheme)
             .Or(hasTls ? Contact.SecureRemoteScheme : Contact.RemoteScheme).Remote.ToString()),
-        rest is null ? null : Contact.Parse(_rest.Name, rest, Contact.HttpScheme).Or(hasTls ? Contact.HttpsScheme : Contact.HttpScheme).Rest);
+        Served(parsed, _rest, hasTls))
+    {
+        Etcd = Served(parsed, _etcd, hasTls),
+    };
+
+    private static Uri? Served(ParseResult parsed, Option<string?> option, bool hasTls) => parsed.GetValue(option) is { } text
+        ? Contact.Parse(option.Name, text, Contact.HttpScheme).Or(hasTls ? Contact.HttpsScheme : Contact.HttpScheme).Rest
+        : null;
 
     private static ImmutableArray<ReplicaId> Ids(string? text) =>
     [

@@ -26,8 +26,9 @@ internal static class RunVerbs
         var shared = new SharedOptions();
         var zones = Inputs.Number("--zones", "Z", "with --nodes: so many zones on this machine instead of the file's addresses", 1, MaxZones);
         var nodes = Inputs.Number("--nodes", "N", "replicas in each zone", 1, MaxNodes);
+        var etcd = Inputs.Number("--etcd-port", "PORT", "serve clients of etcd: the first replica there, the others at the next ports", 1, ushort.MaxValue);
         var verb = new Verb("up", VerbGroup.Run, "All replicas of the cluster, in this process", "paxi up") { InShell = false };
-        shared.AddTo(verb, zones, nodes);
+        shared.AddTo(verb, zones, nodes, etcd);
         verb.SetAction(async (parsed, cancellation) =>
         {
             var written = shared.Read(parsed);
@@ -37,6 +38,7 @@ internal static class RunVerbs
                 Algorithm = written.Algorithm ?? (hasFile ? null : WithoutFile),
                 Zones = parsed.GetValue(zones),
                 Nodes = parsed.GetValue(nodes),
+                EtcdPort = parsed.GetValue(etcd),
             };
             var settings = await Files.LoadAsync(() => PaxiSettings.Load(parsed.GetValue(shared.Config), overrides), cancellation);
             return await NodeHost.RunUpAsync(settings, new TerminalNodeConsole(context), cancellation);

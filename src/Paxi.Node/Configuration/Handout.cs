@@ -58,6 +58,11 @@ internal sealed partial record Handout(
                 json.WriteString("id", replica.Id.ToString());
                 json.WriteString("address", replica.Remote.ToString());
                 json.WriteString("http_address", replica.Rest?.GetLeftPart(UriPartial.Authority));
+                if (replica.Etcd is { } etcd)
+                {
+                    json.WriteString("etcd_address", etcd.GetLeftPart(UriPartial.Authority));
+                }
+
                 json.WriteEndObject();
             }
 
@@ -120,7 +125,10 @@ internal sealed partial record Handout(
         Place(replica.GetProperty("address"), Contact.RemoteScheme).Remote,
         replica.GetProperty("http_address") is { ValueKind: not JsonValueKind.Null } rest
             ? Place(rest, Contact.HttpScheme).Rest
-            : null);
+            : null)
+    {
+        Etcd = replica.TryGetProperty("etcd_address", out var etcd) ? Place(etcd, Contact.HttpScheme).Rest : null,
+    };
 
     private static Contact Place(JsonElement text, string scheme) =>
         Contact.Find(Text(text), scheme) is { } place && !Contact.IsAny(place.Host) ? place : throw new FormatException();

@@ -23,6 +23,12 @@ internal static class PortCheck
                     key = $"paxi.http-address.\"{replica.Id}\" = {rest.GetLeftPart(UriPartial.Authority)}";
                     taken.Add(Take(key, RestEndPoint(rest), settings.Source));
                 }
+
+                if (replica.Etcd is { } etcd)
+                {
+                    key = $"paxi.etcd-address.\"{replica.Id}\" = {etcd.GetLeftPart(UriPartial.Authority)}";
+                    taken.Add(Take(key, RestEndPoint(etcd), settings.Source));
+                }
             }
         }
         finally

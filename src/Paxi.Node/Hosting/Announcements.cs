@@ -56,6 +56,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             _ => $"after {time} s no leader is agreed on{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",
         });
         Addresses();
+        EtcdAddresses();
     }
 
     public void Joined(int members, TimeSpan after)
@@ -92,6 +93,21 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             + (_settings.Access.IsOn ? $" -H \"Authorization: Bearer ${AccessRules.TokenVariable}\"" : "");
         output.Example($"  {curl} -X PUT --data hello {Text(serving[0])}/42");
         output.Example($"  {curl} {Text(serving[Math.Max(0, serving.Count - 2)])}/42");
+    }
+
+    private void EtcdAddresses()
+    {
+        var places = replicas.Select(static replica => replica.Etcd?.GetLeftPart(UriPartial.Authority)).OfType<string>().ToList();
+        if (places.Count == 0)
+        {
+            return;
+        }
+
+        var options = (places[0].StartsWith(Uri.UriSchemeHttps, StringComparison.Ordinal) ? " --cacert AUTHORITY" : "")
+            + (_settings.Access.IsOn ? $" --user \"NAME:${AccessRules.TokenVariable}\"" : "");
+        output.Line("");
+        output.Line($"clients of etcd are served at {string.Join(",", places)}");
+        output.Example($"  etcdctl --endpoints {places[0]}{options} put 42 hello");
     }
 
     /// <summary>A row for each zone and a column for each node; a line for each replica where that would be too wide.</summary>

@@ -18,7 +18,7 @@ internal static class CertificateWatch
         }
 
         string[] hosts = [.. replicas
-            .SelectMany(static replica => new[] { replica.Remote.Host, replica.Rest is { Scheme: "https" } rest ? rest.IdnHost : null })
+            .SelectMany(static replica => new[] { replica.Remote.Host, SecureHost(replica.Rest), SecureHost(replica.Etcd) })
             .OfType<string>().Where(static host => host.Trim('[', ']') is not ("0.0.0.0" or "::")).Distinct()];
         Look(null);
         return new Timer(Look, null, Interval, Interval);
@@ -31,4 +31,6 @@ internal static class CertificateWatch
             }
         }
     }
+
+    private static string? SecureHost(Uri? served) => served is { Scheme: "https" } ? served.IdnHost : null;
 }

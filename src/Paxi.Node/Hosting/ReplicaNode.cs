@@ -20,6 +20,7 @@ using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
+using Paxi.Node.Etcd;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Hosting;
@@ -44,6 +45,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly WebApplication _host;
     private readonly RestSecurity _security;
     private RestHandler? _rest;
+    private Backend? _etcd;
     private IActorRef? _replica;
     private IActorRef? _membership;
     private IActorRef? _rosterActor;
@@ -185,11 +187,19 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private WebApplication Build(NodeConsole output)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddProvider(new NodeLog(output, _self.Id.ToString(), Peers()));
+        var log = new NodeLog(output, _self.Id.ToString(), Peers());
+        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddProvider(log);
         builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopPatience);
         // Who ends this node decides when: signals are the program's business.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka));
+        if (_self.Etcd is { } etcd)
+        {
+            // Behind Akka: it starts when the client is there, and stops while that still answers.
+            var security = RestSecurity.OfEtcd(_deployment.Settings, _self, line => output.Error($"{_self.Id} warning: {line}"));
+            builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, () => _etcd!));
+        }
+
         if (_self.Rest is { } rest)
         {
             RestServer.Configure(builder, PortCheck.RestEndPoint(rest), _security);
@@ -230,7 +240,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             })
             .WithClustering(new ClusterOptions
             {
-                Roles = [.. NodeRoles.Of(_self.Id), NodeRoles.OfRest(_self.Rest)],
+                Roles = [.. NodeRoles.Of(_self.Id), NodeRoles.OfRest(_self.Rest), .. NodeRoles.OfEtcd(_self.Etcd)],
                 SeedNodes = _founds ? [] : [.. _seeds.Select(static seed => seed.ToString())],
             })
             .ConfigureLoggers(static loggers =>
@@ -260,7 +270,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Self = _self.Id,
             Protocol = _deployment.Protocol,
             Quorums = _deployment.Quorums,
-            Settings = settings.Section,
+            Settings = _self.Etcd is null ? settings.Section : EtcdServer.WithRevisions(settings.Section),
             Store = _store,
             Transport = transport,
             Registry = WireRegistry.Of(_deployment.Protocol),
@@ -282,6 +292,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync, _security);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
         _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
+        _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now);
     }
 
     private IEnumerable<Address> Voters() =>
@@ -312,12 +323,4 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     private PaxiClient Client(ActorSystem system, AkkaTransport transport, string name, IEnumerable<ReplicaId> replicas, int? own) =>
         PaxiClient.Start(system, _deployment.Client([.. replicas]) with { Own = own }, transport, name);
-
-    /// <summary>The host listens to nobody.</summary>
-    private sealed class NoLifetime : IHostLifetime
-    {
-        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-    }
 }

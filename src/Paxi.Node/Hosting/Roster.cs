@@ -53,15 +53,18 @@ internal sealed class Roster
             // Older versions do not tell where they serve REST.
             var rest = member.Rest is { } text ? Contact.Find(text, Contact.HttpScheme)?.Rest
                 : remote.Equals(known?.Remote) ? known.Rest : null;
-            Place(new ReplicaAddress(member.Id, remote, rest));
+            var etcd = member.Etcd is null ? null : Contact.Find(member.Etcd, Contact.HttpScheme)?.Rest;
+            Place(new ReplicaAddress(member.Id, remote, rest) { Etcd = etcd });
         }
 
         Publish(_now);
     }
 
-    private void Place(ReplicaAddress replica) => _places[replica.Id] = replica.Rest is { } rest && Contact.IsAny(rest.Host)
-        ? replica with { Rest = new UriBuilder(rest) { Host = replica.Remote.Host }.Uri }
-        : replica;
+    private void Place(ReplicaAddress replica) =>
+        _places[replica.Id] = replica with { Rest = Reachable(replica.Rest, replica), Etcd = Reachable(replica.Etcd, replica) };
+
+    private static Uri? Reachable(Uri? served, ReplicaAddress replica) =>
+        served is not null && Contact.IsAny(served.Host) ? new UriBuilder(served) { Host = replica.Remote.Host }.Uri : served;
 
     private void Publish(Handout next)
     {

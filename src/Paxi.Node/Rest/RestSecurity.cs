@@ -3,7 +3,7 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>How one REST port is protected.</summary>
+/// <summary>How one port of REST or of the interface of etcd is protected.</summary>
 /// <param name="Tls">Null for plain HTTP.</param>
 /// <param name="Refused">Counts and names who is turned away.</param>
 internal sealed record RestSecurity(AccessRules Access, TlsFiles? Tls, Refused Refused)
@@ -15,19 +15,32 @@ internal sealed record RestSecurity(AccessRules Access, TlsFiles? Tls, Refused R
 
     /// <param name="warn">Takes a line for the log.</param>
     public static RestSecurity Of(PaxiSettings settings, ReplicaAddress self, Action<string> warn) =>
-        new(settings.Access, IsHttps(self) ? settings.Tls : null, new Refused("rest", warn));
+        new(settings.Access, IsHttps(self.Rest) ? settings.Tls : null, new Refused("rest", warn));
+
+    /// <inheritdoc cref="Of"/>
+    public static RestSecurity OfEtcd(PaxiSettings settings, ReplicaAddress self, Action<string> warn) =>
+        new(settings.Access, IsHttps(self.Etcd) ? settings.Tls : null, new Refused("etcd", warn));
 
     /// <summary>Before anything is started or written.</summary>
     /// <exception cref="ConfigurationException">HTTPS without a certificate, or a user's token cannot be read.</exception>
     public static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas)
     {
         settings.Access.RequireTokens();
-        if (settings.Tls is not { HasCertificate: true } && replicas.FirstOrDefault(IsHttps) is { } replica)
+        foreach (var replica in replicas)
         {
-            throw new ConfigurationException($"paxi.http-address.\"{replica.Id}\" = {replica.Rest!.GetLeftPart(UriPartial.Authority)} "
+            RequireCertificate(settings, "http-address", replica, replica.Rest);
+            RequireCertificate(settings, "etcd-address", replica, replica.Etcd);
+        }
+    }
+
+    private static void RequireCertificate(PaxiSettings settings, string key, ReplicaAddress replica, Uri? served)
+    {
+        if (IsHttps(served) && settings.Tls is not { HasCertificate: true })
+        {
+            throw new ConfigurationException($"paxi.{key}.\"{replica.Id}\" = {served!.GetLeftPart(UriPartial.Authority)} "
                 + $"needs paxi.tls.certificate; name one, or write http:// ({settings.Source})");
         }
     }
 
-    private static bool IsHttps(ReplicaAddress replica) => replica.Rest?.Scheme == Uri.UriSchemeHttps;
+    private static bool IsHttps(Uri? served) => served?.Scheme == Uri.UriSchemeHttps;
 }

@@ -14,10 +14,10 @@ namespace Paxi.Node.Rest;
 /// </summary>
 internal static class RestServer
 {
-    private const int MaxConnections = 10_000;
+    public const int MaxConnections = 10_000;
 
     /// <summary>What is taken from a socket ahead of the handler, where strangers are expected; Kestrel's own is 1 MiB.</summary>
-    private const int GuardedReadAheadBytes = 64 << 10;
+    public const int GuardedReadAheadBytes = 64 << 10;
 
     /// <summary>Adds Kestrel at that place.</summary>
     public static void Configure(WebApplicationBuilder builder, IPEndPoint place, RestSecurity security)
@@ -36,16 +36,17 @@ internal static class RestServer
             // A key has up to 1,024 bytes, which may all be percent-encoded; what is longer is answered with the limit.
             kestrel.Limits.MaxRequestLineSize = 64 << 10;
             kestrel.Limits.MaxConcurrentConnections = MaxConnections;
-            kestrel.Listen(place, endpoint => Listen(endpoint, security));
+            kestrel.Listen(place, endpoint => Listen(endpoint, HttpProtocols.Http1, security));
         });
     }
 
     /// <param name="handler">There when the first request comes: the actor system starts before Kestrel.</param>
     public static void Map(WebApplication app, Func<RestHandler> handler) => app.Run(context => handler().HandleAsync(context));
 
-    private static void Listen(ListenOptions endpoint, RestSecurity security)
+    /// <summary>Puts the bounds for strangers and TLS in front of a port.</summary>
+    public static void Listen(ListenOptions endpoint, HttpProtocols protocols, RestSecurity security)
     {
-        endpoint.Protocols = HttpProtocols.Http1;
+        endpoint.Protocols = protocols;
         if (security.Access.IsOn)
         {
             var strangers = new Strangers(security.Limits, security.Refused);

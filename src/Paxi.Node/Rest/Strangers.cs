@@ -97,6 +97,8 @@ internal sealed class Strangers(RestLimits limits, Refused refused)
     /// <summary>One connection; a feature of it and of its requests.</summary>
     internal sealed class Visit(Strangers strangers, ConnectionContext connection, string peer)
     {
+        private int _calls;
+
         public ConnectionContext Connection => connection;
 
         public string Peer => peer;
@@ -108,6 +110,9 @@ internal sealed class Strangers(RestLimits limits, Refused refused)
 
         /// <summary>Whose certificate it has, once that was looked up.</summary>
         public Caller? Holder { get; set; }
+
+        /// <summary>How many were counted, with this one: where one connection carries many at a time.</summary>
+        public int CountCall() => Interlocked.Increment(ref _calls);
 
         public void Admit()
         {

@@ -1,0 +1,135 @@
+using Grpc.Core;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Node.Configuration;
+using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>What the services need of the node behind them, and how their calls end.</summary>
+/// <param name="client">Asks this node's replica first.</param>
+/// <param name="local">Asks it alone.</param>
+/// <param name="roster">Who is where now.</param>
+internal sealed class Backend(IPaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<Handout> roster)
+    : IDisposable
+{
+    /// <summary>At a stop, commands that are under way get so long to be answered.</summary>
+    private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan LeastTimeout = TimeSpan.FromMilliseconds(1);
+
+    private readonly TimeSpan _timeout = deployment.Client([access.Self]).Timeout;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _givingUp = new();
+    private uint _term;
+
+    public IPaxiClient Client => client;
+
+    public IPaxiClient Local => local;
+
+    public ReplicaAccess Access => access;
+
+    public Handout Roster => roster();
+
+    public LeaderProbe Leader { get; } = new(access);
+
+    /// <summary>The deployment's way to read, unless that may be stale: clients of etcd rely on reads that are not.</summary>
+    public ReadMode Linearizable { get; } = deployment.Settings.ReadMode != ReadMode.Any
+        ? deployment.Settings.ReadMode
+        : deployment.Protocol.Promises.ReadModes.FirstOrDefault(static mode => mode != ReadMode.Any, ReadMode.Any);
+
+    /// <summary>From the nearest replica's own state, where the protocol offers that.</summary>
+    public ReadMode Serializable { get; } =
+        deployment.Protocol.Promises.ReadModes.Contains(ReadMode.Any) ? ReadMode.Any : deployment.Settings.ReadMode;
+
+    /// <summary>Whether a write tells what it has replaced.</summary>
+    public bool KnowsPrevious { get; } = deployment.Protocol.Promises.CompareAndSet;
+
+    public Header Header(long revision) =>
+        new() { ClusterId = roster().Deployment, MemberId = access.Self.Packed, Revision = revision, Term = Math.Max(1, _term) };
+
+    public HeaderResponse HeaderAlone(long revision) => new() { Header = Header(revision) };
+
+    /// <summary>
+    /// Ends by the call's deadline at the latest. Not by its cancellation, which would cost each call a source of its own.
+    /// </summary>
+    /// <param name="call">Null for a command that serves many.</param>
+    public Task<Reply> SendAsync(Command command, ServerCallContext? call)
+    {
+        if (call is not null && call.Deadline != DateTime.MaxValue && call.Deadline - DateTime.UtcNow is var left && left < _timeout)
+        {
+            command = command with { Timeout = left > LeastTimeout ? left : LeastTimeout };
+        }
+
+        return client.SendAsync(command, _givingUp.Token);
+    }
+
+    /// <inheritdoc cref="Errors.Of(Reply, bool)"/>
+    /// <exception cref="RpcException">It is not done.</exception>
+    public Reply Done(Reply reply, bool isRepeatable)
+    {
+        if (reply.Outcome != Outcome.Done)
+        {
+            throw Errors.Of(reply, isRepeatable);
+        }
+
+        if (reply.Ballot.Counter > _term)
+        {
+            _term = reply.Ballot.Counter;
+        }
+
+        return reply;
+    }
+
+    /// <exception cref="RpcException">It is not done.</exception>
+    public async Task<T> ReadAsync<T>(StoreCommand command, ServerCallContext call) where T : StoreResult =>
+        (T)Done(await SendAsync(command.Mode is null ? command with { Mode = Linearizable } : command, call), isRepeatable: true).Store!;
+
+    /// <exception cref="RpcException">It is not done.</exception>
+    public async Task<T> WriteAsync<T>(StoreCommand command, ServerCallContext call) where T : StoreResult =>
+        (T)Done(await SendAsync(command, call), isRepeatable: false).Store!;
+
+    /// <summary>
+    /// Around a call that may last: its token is cancelled when the caller goes, when the node stops, and when the leader is lost
+    /// that the caller requires. It must do no harm when it is made again.
+    /// </summary>
+    public async Task HoldAsync(ServerCallContext call, Func<CancellationToken, Task> serve)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(call.CancellationToken, _stopping.Token);
+        var guard = LeaderProbe.IsRequired(call.GetHttpContext()) ? Leader.CancelWhenLostAsync(end) : Task.CompletedTask;
+        try
+        {
+            await serve(end.Token);
+        }
+        catch (Exception fault) when (end.IsCancellationRequested
+            && fault is OperationCanceledException or IOException or InvalidOperationException or PaxiException)
+        {
+            // A caller that has gone hears neither.
+            throw _stopping.IsCancellationRequested ? Errors.Stopped : Errors.NoLeader;
+        }
+        catch (PaxiException fault)
+        {
+            throw Errors.Of(fault.Reply, isRepeatable: true);
+        }
+        finally
+        {
+            await end.CancelAsync();
+            await guard;
+        }
+    }
+
+    /// <summary>Calls that last end now, all others soon, each with a status that says what is known of it.</summary>
+    public Task StopAsync()
+    {
+        _givingUp.CancelAfter(StopPatience);
+        return _stopping.CancelAsync();
+    }
+
+    public void Dispose()
+    {
+        _stopping.Dispose();
+        _givingUp.Dispose();
+    }
+}

@@ -1,0 +1,56 @@
+using Grpc.Core;
+using Paxi.Actors.Security;
+using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>The service Election: a lock whose key has a value.</summary>
+internal sealed class ElectionService(Backend backend, CallGuard guard, LockService locks) : Election.ElectionBase
+{
+    public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
+    {
+        var entry = await locks.WaitAsync(Requests.Key(request.Name), request.Lease, Requests.Value(request.Value), context);
+        return new CampaignResponse
+        {
+            Header = backend.Header(entry.ModRevision),
+            Leader = new LeaderKey { Name = request.Name, Key = Responses.Bytes(entry.Key), Revision = entry.CreateRevision, Lease = entry.Lease },
+        };
+    }
+
+    public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
+    {
+        var result = await AsLeaderAsync(request.Leader, key => new Put(key, Requests.Value(request.Value)) { KeepsLease = true }, context);
+        return result.Succeeded ? backend.HeaderAlone(result.Revision) : throw Errors.Of(StatusCode.Unknown, "election: not leader");
+    }
+
+    public override async Task<HeaderResponse> Resign(ResignRequest request, ServerCallContext context) =>
+        backend.HeaderAlone((await AsLeaderAsync(request.Leader, static key => new DeleteRange(KeyRange.Of(key)), context)).Revision);
+
+    public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
+    {
+        var oldest = new Scan(KeyRange.Prefix(Requests.Key(request.Name) + '/')) { SortBy = EntryField.CreateRevision, Limit = 1 };
+        var result = await backend.ReadAsync<ScanResult>(oldest, context);
+        return result.Entries is [var leader]
+            ? new LeaderResponse { Header = backend.Header(result.Revision), Kv = Responses.Of(leader) }
+            : throw Errors.Of(StatusCode.Unknown, "election: no leader");
+    }
+
+    public override Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context) =>
+        backend.HoldAsync(context, async cancellation =>
+        {
+            await foreach (var leader in backend.Client.ObserveLeaderAsync(Requests.Key(request.Name), cancellation))
+            {
+                await responseStream.WriteAsync(
+                    new LeaderResponse { Header = backend.Header(leader.ModRevision), Kv = Responses.Of(leader) }, cancellation);
+            }
+        });
+
+    private Task<ConditionalResult> AsLeaderAsync(LeaderKey? leader, Func<string, StoreOperation> operation, ServerCallContext call)
+    {
+        guard.Require(call, Rights.Read);
+        var key = Requests.Key(leader?.Key ?? throw Errors.Of(StatusCode.Unknown, "\"leader\" field must be provided"));
+        return backend.WriteAsync<ConditionalResult>(
+            new Conditional([Condition.Present(key), Condition.CreatedAt(key, leader.Revision)], [operation(key)], []), call);
+    }
+}

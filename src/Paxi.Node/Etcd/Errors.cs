@@ -1,0 +1,82 @@
+using Grpc.Core;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>The errors that clients of etcd know. They tell them by the whole text, so nothing is added to one.</summary>
+internal static class Errors
+{
+    private const string TimedOut = "etcdserver: request timed out";
+
+    public static RpcException EmptyKey => Invalid("etcdserver: key is not provided");
+
+    public static RpcException ValueProvided => Invalid("etcdserver: value is provided");
+
+    public static RpcException LeaseProvided => Invalid("etcdserver: lease is provided");
+
+    public static RpcException KeyNotFound => Invalid("etcdserver: key not found");
+
+    public static RpcException DuplicateKey => Invalid("etcdserver: duplicate key given in txn request");
+
+    public static RpcException TooManyOperations => Invalid("etcdserver: too many operations in txn request");
+
+    public static RpcException RequestTooLarge => Invalid("etcdserver: request is too large");
+
+    public static RpcException AuthenticationFailed => Invalid("etcdserver: authentication failed, invalid user ID or password");
+
+    public static RpcException NoUser => Invalid("etcdserver: user name is empty");
+
+    public static RpcException InvalidToken => Of(StatusCode.Unauthenticated, "etcdserver: invalid auth token");
+
+    public static RpcException PermissionDenied => Of(StatusCode.PermissionDenied, "etcdserver: permission denied");
+
+    public static RpcException NoAuthentication => Of(StatusCode.FailedPrecondition, "etcdserver: authentication is not enabled");
+
+    public static RpcException Compacted => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted");
+
+    public static RpcException LeaseTooLong => Of(StatusCode.OutOfRange, "etcdserver: too large lease TTL");
+
+    public static RpcException NoLeader => Of(StatusCode.Unavailable, "etcdserver: no leader");
+
+    public static RpcException Stopped => Of(StatusCode.Unavailable, "etcdserver: server stopped");
+
+    public static RpcException Invalid(string text) => Of(StatusCode.InvalidArgument, text);
+
+    public static RpcException Unimplemented(string text) => Of(StatusCode.Unimplemented, $"paxi: {text}");
+
+    public static RpcException Of(StatusCode code, string text) => new(new Status(code, text));
+
+    /// <summary>For a command that is not done.</summary>
+    /// <param name="isRepeatable">Whether it does no harm when it takes effect twice.</param>
+    public static RpcException Of(Reply reply, bool isRepeatable) => reply switch
+    {
+        // dotnet-etcd sends again whatever ends as Unavailable, and clientv3 what ends as DeadlineExceeded or Cancelled before its
+        // own time is up. Neither does after Unknown, and clientv3 takes the text for its ErrTimeout, which may have had an effect.
+        { Outcome: not Outcome.Failed } => Of(isRepeatable ? StatusCode.Unavailable : StatusCode.Unknown, TimedOut),
+        { Store: StoreRefusal refusal } => Of(refusal.Fault, reply.Error),
+        _ => OfFailure(reply.Error ?? ""),
+    };
+
+    private static RpcException Of(StoreFault fault, string? line) => fault switch
+    {
+        StoreFault.NoOrder => Unimplemented($"{line}"),
+        StoreFault.NotBegun => Of(StatusCode.Unavailable, $"paxi: {line}"),
+        StoreFault.Compacted => Compacted,
+        StoreFault.FutureRevision => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision"),
+        StoreFault.NoSuchLease => Of(StatusCode.NotFound, "etcdserver: requested lease not found"),
+        StoreFault.LeaseExists => Of(StatusCode.FailedPrecondition, "etcdserver: lease already exists"),
+        StoreFault.NoSuchKey => KeyNotFound,
+        StoreFault.DuplicateKey => DuplicateKey,
+        StoreFault.Full => Of(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
+        _ => Invalid($"paxi: {line}"),
+    };
+
+    /// <summary>It certainly had no effect; Unavailable where sending it again may help.</summary>
+    private static RpcException OfFailure(string line) =>
+        line.Contains("overloaded", StringComparison.Ordinal) ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
+        : line.StartsWith("denied", StringComparison.Ordinal) ? PermissionDenied
+        : line.StartsWith("refused", StringComparison.Ordinal) ? Of(StatusCode.FailedPrecondition, $"paxi: {line}")
+        : line.StartsWith("invalid", StringComparison.Ordinal) ? Invalid($"paxi: {line}")
+        : Of(StatusCode.Unavailable, $"paxi: {line}");
+}

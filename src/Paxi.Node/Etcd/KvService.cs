@@ -1,0 +1,67 @@
+using Grpc.Core;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Security;
+using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>The service KV: each request is one command of the store, but for ranges that are larger than a page.</summary>
+internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
+{
+    private readonly WholeRanges _ranges = new(backend);
+
+    /// <summary>Set once the store has said that the protocol has no order of all commands.</summary>
+    private volatile bool _hasNoOrder;
+
+    public override async Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)
+    {
+        var scan = Requests.Of(request) with { Mode = request.Serializable ? backend.Serializable : backend.Linearizable };
+        var result = await _ranges.CompleteAsync(scan, (ScanResult)await ExecuteAsync(scan, context), context);
+        return Responses.Of(result, backend.Header(result.Revision));
+    }
+
+    public override async Task<PutResponse> Put(PutRequest request, ServerCallContext context)
+    {
+        guard.Require(context, request.PrevKv ? Rights.Read : Rights.None);
+        var result = (PutResult)await ExecuteAsync(Requests.Of(request), context);
+        return Responses.Of(result, backend.Header(result.Revision));
+    }
+
+    public override async Task<DeleteRangeResponse> DeleteRange(DeleteRangeRequest request, ServerCallContext context)
+    {
+        guard.Require(context, request.PrevKv ? Rights.Read : Rights.None);
+        var result = (DeleteResult)await ExecuteAsync(Requests.Of(request), context);
+        return Responses.Of(result, backend.Header(result.Revision));
+    }
+
+    public override async Task<TxnResponse> Txn(TxnRequest request, ServerCallContext context)
+    {
+        var transaction = Requests.Of(request);
+        var writes = Requests.Writes(transaction);
+        guard.Require(context, writes ? Rights.Write : Rights.None);
+        var result = writes
+            ? await backend.WriteAsync<ConditionalResult>(transaction, context)
+            : await _ranges.CompleteAsync(transaction, await backend.ReadAsync<ConditionalResult>(transaction, context), context);
+        return Responses.Of(result, backend.Header(result.Revision));
+    }
+
+    public override async Task<HeaderResponse> Compact(CompactionRequest request, ServerCallContext context) => request.Revision < 0
+        ? throw Errors.Compacted
+        : backend.HeaderAlone((await backend.WriteAsync<StoreResult>(new Compact(request.Revision), context)).Revision);
+
+    private async ValueTask<StoreResult> ExecuteAsync(StoreOperation operation, ServerCallContext call)
+    {
+        var plain = _hasNoOrder ? SingleKeys.Command(operation, backend.KnowsPrevious) : null;
+        var reply = await backend.SendAsync(plain ?? (Command)operation, call);
+        if (plain is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            _hasNoOrder = true;
+            plain = SingleKeys.Command(operation, backend.KnowsPrevious);
+            reply = plain is null ? reply : await backend.SendAsync(plain, call);
+        }
+
+        backend.Done(reply, isRepeatable: operation is Scan);
+        return plain is null ? reply.Store! : SingleKeys.Result(operation, plain.Key, reply);
+    }
+}

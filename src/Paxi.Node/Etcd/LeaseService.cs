@@ -1,0 +1,121 @@
+using System.Threading.Channels;
+using Grpc.Core;
+using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>The service Lease.</summary>
+internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
+{
+    /// <summary>These two as in etcd with its defaults.</summary>
+    private const long LeastSeconds = 2;
+
+    private const long MostSeconds = 9_000_000_000;
+
+    /// <summary>Of one stream; it is not read further while so many keep-alives wait for their answers.</summary>
+    private const int MaxUnanswered = 4 * RenewLeases.MaxIds;
+
+    private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
+
+    private readonly Renewals _renewals = new(ids => backend.SendAsync(new RenewLeases(ids), null));
+
+    public override async Task<LeaseTimeResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
+    {
+        var seconds = request.Seconds > MostSeconds ? throw Errors.LeaseTooLong : Math.Max(LeastSeconds, request.Seconds);
+        var lease = await backend.WriteAsync<LeaseResult>(new GrantLease(TimeSpan.FromSeconds(seconds)) { Id = request.Id }, context);
+        return new LeaseTimeResponse { Header = backend.Header(lease.Revision), Id = lease.Id, Seconds = Seconds(lease.TimeToLive) };
+    }
+
+    public override async Task<HeaderResponse> LeaseRevoke(LeaseRequest request, ServerCallContext context) =>
+        backend.HeaderAlone((await backend.WriteAsync<StoreResult>(new RevokeLease(request.Id), context)).Revision);
+
+    public override Task LeaseKeepAlive(
+        IAsyncStreamReader<LeaseRequest> requestStream, IServerStreamWriter<LeaseTimeResponse> responseStream, ServerCallContext context) =>
+        backend.HoldAsync(context, async cancellation =>
+        {
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            var unanswered = Channel.CreateBounded<Renewal>(new BoundedChannelOptions(MaxUnanswered) { SingleReader = true, SingleWriter = true });
+            var reading = ReadAsync(requestStream, unanswered.Writer, end.Token);
+            try
+            {
+                await AnswerAsync(unanswered.Reader, responseStream, cancellation);
+            }
+            finally
+            {
+                await end.CancelAsync();
+                await reading;
+            }
+        });
+
+    public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
+    {
+        var reply = await backend.SendAsync(new GetLease(request.Id) { WantsKeys = request.Keys, Mode = backend.Linearizable }, context);
+        if (reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease } refusal)
+        {
+            return new LeaseTimeToLiveResponse { Header = backend.Header(refusal.Revision), Id = request.Id, Seconds = -1 };
+        }
+
+        var lease = (LeaseResult)backend.Done(reply, isRepeatable: true).Store!;
+        return new LeaseTimeToLiveResponse
+        {
+            Header = backend.Header(lease.Revision),
+            Id = lease.Id,
+            Seconds = Seconds(lease.Remaining),
+            GrantedSeconds = Seconds(lease.TimeToLive),
+            Keys = { lease.Keys.Select(Responses.Bytes) },
+        };
+    }
+
+    public override async Task<LeaseLeasesResponse> LeaseLeases(Nothing request, ServerCallContext context)
+    {
+        var response = new LeaseLeasesResponse();
+        for (var from = long.MinValue; ;)
+        {
+            var page = await backend.ReadAsync<LeasesResult>(new ListLeases(from), context);
+            response.Leases.Add(page.Ids.Select(static id => new ListedLease { Id = id }));
+            if (!page.HasMore)
+            {
+                response.Header = backend.Header(page.Revision);
+                return response;
+            }
+
+            from = page.Ids[^1] + 1;
+        }
+    }
+
+    private static long Seconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerSecond;
+
+    /// <summary>However it ends, that is told through the channel, behind what was read.</summary>
+    private async Task ReadAsync(IAsyncStreamReader<LeaseRequest> requests, ChannelWriter<Renewal> unanswered, CancellationToken cancellation)
+    {
+        try
+        {
+            while (await requests.MoveNext(cancellation))
+            {
+                await unanswered.WriteAsync(_renewals.Add(requests.Current.Id), cancellation);
+            }
+
+            unanswered.Complete();
+        }
+        catch (Exception fault)
+        {
+            unanswered.Complete(fault);
+        }
+    }
+
+    private async Task AnswerAsync(
+        ChannelReader<Renewal> unanswered, IServerStreamWriter<LeaseTimeResponse> responses, CancellationToken cancellation)
+    {
+        await foreach (var renewal in unanswered.ReadAllAsync(cancellation))
+        {
+            var result = (RenewResult)backend.Done(await renewal.Reply.WaitAsync(cancellation), isRepeatable: true).Store!;
+            // The answers of one command leave together.
+            var isMoreReady = unanswered.TryPeek(out var next) && next.Reply == renewal.Reply;
+            responses.WriteOptions = isMoreReady ? Buffered : null;
+            await responses.WriteAsync(
+                new LeaseTimeResponse { Header = backend.Header(result.Revision), Id = renewal.Id, Seconds = Seconds(result.TimesToLive[renewal.Index]) },
+                cancellation);
+        }
+    }
+}

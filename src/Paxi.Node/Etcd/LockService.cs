@@ -1,0 +1,36 @@
+using Grpc.Core;
+using Paxi.Actors.Security;
+using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Etcd.Messages.Locks;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>The service Lock, on the queue that Paxi's own locks and those of etcd's clients stand in.</summary>
+internal sealed class LockService(Backend backend, CallGuard guard) : Messages.Locks.Lock.LockBase
+{
+    /// <summary>Of the lease that a caller gets who names none, as in etcd. Nobody renews it.</summary>
+    private static readonly TimeSpan OwnLease = TimeSpan.FromSeconds(60);
+
+    public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
+    {
+        var entry = await WaitAsync(Requests.Key(request.Name), request.Lease, default, context);
+        return new LockResponse { Header = backend.Header(entry.ModRevision), Key = Responses.Bytes(entry.Key) };
+    }
+
+    public override async Task<HeaderResponse> Unlock(UnlockRequest request, ServerCallContext context)
+    {
+        var delete = new DeleteRange(Requests.Range(request.Key, Google.Protobuf.ByteString.Empty));
+        return backend.HeaderAlone((await backend.WriteAsync<DeleteResult>(delete, context)).Revision);
+    }
+
+    /// <returns>The caller's entry, once it is the first of that name.</returns>
+    public async Task<StoreEntry> WaitAsync(string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
+    {
+        guard.Require(call, Rights.Read);
+        lease = lease != 0 ? lease : (await backend.WriteAsync<LeaseResult>(new GrantLease(OwnLease), call)).Id;
+        StoreEntry? first = null;
+        await backend.HoldAsync(call, async cancellation => first = await LockQueue.WaitAsync(backend.Client, name, lease, value, cancellation));
+        return first!;
+    }
+}

@@ -1,0 +1,39 @@
+using System.Text;
+using System.Text.Unicode;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>What a protocol without revisions can do of KV: the operations that are a get, a set or a delete.</summary>
+internal static class SingleKeys
+{
+    /// <summary>Null for an operation that needs more.</summary>
+    /// <param name="knowsPrevious">Whether a write of this protocol tells what it has replaced.</param>
+    public static KeyCommand? Command(StoreOperation operation, bool knowsPrevious) => operation switch
+    {
+        Scan { Revision: 0, MinModRevision: 0, MaxModRevision: 0, MinCreateRevision: 0, MaxCreateRevision: 0 } scan
+            when Key(scan.Range) is { } key => new Get(key) { Mode = scan.Mode },
+        Put { Lease: 0, KeepsValue: false, KeepsLease: false } put when knowsPrevious || !put.WantsPrevious => new Set(put.Key, put.Value),
+        DeleteRange delete when (knowsPrevious || !delete.WantsPrevious) && Key(delete.Range) is { } key => new Delete(key),
+        _ => null,
+    };
+
+    /// <param name="reply">Of the <see cref="Command"/> for that operation, which is done.</param>
+    public static StoreResult Result(StoreOperation operation, string key, Reply reply)
+    {
+        StoreEntry[] found = reply is { IsValueKnown: true, Value: { } value } ? [new StoreEntry(key, value, 0, 0, 1, 0)] : [];
+        return operation switch
+        {
+            Scan scan => new ScanResult(
+                scan.CountOnly ? [] : scan.KeysOnly ? [.. found.Select(static entry => entry with { Value = default })] : found,
+                found.Length,
+                HasMore: false),
+            Put put => new PutResult(put.WantsPrevious ? found.FirstOrDefault() : null),
+            _ => new DeleteResult(found.Length, ((DeleteRange)operation).WantsPrevious ? found : []),
+        };
+    }
+
+    private static string? Key(KeyRange range) =>
+        range.IsSingle && Utf8.IsValid(range.Start.Span) ? Encoding.UTF8.GetString(range.Start.Span) : null;
+}

@@ -1,0 +1,73 @@
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Grpc.Core;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>Sends what is written to it as the responses of Snapshot, and ends it so that <c>etcdctl snapshot save</c> believes it.</summary>
+internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> responses) : Stream
+{
+    /// <summary>A file has a checksum for etcdctl when its length is that of one more than a multiple of this.</summary>
+    private const int BlockBytes = 512;
+
+    private const int MaxResponseBytes = 256 << 10;
+
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private long _written;
+
+    public override bool CanRead => false;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => true;
+
+    public override long Length => _written;
+
+    public override long Position { get => _written; set => throw new NotSupportedException(); }
+
+    /// <summary>Newlines up to a whole block, then the SHA-256 of all before.</summary>
+    public async Task SealAsync(CancellationToken cancellation)
+    {
+        var padding = new byte[(BlockBytes - (_written % BlockBytes)) % BlockBytes];
+        padding.AsSpan().Fill((byte)'\n');
+        await WriteAsync(padding, cancellation);
+        await WriteAsync(_hash.GetHashAndReset(), cancellation);
+    }
+
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        _hash.AppendData(buffer.Span);
+        _written += buffer.Length;
+        for (var at = 0; at < buffer.Length; at += MaxResponseBytes)
+        {
+            var blob = UnsafeByteOperations.UnsafeWrap(buffer.Slice(at, Math.Min(MaxResponseBytes, buffer.Length - at)));
+            await responses.WriteAsync(new SnapshotResponse { Blob = blob }, cancellationToken);
+        }
+    }
+
+    public override Task WriteAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
+        WriteAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
+
+    public override void Flush()
+    {
+    }
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    protected override void Dispose(bool disposing)
+    {
+        if (disposing)
+        {
+            _hash.Dispose();
+        }
+
+        base.Dispose(disposing);
+    }
+}

@@ -1,0 +1,35 @@
+using Grpc.Core;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>The service Watch.</summary>
+internal sealed class WatchService(Backend backend) : Watch.WatchBase
+{
+    /// <summary>Of all streams of this node.</summary>
+    public const int MaxWatchers = 100_000;
+
+    private int _watchers;
+
+    public override Task Watch(
+        IAsyncStreamReader<WatchRequest> requestStream, IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context) =>
+        backend.HoldAsync(context, async cancellation =>
+        {
+            using var stream = new WatchStream(backend, this, responseStream, cancellation);
+            await stream.ServeAsync(requestStream, context);
+        });
+
+    /// <summary>Counts a watcher, unless there are too many.</summary>
+    public bool TryEnter()
+    {
+        if (Interlocked.Increment(ref _watchers) <= MaxWatchers)
+        {
+            return true;
+        }
+
+        Leave();
+        return false;
+    }
+
+    public void Leave() => Interlocked.Decrement(ref _watchers);
+}

@@ -1,0 +1,188 @@
+using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
+using Google.Protobuf;
+using Grpc.Core;
+using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>
+/// One call of Watch with its watchers. Requests are answered in their order, by which clients tell whose answer it is. Nothing is
+/// queued for a listener: while it does not read, its watchers stand still at their revisions.
+/// </summary>
+internal sealed class WatchStream(
+    Backend backend, WatchService service, IServerStreamWriter<WatchResponse> responses, CancellationToken cancellation) : IDisposable
+{
+    /// <summary>Of a response that is for no watcher, or for all.</summary>
+    private const long NoId = -1;
+
+    private static readonly ByteString LeastKey = ByteString.CopyFrom(0);
+
+    private readonly ConcurrentDictionary<long, (Watcher Watcher, Task Running)> _watchers = new(concurrencyLevel: 1, capacity: 1);
+    private readonly CancellationTokenSource _end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+    private readonly SemaphoreSlim _writing = new(1, 1);
+    private ExceptionDispatchInfo? _fault;
+    private long _nextId;
+
+    /// <summary>The highest that a response has named.</summary>
+    private long _revision;
+
+    public async Task ServeAsync(IAsyncStreamReader<WatchRequest> requests, ServerCallContext call)
+    {
+        try
+        {
+            while (await requests.MoveNext(_end.Token))
+            {
+                await (requests.Current.RequestCase switch
+                {
+                    WatchRequest.RequestOneofCase.Create => CreateAsync(requests.Current.Create, call),
+                    WatchRequest.RequestOneofCase.Cancel => CancelAsync(requests.Current.Cancel.WatchId),
+                    WatchRequest.RequestOneofCase.Progress => TellProgressAsync(call),
+                    _ => Task.CompletedTask,
+                });
+            }
+
+            // Who has nothing more to ask still listens.
+            await Task.Delay(Timeout.Infinite, _end.Token);
+        }
+        catch (OperationCanceledException) when (_fault is not null)
+        {
+            _fault.Throw();
+        }
+        finally
+        {
+            await _end.CancelAsync();
+            await Task.WhenAll(_watchers.Values.Select(static watcher => watcher.Running));
+        }
+    }
+
+    /// <summary>One after the other, with no response of another watcher between them.</summary>
+    public async ValueTask WriteAsync(params WatchResponse[] parts)
+    {
+        await _writing.WaitAsync(_end.Token);
+        try
+        {
+            _revision = Math.Max(_revision, parts[0].Header.Revision);
+            foreach (var part in parts)
+            {
+                await responses.WriteAsync(part, cancellation);
+            }
+        }
+        finally
+        {
+            _writing.Release();
+        }
+    }
+
+    public void Dispose()
+    {
+        _end.Dispose();
+        _writing.Dispose();
+    }
+
+    private async Task CreateAsync(WatchCreateRequest request, ServerCallContext call)
+    {
+        var range = Requests.Range(request.Key.IsEmpty ? LeastKey : request.Key, request.RangeEnd);
+        var now = await RevisionAsync(call);
+        var response = new WatchResponse { Header = backend.Header(now), Created = true };
+        var refusal = range is { IsSingle: false, IsEndless: false } && request.Key.Span.SequenceCompareTo(request.RangeEnd.Span) >= 0
+                ? "mvcc: watcher range is empty"
+            : request.WatchId != 0 && _watchers.ContainsKey(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"
+            : !service.TryEnter() ? $"paxi: a node has at most {WatchService.MaxWatchers} watchers"
+            : null;
+        if (refusal is not null)
+        {
+            (response.WatchId, response.Canceled, response.CancelReason) = (NoId, true, refusal);
+            await WriteAsync(response);
+            return;
+        }
+
+        response.WatchId = request.WatchId != 0 ? request.WatchId : NextId();
+        var watcher = new Watcher(backend, this, request, response.WatchId, request.StartRevision > 0 ? request.StartRevision : now + 1, _end.Token);
+        var created = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _watchers[watcher.Id] = (watcher, RunAsync(watcher, range, created.Task));
+        try
+        {
+            await WriteAsync(response);
+        }
+        finally
+        {
+            created.SetResult();
+        }
+    }
+
+    private long NextId()
+    {
+        while (_watchers.ContainsKey(_nextId))
+        {
+            _nextId++;
+        }
+
+        return _nextId++;
+    }
+
+    private async Task RunAsync(Watcher watcher, KeyRange range, Task created)
+    {
+        try
+        {
+            await created;
+            await watcher.RunAsync(range);
+        }
+        catch (Exception fault)
+        {
+            // The stream ends with it, and its client takes all watches up where they were.
+            if (!_end.IsCancellationRequested)
+            {
+                _fault = ExceptionDispatchInfo.Capture(fault);
+                await _end.CancelAsync();
+            }
+        }
+        finally
+        {
+            service.Leave();
+            _watchers.TryRemove(watcher.Id, out _);
+        }
+    }
+
+    private async Task CancelAsync(long id)
+    {
+        if (_watchers.TryGetValue(id, out var found))
+        {
+            found.Watcher.Cancel();
+            await found.Running;
+            await WriteAsync(new WatchResponse { Header = backend.Header(_revision), WatchId = id, Canceled = true });
+        }
+    }
+
+    /// <summary>
+    /// Clients go on from the revision of such a response after a break, so it must be neither ahead of a watcher nor behind one.
+    /// Where no revision is right for all, each answers for itself once it has come to the present.
+    /// </summary>
+    private async Task TellProgressAsync(ServerCallContext call)
+    {
+        var now = await RevisionAsync(call);
+        await _writing.WaitAsync(_end.Token);
+        try
+        {
+            now = Math.Max(now, _revision);
+            if (_watchers.Values.All(found => found.Watcher.IsAt(now)))
+            {
+                await responses.WriteAsync(new WatchResponse { Header = backend.Header(now), WatchId = NoId }, cancellation);
+                return;
+            }
+
+            foreach (var (watcher, _) in _watchers.Values)
+            {
+                watcher.OweProgress(now);
+            }
+        }
+        finally
+        {
+            _writing.Release();
+        }
+    }
+
+    private async Task<long> RevisionAsync(ServerCallContext call) =>
+        (await backend.ReadAsync<ChangesResult>(new ReadChanges([KeyRange.All], FromRevision: 0), call)).Revision;
+}
