@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
@@ -52,6 +53,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly Sink _sink;
     private long _timerAt = long.MaxValue;
     private bool _flushQueued;
+    private bool _isBeginning;
 
     /// <inheritdoc cref="Props(ClientSettings, IClientTransport, Random)"/>
     public ClientActor(ClientSettings settings, IClientTransport transport, Random random)
@@ -94,6 +96,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
             case CancelCommand cancel:
                 Cancel(cancel.Command);
+                break;
+            case Reply begun when _isBeginning:
+                TakeBeginning(begun, now);
                 break;
             case Tick:
                 Sweep(now);
@@ -160,7 +165,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (IsOverloaded(command))
+        // What fills the client may be waiting for the beginning.
+        if (IsOverloaded(command) && command.Command is not BeginRevisions)
         {
             FlushAll(now);
             if (IsOverloaded(command))
@@ -175,6 +181,15 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         ref var session = ref _sessions[(int)command.Mode];
         session ??= new ClientSession(command.Mode, _settings, _sink, _random, first: 0);
         session.Add(command);
+    }
+
+    private void TakeBeginning(Reply begun, long now)
+    {
+        _isBeginning = false;
+        foreach (var session in _sessions)
+        {
+            session?.TakeBeginning(begun, now);
+        }
     }
 
     private void Cancel(PendingCommand command)
@@ -196,7 +211,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         var bytes = 0L;
         foreach (var session in _sessions)
         {
-            waiting += session?.Waiting ?? 0;
+            waiting += session is null ? 0 : session.Waiting + session.Parked;
             bytes += session?.Bytes ?? 0;
         }
 
@@ -309,6 +324,15 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 
         public ulong ChooseSession(ulong floor) => SessionIds.Choose(context.System.Scheduler.Now, client._random, floor);
+
+        public void BeginRevisions()
+        {
+            if (!client._isBeginning)
+            {
+                client._isBeginning = true;
+                self.Tell(new BeginRevisions(), self);
+            }
+        }
 
         public void Ended(Outcome outcome) => client._ended[(int)outcome]++;
     }

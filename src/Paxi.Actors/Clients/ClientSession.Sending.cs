@@ -94,6 +94,7 @@ internal sealed partial class ClientSession
     public void Sweep(long now)
     {
         ExpireWaiting(now);
+        EndParked(now, "timed out");
         ForEachOutstanding(command =>
         {
             if (command.Deadline <= now)
@@ -398,7 +399,7 @@ internal sealed partial class ClientSession
     private long NextDue(long now)
     {
         var due = long.MaxValue;
-        foreach (var command in _waiting)
+        foreach (var command in _parked.Count == 0 ? _waiting : _waiting.Concat(_parked))
         {
             due = Math.Min(due, command.Deadline);
         }

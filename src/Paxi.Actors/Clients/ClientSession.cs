@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 
@@ -53,6 +54,9 @@ internal sealed partial class ClientSession
 
     /// <summary>Commands that have no sequence number yet.</summary>
     public int Waiting => _waiting.Count - _dead;
+
+    /// <summary>Commands that wait for revisions to begin.</summary>
+    public int Parked => _parked.Count;
 
     /// <summary>Commands that were sent and are not answered.</summary>
     public int Outstanding => _window.Count;
@@ -144,7 +148,7 @@ internal sealed partial class ClientSession
                 }
                 else if (reader.Status != CommandStatus.Continue)
                 {
-                    Finish(command, reader.Status, reader.Body, replies);
+                    Finish(command, reader.Status, reader.Body, replies, now);
                 }
                 else if (!command.IsContinued && !command.IsOpening)
                 {
@@ -190,6 +194,10 @@ internal sealed partial class ClientSession
                 WakeAt(0);
             }
         }
+        else if (command.IsParked)
+        {
+            End(command, Ending(command, "cancelled"));
+        }
         else
         {
             End(command, Ending(command, "cancelled"));
@@ -213,6 +221,7 @@ internal sealed partial class ClientSession
         });
         _window.Reset();
         EndWaiting(reason);
+        EndParked(long.MaxValue, reason);
     }
 
     /// <summary>Never sent: certainly without effect. Sent: nobody knows, unless it is answered.</summary>
@@ -266,10 +275,16 @@ internal sealed partial class ClientSession
         SendBlock(_target, now);
     }
 
-    private void Finish(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from)
+    private void Finish(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
         _window.Remove(command);
         EndTrial(command);
+        if (command.Command is StoreCommand)
+        {
+            FinishStore(command, status, body, from, now);
+            return;
+        }
+
         if (!command.IsOpening)
         {
             End(command, Replies.Of(command, status, body, from));
@@ -385,6 +400,11 @@ internal interface IRequestSink
     /// <summary>An id for a new session, at least <paramref name="floor"/>.</summary>
     /// <exception cref="InvalidOperationException">There is none; the message says why.</exception>
     ulong ChooseSession(ulong floor);
+
+    /// <summary>Sees to it that all sessions are told of an attempt, by <see cref="ClientSession.TakeBeginning"/>.</summary>
+    void BeginRevisions()
+    {
+    }
 
     /// <summary>A command ended.</summary>
     void Ended(Outcome outcome);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 
@@ -52,8 +53,19 @@ public static class ClientTelemetry
         Set or SetAfter => "set",
         Delete or DeleteAfter => "delete",
         CompareAndSet => "cas",
-        Transact => "txn",
+        Transact or Conditional => "txn",
         GetHistory => "history",
+        Scan => "scan",
+        Put => "put",
+        DeleteRange => "delete_range",
+        Compact => "compact",
+        ReadChanges => "changes",
+        GrantLease => "lease_grant",
+        RenewLeases => "lease_renew",
+        RevokeLease => "lease_revoke",
+        GetLease => "lease_get",
+        ListLeases => "lease_list",
+        GetStoreStatus => "status",
         _ => "invoke",
     };
 }

@@ -9,6 +9,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.StoreGates;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
@@ -59,7 +60,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         Actor = client;
         _intake = new ClientIntake(client, yields: isLive);
         _ownSystem = ownSystem;
-        _ = CloseWithActorAsync();
+        _ = CloseWithActorAsync(isLive);
     }
 
     /// <summary>The client actor, for the Ask pattern: <c>Ask&lt;Reply&gt;(new Get("k"))</c>.</summary>
@@ -203,9 +204,13 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>What the actor did not take before it stopped would wait for ever.</summary>
-    private async Task CloseWithActorAsync()
+    private async Task CloseWithActorAsync(bool isLive)
     {
+        // Where the system has a replica, watches hear of a change as soon as that has executed it.
+        var local = isLive && Actor is ActorRefWithCell cell ? LocalStore.Of(cell.Underlying.System) : null;
+        local?.Advanced += WakeWatches;
         await Actor.WatchAsync().ConfigureAwait(false);
+        local?.Advanced -= WakeWatches;
         _intake.Close();
         CloseStore();
     }

@@ -2,6 +2,8 @@ using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
@@ -80,6 +82,12 @@ internal sealed class PendingCommand
     /// <summary>What a replica said that denied one of several copies.</summary>
     public string? Denial { get; set; }
 
+    /// <summary>How often it was refused because revisions had not begun.</summary>
+    public byte Attempts { get; set; }
+
+    /// <summary>It waits for revisions to begin.</summary>
+    public bool IsParked { get; set; }
+
     public bool IsAccepted { get; private set; }
 
     public bool IsOver { get; private set; }
@@ -142,6 +150,11 @@ internal sealed class PendingCommand
 
         var writer = s_writer ??= new WireWriter();
         writer.Clear();
+        if (command is StoreCommand)
+        {
+            writer.Raw(StoreRequest.Mark);
+        }
+
         KeyValueCodec.Write(command, writer);
         if (writer.Length > KeptWriterBytes)
         {

@@ -93,6 +93,7 @@ internal sealed partial class SettingKind
     {
         ["journal"] = ["disk", "memory"],
         ["read"] = ["log", "leader", "quorum", "any"],
+        ["store.revisions"] = ["on-use", "on", "off"],
         ["epochs.changes"] = ["off", "local", "on"],
         ["steal.policy"] = [Null, "immediate", "consecutive", "majority", "ema"],
     };

@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.StoreGates;
 using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Replicas;
@@ -13,7 +14,7 @@ namespace Paxi.Actors.Replicas;
 /// Client requests in, replies out. Passes a block to the proposer when this replica leads, to the leader's gateway when another does, and holds
 /// it for a bounded time while nobody is known to lead. It never looks at single commands, except once to refuse a malformed block; exactly-once is
 /// the session table's work, so passing a block on twice is harmless. Where there is none, <see cref="FirstCopies"/> does it here.
-/// Commands of a user's own state machine pass <see cref="CommandGate"/>.
+/// Commands of a user's own state machine pass <see cref="CommandGate"/>, those that know of revisions <see cref="StoreGate"/>.
 /// </summary>
 public sealed class GatewayActor : UntypedActor, IWithTimers
 {
@@ -37,6 +38,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Null with the key-value store.</summary>
     private readonly CommandGate? _gate;
+    private readonly StoreGate _store;
+    private readonly IActorRef _self = Context.Self;
     private int _nextVoter;
     private TimeSpan? _unansweredSince;
     private ReplicaId? _leader;
@@ -60,6 +63,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _served = new ServedCommands(context.Self);
         _copies = protocol.Promises.TakesCopies ? null : new FirstCopies(context.Self, context.OwnStateMachine, context.Random("first copies"));
         _gate = context.Watch is { } watch ? new CommandGate(context, watch, this, Take, KeepOut) : null;
+        _store = new StoreGate(context, protocol, this, Context, _gate is null ? Take : _gate.Take, KeepOut);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -74,6 +78,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
         return Akka.Actor.Props.Create(() => new GatewayActor(context, protocol, transport));
     }
+
+    protected override void PreStart() => _store.Start();
 
     protected override void PostStop() => _served.Interrupt();
 
@@ -120,6 +126,14 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case CommandGate.Waited waited:
                 _gate!.Take(waited);
                 break;
+            case ConsentNote note:
+                _store.Take(note);
+                break;
+            case StoreSignal signal:
+                _store.Take(signal);
+                break;
+            case Journal.Persisted:
+                break;
             case HeldDue:
                 RefuseExpired();
                 break;
@@ -161,14 +175,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
 
         _served.Take(batch, batch.Mode);
-        if (_gate is null)
-        {
-            Take(batch);
-        }
-        else
-        {
-            _gate.Take(batch);
-        }
+        _store.Take(batch);
     }
 
     private void KeepOut(IncomingBatch batch, ResultBlock refusals)
@@ -355,6 +362,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private void Follow(LeaderChanged changed)
     {
         (_leader, _ballot) = (changed.Leader, changed.Ballot);
+        _store.Follow(_leader);
         if (_leader is null)
         {
             return;
@@ -423,9 +431,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _served.Answer(reply);
         if (_origins.Find(reply.Session) is { Client: { } client })
         {
-            _sampler?.Answer(reply);
             // Where every replica serves, another one's answer is no reason for the client to leave this one: it is the near one.
-            _transport.Reply(client, reply is ClientReplies replies && _keepsClients ? replies with { Leader = _context.Self } : reply);
+            Reply(client, reply is ClientReplies replies && _keepsClients ? replies with { Leader = _context.Self } : reply);
         }
     }
 
@@ -434,8 +441,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _served.Answer(reply);
         if (origin.Client is { } client)
         {
-            _sampler?.Answer(reply);
-            _transport.Reply(client, reply);
+            Reply(client, reply);
         }
         else
         {
@@ -449,9 +455,22 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
     }
 
+    private void Reply(IActorRef client, IClientReply reply)
+    {
+        if (ReferenceEquals(client, _self))
+        {
+            _store.Take(reply);
+            return;
+        }
+
+        _sampler?.Answer(reply);
+        _transport.Reply(client, reply);
+    }
+
     /// <summary>The roles of this epoch are stopping, and what they have taken in may go with them. Nobody waits for the client's patience to end.</summary>
     private void Interrupt()
     {
+        _store.Interrupt();
         foreach (var (session, origin) in _origins.All)
         {
             Send(origin, new ClientInterrupted(session));
@@ -469,6 +488,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
         new("dropped", _dropped.ToString(CultureInfo.InvariantCulture)),
         new("held", _held.Commands.ToString(CultureInfo.InvariantCulture)),
+        .. _store.IsTicking ? [new("ticks", "yes")] : Array.Empty<KeyValuePair<string, string>>(),
     ]);
 
     /// <summary>The links have brought the last request of this epoch: tell who waits, and stop.</summary>

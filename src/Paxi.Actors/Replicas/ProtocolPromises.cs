@@ -18,6 +18,12 @@ public sealed record ProtocolPromises(bool Linearizable, IReadOnlyList<ReadMode>
     /// </summary>
     public bool MovesObjects { get; init; }
 
+    /// <summary>
+    /// Whether every replica executes all commands in one order, on one state machine, and takes none back. Revisions, ranges,
+    /// leases and watches of the key-value store need that.
+    /// </summary>
+    public bool OneLog { get; init; }
+
     /// <summary>For a protocol with slots: whether they are decided with no leader or owner at all, so that none is missed.</summary>
     public bool Leaderless { get; init; }
 

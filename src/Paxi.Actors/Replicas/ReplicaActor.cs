@@ -5,6 +5,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Replicas;
 
@@ -243,7 +244,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         _starts++;
         var links = new ReplicaLinks(_start.Self, _links, _start.Registry, _starts);
         var context = MakeContext(_random.Fork($"start-{_starts}"), links, isNext);
-        context = _start.OwnMachine is { } own ? context.WatchedBy((isNext ? _context?.Watch : null) ?? NewWatch(own)) : context;
+        context = _start.OwnMachine is { } own ? context.WatchedBy((isNext ? _context?.Watch : null) ?? NewWatch(own))
+            : context.WatchedBy((isNext ? _context?.StoreWatch : null) ?? new StoreWatch(LocalStore.Of(Context.System)));
         _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);
         _links.Tell(new LinksActor.StartRoles(_starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members));

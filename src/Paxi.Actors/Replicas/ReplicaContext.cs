@@ -9,6 +9,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Replicas;
 
@@ -119,6 +120,9 @@ public sealed record ReplicaContext
     /// <summary>Null with the key-value store.</summary>
     internal MachineWatch? Watch { get; init; }
 
+    /// <summary>Null with a state machine of the user's.</summary>
+    internal StoreWatch? StoreWatch { get; init; }
+
     /// <summary>Makes the sessions around a state machine; replaced where other rules than exactly-once are wanted.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } = static (machine, limits) => new ReplicatedState(machine, limits);
 
@@ -173,6 +177,13 @@ public sealed record ReplicaContext
         StateMachineOf = log => watch.Wrap(StateMachineOf(log)),
         ReplicatedState = (machine, limits) => new ReplicatedState(machine, limits, watch),
         ObjectStates = (machine, limits) => new ReplicatedObjects(machine, limits, watch),
+    };
+
+    /// <summary>A copy whose key-value store tells of its revisions and leases.</summary>
+    internal ReplicaContext WatchedBy(StoreWatch watch) => this with
+    {
+        StoreWatch = watch,
+        StateMachine = () => watch.Attach(StateMachine()),
     };
 
     /// <summary>Before the roles are stopped for the next epoch.</summary>

@@ -91,10 +91,11 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
             _leases.LastTick++;
             _leases.Clock += Math.Min(tick.Elapsed.Ticks, StoreLimits.MaxTickCredit.Ticks);
             EndDue();
+            var start = _leases.Clock + Math.Min(tick.Allowance.Ticks, StoreLimits.MaxTickCredit.Ticks);
             foreach (var id in _leases.Queued(0, 0, StoreLimits.StartsPerTick))
             {
                 var number = _leases.Find(id);
-                _leases.SetDeadline(number, _leases.Clock + _leases[number].TimeToLive);
+                _leases.SetDeadline(number, start + _leases[number].TimeToLive);
             }
         }
 
@@ -103,6 +104,7 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
         effort.Add(_leases.LastTick);
         effort.Add(_leases.Count);
         effort.Result.Bool(hasWork);
+        effort.Result.Bool(counts);
     }
 
     private void EndDue()
@@ -140,7 +142,7 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
     {
         effort.Add(lease.Id);
         effort.Add(lease.TimeToLive);
-        effort.Add(lease.Deadline == 0 ? lease.TimeToLive : Math.Max(0, lease.Deadline - _leases.Clock));
+        effort.Add(lease.Deadline == 0 ? lease.TimeToLive : Math.Clamp(lease.Deadline - _leases.Clock, 0, lease.TimeToLive));
         effort.Add(keys.Length);
         foreach (var key in keys)
         {

@@ -47,7 +47,7 @@ internal ref struct StoreCommandReader
             StoreCode.GetLease => Lease(_reader.Bool()),
             StoreCode.ListLeases => new ListLeases(Number()),
             StoreCode.Status => new GetStoreStatus(),
-            StoreCode.Tick => new Tick(Number(), new TimeSpan(Number())),
+            StoreCode.Tick => new Tick(Number(), new TimeSpan(Number())) { Allowance = new TimeSpan(Number()) },
             _ => Operation(code, 1),
         };
     }

@@ -38,7 +38,7 @@ internal static class StoreCommandRules
                 Require(begin.HistoryBytes is >= 0 and <= StoreLimits.MaxHistoryBytes, "the history has 0 bytes to 1 TiB");
                 break;
             case Tick tick:
-                Require(tick.Elapsed >= TimeSpan.Zero, "a tick cannot set the clock back");
+                Require(tick.Elapsed >= TimeSpan.Zero && tick.Allowance >= TimeSpan.Zero, "a tick cannot set the clock back");
                 break;
         }
     }

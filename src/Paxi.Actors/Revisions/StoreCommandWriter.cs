@@ -18,7 +18,7 @@ namespace Paxi.Actors.Revisions;
 /// scan        := flags (keys only, count only, descending), field byte, range, revision, limit, min and max mod, min and max create
 /// changes     := flags (previous), range*, revision, index
 /// compact     := revision            grant  := time-to-live, id       renew  := id*          revoke := id
-/// get-lease   := flags (keys), id    list   := id                     status := nothing      tick   := after, elapsed
+/// get-lease   := flags (keys), id    list   := id                     status := nothing      tick   := after, elapsed, allowance
 /// range       := start, end; these, key and value are bytes after their length
 /// </code>
 /// </summary>
@@ -107,7 +107,7 @@ internal static class StoreCommandWriter
         RevokeLease revoke => (StoreCode.RevokeLease, [revoke.Id]),
         ListLeases list => (StoreCode.ListLeases, [list.From]),
         GetStoreStatus => (StoreCode.Status, []),
-        Tick tick => (StoreCode.Tick, [tick.After, tick.Elapsed.Ticks]),
+        Tick tick => (StoreCode.Tick, [tick.After, tick.Elapsed.Ticks, tick.Allowance.Ticks]),
         _ => throw new InvalidCommandException($"{command.GetType().Name} is not a command of the key-value store"),
     };
 

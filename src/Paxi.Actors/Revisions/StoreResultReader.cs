@@ -15,7 +15,7 @@ namespace Paxi.Actors.Revisions;
 /// renew       := time-to-live of each id
 /// list        := count, id{count}, more (0 | 1)
 /// status      := oldest revision, keys, leases, bytes
-/// tick        := last tick, leases, behind (0 | 1)
+/// tick        := last tick, leases, behind (0 | 1), counted (0 | 1)
 /// entry       := key, state
 /// state       := create revision, mod revision, version, lease, value
 /// </code>
@@ -48,7 +48,7 @@ internal ref struct StoreResultReader
         RenewLeases renew => new RenewResult(Array.ConvertAll(Numbers(renew.Ids.Count), TimeSpan.FromTicks)) { Revision = _revision },
         ListLeases => new LeasesResult(Numbers(_reader.Count()), _reader.Bool()) { Revision = _revision },
         GetStoreStatus => new StoreStatus(Number(), Number(), Number(), Number()) { Revision = _revision },
-        Tick => new TickResult(Number(), Number(), _reader.Bool()) { Revision = _revision },
+        Tick => new TickResult(Number(), Number(), _reader.Bool()) { Counted = _reader.Bool(), Revision = _revision },
         _ => new StoreResult { Revision = _revision },
     };
 

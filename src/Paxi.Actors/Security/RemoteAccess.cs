@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Security;
 
@@ -63,6 +65,13 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         if (Continuation.Begins(command.Span))
         {
             return false;
+        }
+
+        if (StoreRequest.IsOne(command.Span))
+        {
+            // The beginning of revisions changes no key, and a reader's first scan needs it.
+            var request = StoreRequest.CommandOf(command).Span;
+            return StoreBodies.IsReadOnly(request) || StoreBodies.CodeOf(request) == StoreCode.Begin;
         }
 
         lock (_gate)

@@ -24,9 +24,6 @@ public sealed partial class KeyValueStore
     /// </summary>
     internal Action<StorePulse>? Pulsed { get; set; }
 
-    /// <summary>Whether revisions begin only by a command that a gateway has marked.</summary>
-    private static bool NeedsMark => false;
-
     private StoreExecutor Executor => _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
 
     private void ExecuteRevised(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
@@ -54,7 +51,7 @@ public sealed partial class KeyValueStore
 
     private void ExecuteWithoutRevisions(StoreCode code, ReadOnlySpan<byte> body, IBufferWriter<byte> result)
     {
-        if (code is not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status) && (NeedsMark || code != StoreCode.Begin))
+        if (code is not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status))
         {
             throw StoreRefusals.Unknown(code);
         }

@@ -1,6 +1,7 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Wire;
 
@@ -23,6 +24,7 @@ public sealed partial class WireRegistry
         GatewayWire.Register(registry);
         EpochWire.Register(registry);
         MachineBeat.Register(registry);
+        ConsentNote.Register(registry);
         protocol.RegisterMessages(registry);
         return registry;
     }

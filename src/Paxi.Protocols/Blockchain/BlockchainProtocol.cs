@@ -20,7 +20,7 @@ public sealed class BlockchainProtocol : IProtocol
 
     /// <summary>With <c>finality = depth</c> it is judged by the same promises, and a partition breaks them.</summary>
     public ProtocolPromises Promises { get; } =
-        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true) { Leaderless = true };
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true) { Leaderless = true, OneLog = true };
 
     public ProtocolSettings Settings => BlockchainOptions.Own;
 

@@ -21,7 +21,8 @@ public sealed class ChainProtocol : IProtocol
 
     public string Name => "chain";
 
-    public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true);
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true) { OneLog = true };
 
     public ProtocolSettings Settings => ChainOptions.Own;
 

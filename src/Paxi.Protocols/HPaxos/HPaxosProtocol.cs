@@ -25,7 +25,7 @@ public sealed class HPaxosProtocol : IProtocol
     public string Name => "hpaxos";
 
     public ProtocolPromises Promises { get; } =
-        new(Linearizable: true, [ReadMode.Log, ReadMode.Quorum, ReadMode.Any], Transactions: true);
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Quorum, ReadMode.Any], Transactions: true) { OneLog = true };
 
     public ProtocolSettings Settings => HPaxosOptions.Own;
 

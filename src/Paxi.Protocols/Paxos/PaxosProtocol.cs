@@ -17,7 +17,7 @@ public sealed class PaxosProtocol : IProtocol
     public string Name => "paxos";
 
     public ProtocolPromises Promises { get; } =
-        new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Quorum, ReadMode.Any], Transactions: true);
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Quorum, ReadMode.Any], Transactions: true) { OneLog = true };
 
     public IReadOnlyList<RoleDefinition> Roles { get; } =
     [

@@ -25,7 +25,7 @@ public sealed class SDPaxosProtocol : IProtocol
     public string Name => "sdpaxos";
 
     public ProtocolPromises Promises { get; } =
-        new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Any], Transactions: true);
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Leader, ReadMode.Any], Transactions: true) { OneLog = true };
 
     public IReadOnlyList<RoleDefinition> Roles { get; } =
     [

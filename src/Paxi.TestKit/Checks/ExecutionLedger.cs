@@ -58,7 +58,7 @@ public sealed class ExecutionLedger
     /// <summary>Called with the digest of each command of a slot that is executed for the first time, in order.</summary>
     public event Action<UInt128>? TookEffectFirst;
 
-    /// <summary>The same with the command's bytes.</summary>
+    /// <summary>The same with the command's bytes, just before.</summary>
     internal event Action<UInt128, byte[]>? ExecutedFirst;
 
     /// <summary>Called once, when the first replica's state machine is told <see cref="IObjectStateMachine.OrderEachObject"/>.</summary>
@@ -213,8 +213,8 @@ public sealed class ExecutionLedger
             // That of one log lacks the objects that moved there. Elsewhere the states differ in the end.
         }
 
-        TookEffectFirst?.Invoke(effect.Digest);
         ExecutedFirst?.Invoke(effect.Digest, effect.Body);
+        TookEffectFirst?.Invoke(effect.Digest);
     }
 
     private void NoteHalves(PendingEffect effect, string log, bool isNew)

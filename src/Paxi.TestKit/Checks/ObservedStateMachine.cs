@@ -1,5 +1,7 @@
 using System.Buffers;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 
 namespace Paxi.TestKit.Checks;
@@ -8,7 +10,7 @@ namespace Paxi.TestKit.Checks;
 /// A replica's state machine, which tells the ledger what takes effect. Its snapshots carry, before the state machine's own, a digest of all that took effect, so that
 /// the ledger can tell whether a restored replica holds exactly what the snapshot claims to cover.
 /// </summary>
-internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution execution, IStateMachine inner) : IObjectStateMachine
+internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution execution, IStateMachine inner) : IObjectStateMachine, IWrappedMachine
 {
     public IStateMachine Inner { get; } = inner;
 
@@ -84,7 +86,15 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         }
 
         var keys = new List<ObjectKey>();
-        objects.ListObjects(command, keys);
+        try
+        {
+            objects.ListObjects(command, keys);
+        }
+        catch (InvalidCommandException) when (StoreBodies.CodeOf(command) != StoreCode.None)
+        {
+            // It needs one log, and is about the store as a whole.
+        }
+
         return [.. keys.Select(key => key.ToString())];
     }
 

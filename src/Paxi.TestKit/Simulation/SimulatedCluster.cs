@@ -6,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Checks;
@@ -73,6 +74,7 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         Ledger.TookEffectFirst += body => Order.TakeEffect(body, World.NowTicks * TimeSpan.NanosecondsPerTick);
+        Ledger.ExecutedFirst += NoteGatewayCommand;
         Checks = new CheckSuite(MakeChecks(), () => World.Now);
         Ledger.Restarted += Checks.Restarted;
         Nodes = [.. Replicas.Concat(Spares).Select(id => new SimulatedNode(World, Network, id, Boot, _options.Disk, s_systemConfig))];
@@ -383,6 +385,16 @@ public sealed class SimulatedCluster : IDisposable
 
         _leaders[log] = (ballot, replica, deposed);
         (Leader, Deposed) = (replica, deposed);
+    }
+
+    /// <summary>What a gateway makes or marks, no client has issued.</summary>
+    private void NoteGatewayCommand(UInt128 digest, byte[] body)
+    {
+        if (_options.StateMachine is null
+            && StoreBodies.CodeOf(body) is StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick)
+        {
+            Model.IssueOther(digest);
+        }
     }
 
     private IEnumerable<Check> MakeChecks()

@@ -7,6 +7,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StoreGates;
 using Paxi.Actors.Telemetry;
 using Paxi.Actors.Wire;
 using Envelope = Paxi.Actors.Links.Envelope;
@@ -30,6 +31,7 @@ internal static class WireSamples
         var registry = new WireRegistry();
         GatewayWire.Register(registry);
         DetectorWire.Register(registry);
+        ConsentNote.Register(registry);
         registry.RegisterCold<EveryField>(KernelRoles.Gateway);
         return registry;
     }
@@ -76,6 +78,7 @@ internal static class WireSamples
                 traces,
                 new Heartbeat(Two, Top, long.MaxValue),
                 new HeartbeatAck(Two, Ballot.Zero, 0),
+                new ConsentNote(Two, Consent.GivenByAll, true),
                 new Poll(Two, long.MaxValue),
                 new PollAnswer(Two, 0, true),
             ]),

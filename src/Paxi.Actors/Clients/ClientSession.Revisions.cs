@@ -1,0 +1,90 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Actors.Clients;
+
+/// <content>
+/// The first use of a <see cref="StoreCommand"/>. One that a gateway keeps out, because not every voter has answered, goes again.
+/// One that finds revisions not begun waits until the client has begun them, and goes again. Both certainly had no effect.
+/// </content>
+internal sealed partial class ClientSession
+{
+    /// <summary>A gateway waits for the voters for a while at each, so together they give a voter some seconds.</summary>
+    private const int MaxAttempts = 8;
+
+    private readonly List<PendingCommand> _parked = [];
+
+    /// <summary>How the beginning of revisions ended: what waited for it goes again, or fails with it.</summary>
+    public void TakeBeginning(Reply begun, long now)
+    {
+        foreach (var command in _parked.Where(static command => !command.IsOver))
+        {
+            (command.IsParked, command.Denial) = (false, null);
+            if (begun.Outcome == Outcome.Failed)
+            {
+                End(command, NotBegun(begun.Store is null ? $"revisions could not be begun: {begun.Error}" : begun.Error!));
+            }
+            else
+            {
+                _waiting.Enqueue(command);
+            }
+        }
+
+        _parked.Clear();
+        Flush(now);
+    }
+
+    private static Reply NotBegun(string error) => Replies.Failed(error) with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
+
+    /// <summary>A command that has left the window.</summary>
+    private void FinishStore(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    {
+        if (status == CommandStatus.Invalid && body.Span.SequenceEqual(StoreRequest.Unknown))
+        {
+            var reason = $"the first use of this command needs every voter, and replica {from.Leader} is of an earlier Paxi";
+            End(command, command.IsRead || command.Copies == 1
+                ? NotBegun(reason)
+                : Replies.Unknown($"one copy was refused, and another may take effect: {reason}"));
+            return;
+        }
+
+        var reply = Replies.Of(command, status, body, from);
+        var isKeptOut = status == CommandStatus.Refused;
+
+        // A write that is sent again too late would end as unknown.
+        if (reply is not { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.NotBegun } }
+            || (isKeptOut ? command.Deadline - now < _settings.RetryInterval.Ticks : command.Command is BeginRevisions)
+            || ++command.Attempts == MaxAttempts)
+        {
+            End(command, reply);
+            return;
+        }
+
+        (command.Sequence, command.Request, command.Copies) = (0, 0, 0);
+        if (isKeptOut)
+        {
+            _waiting.Enqueue(command);
+        }
+        else
+        {
+            (command.IsParked, command.Denial) = (true, "it waited for revisions to begin");
+            _parked.Add(command);
+            _sink.BeginRevisions();
+        }
+    }
+
+    /// <summary>Ends those whose deadline is at or before that time.</summary>
+    private void EndParked(long time, string reason)
+    {
+        foreach (var command in _parked)
+        {
+            if (!command.IsOver && command.Deadline <= time)
+            {
+                End(command, Ending(command, reason));
+            }
+        }
+
+        _parked.RemoveAll(static command => command.IsOver);
+    }
+}

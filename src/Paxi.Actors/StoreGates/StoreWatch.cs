@@ -1,0 +1,83 @@
+using Akka.Actor;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>A state machine that stands around another one and hands it every command.</summary>
+internal interface IWrappedMachine
+{
+    IStateMachine Inner { get; }
+}
+
+/// <summary>To the gateway, for <see cref="StoreGate"/>.</summary>
+internal sealed record StoreSignal(string Name) : INoSerializationVerificationNeeded
+{
+    public static readonly StoreSignal Ticked = new(nameof(Ticked));
+    public static readonly StoreSignal TickDue = new(nameof(TickDue));
+    public static readonly StoreSignal AskDue = new(nameof(AskDue));
+    public static readonly StoreSignal BeginDue = new(nameof(BeginDue));
+}
+
+/// <summary>
+/// What a replica knows of its key-value store. The role that executes writes it and the gateway reads it; it lasts through
+/// epochs, and begins anew when the roles start from the journal.
+/// </summary>
+internal sealed class StoreWatch(LocalStore local)
+{
+    private readonly Lock _gate = new();
+    private IActorRef? _gateway;
+    private StorePulse _ticked;
+    private bool _isSignalled;
+    private long _revision;
+
+    /// <summary>Whether the state machine is the key-value store; null until one was made.</summary>
+    public bool? IsStore { get; private set; }
+
+    public bool HasBegun => Volatile.Read(ref _revision) > 0;
+
+    /// <returns>The same one.</returns>
+    public IStateMachine Attach(IStateMachine machine)
+    {
+        var store = StoreWithin(machine);
+        store?.Pulsed = OnPulse;
+        IsStore = store is not null;
+        return machine;
+    }
+
+    /// <summary>The store at its last tick, or when its first lease came or its last one went.</summary>
+    /// <param name="gateway">Is told <see cref="StoreSignal.Ticked"/>, once, when that has changed.</param>
+    public StorePulse Read(IActorRef gateway)
+    {
+        lock (_gate)
+        {
+            (_gateway, _isSignalled) = (gateway, false);
+            return _ticked;
+        }
+    }
+
+    private static KeyValueStore? StoreWithin(IStateMachine machine) =>
+        machine is IWrappedMachine wrapped ? StoreWithin(wrapped.Inner) : machine as KeyValueStore;
+
+    private void OnPulse(StorePulse pulse)
+    {
+        if (pulse.Revision != _revision)
+        {
+            Volatile.Write(ref _revision, pulse.Revision);
+            local.Advance();
+        }
+
+        if (pulse.LastTick == _ticked.LastTick && pulse.Leases > 0 == _ticked.Leases > 0)
+        {
+            return;
+        }
+
+        IActorRef? gateway;
+        lock (_gate)
+        {
+            (_ticked, gateway, _isSignalled) = (pulse, _isSignalled ? null : _gateway, true);
+        }
+
+        gateway?.Tell(StoreSignal.Ticked, ActorRefs.NoSender);
+    }
+}

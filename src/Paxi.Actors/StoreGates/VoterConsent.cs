@@ -1,0 +1,139 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.StoreGates;
+
+// Between gateways: whether the commands of Store/ may go into the log. Nothing is sent until one of them is needed.
+//
+//   Gateway that is asked          Voter
+//     | ConsentNote, asks -------> |     a version without the message passes it over, and so never agrees
+//     | <------------- ConsentNote |
+//     | all agree: ConsentNote --> |
+//
+// That all have agreed holds for ever. So whoever knows it writes it to its journal and tells who asks, and from then on no
+// voter is needed for it. It counts only in an epoch with an identity: no replica of a502d1f can follow or join one.
+
+/// <summary>What a replica says to the commands of <c>Store/</c>.</summary>
+internal enum Consent : byte
+{
+    /// <summary>It has <c>store.revisions = off</c>.</summary>
+    Withheld,
+
+    /// <summary>It executes them.</summary>
+    Given,
+
+    /// <summary>All voters of some epoch have said so.</summary>
+    GivenByAll,
+}
+
+/// <param name="Asks">Whether it wants a note back.</param>
+internal sealed record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireMessage
+{
+    private const byte Tag = 7;
+
+    public static void Register(WireRegistry registry) => registry.Register<ConsentNote>(Tag, KernelRoles.Gateway,
+        static (note, writer) =>
+        {
+            writer.Byte((byte)note.Consent);
+            writer.Bool(note.Asks);
+        },
+        static (ref WireReader reader, ReplicaId from) =>
+            new ConsentNote(from, (Consent)reader.Byte((byte)Consent.GivenByAll), reader.Bool()));
+}
+
+/// <summary>What one gateway knows of the consent of the voters.</summary>
+/// <param name="gateway">Gets <see cref="Persisted"/>.</param>
+/// <param name="agrees">Whether this replica does.</param>
+internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bool agrees)
+{
+    private const byte KernelTable = 0;
+
+    private static readonly byte[] Key = "store-consent"u8.ToArray();
+
+    private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
+    private readonly Dictionary<ReplicaId, Consent> _heard = [];
+
+    /// <summary>Null until the journal was looked into.</summary>
+    private bool? _isGiven;
+
+    /// <summary>By all voters.</summary>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public bool IsGiven => _isGiven ??= context.StoreWatch is { HasBegun: true }
+        || context.Store.ReadDurable(KernelTable, Key).Take(1).Any(static row => row.Key.AsSpan().SequenceEqual(Key));
+
+    /// <summary>One line, while it is not <see cref="IsGiven"/>.</summary>
+    public string Obstacle
+    {
+        get
+        {
+            var against = agrees ? _peers.Where(peer => _heard.GetValueOrDefault(peer, Consent.Given) == Consent.Withheld).ToArray()
+                : [context.Self];
+            var silent = _peers.Where(peer => !_heard.ContainsKey(peer)).ToArray();
+            return "the first use of this command needs every voter, and " + (
+                against.Length > 0 ? $"replica {against[0]} has paxi.store.revisions = off"
+                : silent.Length > 0
+                    ? $"replica {string.Join(" and ", silent.Take(3))} has not answered: down, out of reach, or of an earlier Paxi"
+                : "they have not yet agreed on the id of the deployment, which follows their upgrade; retry");
+        }
+    }
+
+    /// <summary>Asks those who have not agreed.</summary>
+    public void Ask()
+    {
+        Count();
+        foreach (var peer in IsGiven ? [] : _peers)
+        {
+            if (_heard.GetValueOrDefault(peer) != Consent.Given)
+            {
+                context.Links.Send(peer, Note(asks: true));
+            }
+        }
+    }
+
+    public void Take(ConsentNote note)
+    {
+        if (note.Consent == Consent.GivenByAll)
+        {
+            Keep();
+        }
+        else if (_peers.Contains(note.From))
+        {
+            _heard[note.From] = note.Consent;
+            Count();
+        }
+
+        if (note.Asks)
+        {
+            context.Links.Send(note.From, Note(asks: false));
+        }
+    }
+
+    private ConsentNote Note(bool asks) =>
+        new(context.Self, IsGiven ? Consent.GivenByAll : agrees ? Consent.Given : Consent.Withheld, asks);
+
+    private void Count()
+    {
+        if (!IsGiven && agrees && context.Epoch.Identity is not null
+            && _peers.All(peer => _heard.GetValueOrDefault(peer) == Consent.Given))
+        {
+            Keep();
+            foreach (var peer in _peers)
+            {
+                context.Links.Send(peer, Note(asks: false));
+            }
+        }
+    }
+
+    /// <summary>Nobody waits for the disk: who loses the row asks again.</summary>
+    private void Keep()
+    {
+        if (!IsGiven)
+        {
+            _isGiven = true;
+            context.Journal.Tell(new Persist([JournalWrite.Put(KernelTable, Key, new byte[] { 1 })], Key), gateway);
+        }
+    }
+}

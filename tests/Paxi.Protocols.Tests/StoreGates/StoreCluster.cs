@@ -1,0 +1,84 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.StoreGates;
+
+/// <summary>A simulated cluster that runs, with a client.</summary>
+internal sealed class StoreCluster : IDisposable
+{
+    public StoreCluster(string algorithm, ClusterOptions? options = null)
+    {
+        Cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
+        Cluster.Start();
+        Client = Cluster.AddClient();
+        Advance(2);
+    }
+
+    public SimulatedCluster Cluster { get; }
+
+    public SimulatedClient Client { get; }
+
+    /// <summary>In seconds.</summary>
+    public double Now => Cluster.World.Now.TotalSeconds;
+
+    /// <summary>The one that leads, or else the first.</summary>
+    public ReplicaId First => Cluster.Protocol.ProposesAnywhere ? Cluster.Replicas[0] : Cluster.Leader!.Value;
+
+    public void Advance(double seconds) => Cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+
+    public T Do<T>(StoreCommand command)
+        where T : StoreResult
+    {
+        var reply = Client.Execute(command);
+        Assert.True(reply.Outcome == Outcome.Done, reply.Error);
+        return Assert.IsAssignableFrom<T>(reply.Store);
+    }
+
+    /// <returns>The line.</returns>
+    public string Refused(StoreCommand command, StoreFault fault)
+    {
+        var reply = Client.Execute(command);
+        Assert.True(reply.Outcome == Outcome.Failed, $"{reply.Outcome}: {reply.Error}");
+        Assert.True(reply.Store is StoreRefusal refusal && refusal.Fault == fault, $"{reply.Store}: {reply.Error}");
+        return reply.Error!;
+    }
+
+    /// <summary>Grants a lease, and writes the key <c>leased</c> with it.</summary>
+    /// <returns>Its id, and when it was asked for.</returns>
+    public (long Id, double At) Lease(double seconds)
+    {
+        Do<ScanResult>(new Scan(KeyRange.All));
+        var at = Now;
+        var id = Do<LeaseResult>(new GrantLease(TimeSpan.FromSeconds(seconds))).Id;
+        Do<PutResult>(new Put("leased", "v"u8.ToArray()) { Lease = id });
+        return (id, at);
+    }
+
+    /// <summary>Runs until <c>leased</c> is gone from the first state in which that happens.</summary>
+    /// <returns>When that was.</returns>
+    public double AwaitEnd(double within = 60)
+    {
+        var store = (Actors.StateMachines.KeyValueStore)Cluster.Ledger.Reference;
+        Assert.Equal(1, store.Count);
+        Cluster.World.Run(() => store.Count == 0, TimeSpan.FromSeconds(within));
+        Assert.Equal(0, store.Count);
+        return Now;
+    }
+
+    /// <summary>The last slot that was executed anywhere.</summary>
+    public long Slot() => Cluster.Ledger.Positions.Sum(static position => position.Value);
+
+    /// <summary>All replicas hold the same, and no check was violated.</summary>
+    public void AssertSound()
+    {
+        Cluster.World.Run(Cluster.HasConverged, TimeSpan.FromSeconds(10));
+        Assert.True(Cluster.HasConverged());
+        Cluster.CheckConverged();
+        Cluster.ThrowIfFailed();
+    }
+
+    public void Dispose() => Cluster.Dispose();
+}
