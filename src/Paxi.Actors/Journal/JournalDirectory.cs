@@ -136,13 +136,17 @@ internal sealed class JournalDirectory : IDisposable
         {
             return new FileStream(file, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
         }
-        catch (IOException cause) when (cause is not (DirectoryNotFoundException or FileNotFoundException or PathTooLongException))
+        catch (IOException cause) when (IsLockedByAnother(cause))
         {
             var owner = System.IO.Path.Combine(path, ProcessFile);
             var process = File.Exists(owner) ? " " + OneLine(File.ReadAllText(owner)) : " (unknown)";
             throw new JournalException($"{path} is in use by process{process}: {OneLine(cause.Message)}", cause);
         }
     }
+
+    /// <summary>EWOULDBLOCK of Linux or of macOS, or a sharing violation of Windows; a read-only or full disk has another number.</summary>
+    internal static bool IsLockedByAnother(IOException cause) =>
+        cause.HResult == (OperatingSystem.IsWindows() ? unchecked((int)0x80070020) : OperatingSystem.IsLinux() ? 11 : 35);
 
     private void Claim(JournalIdentity identity, bool isNew)
     {
@@ -156,6 +160,8 @@ internal sealed class JournalDirectory : IDisposable
                 file.Flush(flushToDisk: true);
             }
 
+            // Before the identity: a start that finds it takes the directory for durable.
+            DirectorySync.WithParents(Path);
             File.Move(made, System.IO.Path.Combine(Path, IdentityFile));
         }
 

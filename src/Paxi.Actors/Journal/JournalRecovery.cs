@@ -27,9 +27,11 @@ internal static class JournalRecovery
 
             database = RocksDb.Open(RocksDbTuning.Options().SetCreateIfMissing(mark.Commits == 0), directory.Database);
             var (commits, records) = Read(database, directory, mark);
+            // RocksDB syncs its own directory, not the one that names it and the identity.
+            DirectorySync.One(directory.Path);
             return (database, commits, records);
         }
-        catch (RocksDbSharpException cause)
+        catch (Exception cause) when (cause is RocksDbSharpException or IOException)
         {
             database?.Dispose();
             throw new JournalException(

@@ -10,7 +10,6 @@ internal static class RocksDbTuning
     private const ulong Mebibyte = 1024 * 1024;
     private const ulong WriteBufferSize = 16 * Mebibyte;
     private const int WriteBuffers = 2;
-    private const ulong LargestLog = 64 * Mebibyte;
     private const ulong RecycledLogs = 3;
     private const ulong BlockCacheSize = 8 * Mebibyte;
     private const int OpenFiles = 64;
@@ -42,7 +41,7 @@ internal static class RocksDbTuning
             // It forces the recovery that takes damage for the end of the log; that it was not the end, the mark of synced commits tells.
             .SetWalRecoveryMode(Recovery.PointInTime)
             .SetRecycleLogFileNum(RecycledLogs)
-            .SetMaxTotalWalSize(LargestLog)
+            // This bounds the log too: with one column family it is cut whenever a buffer is flushed.
             .SetWriteBufferSize(WriteBufferSize)
             .SetMaxWriteBufferNumber(WriteBuffers)
             .SetAllowConcurrentMemtableWrite(false)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Configuration;
@@ -8,6 +9,9 @@ namespace Paxi.Actors.Remoting;
 internal sealed class SocketSettings
 {
     private const int LeastFrameBytes = 32_000;
+
+    private static readonly long MostToSend = KernelCap("wmem_max");
+    private static readonly long MostToReceive = KernelCap("rmem_max");
 
     /// <exception cref="ConfigurationException">A value that cannot be.</exception>
     public SocketSettings(Config config)
@@ -20,8 +24,8 @@ internal sealed class SocketSettings
         MaxFrameBytes = Size(config, "maximum-frame-size") is >= LeastFrameBytes and var size
             ? size
             : throw new ConfigurationException($"maximum-frame-size must be at least {LeastFrameBytes} bytes");
-        SendBufferBytes = Size(config, "send-buffer-size");
-        ReceiveBufferBytes = Size(config, "receive-buffer-size");
+        SendBufferBytes = BufferBytes(Size(config, "send-buffer-size"), MostToSend);
+        ReceiveBufferBytes = BufferBytes(Size(config, "receive-buffer-size"), MostToReceive);
         Backlog = config.GetInt("backlog");
         IsNoDelay = config.GetBoolean("tcp-nodelay");
         IsKeepAlive = config.GetBoolean("tcp-keepalive");
@@ -91,6 +95,25 @@ internal sealed class SocketSettings
     /// <summary>As it stands in an address: a literal one of IPv6 in brackets.</summary>
     public static string Bracketed(string host) =>
         IPAddress.TryParse(host, out var literal) && literal.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{host.Trim('[', ']')}]" : host;
+
+    /// <summary>
+    /// Linux cuts a size that is set down to its cap, often 208 KiB, and tunes that buffer no more (socket(7), tcp(7)); left alone
+    /// it grows to some MiB, which a far link needs.
+    /// </summary>
+    public static int BufferBytes(int wanted, long cap) => wanted <= cap ? wanted : 0;
+
+    private static long KernelCap(string name)
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() ? long.Parse(File.ReadAllText($"/proc/sys/net/core/{name}"), CultureInfo.InvariantCulture) : long.MaxValue;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or FormatException)
+        {
+            // A container may hide it; what the kernel tunes is right under every cap.
+            return 0;
+        }
+    }
 
     private static int Size(Config config, string name) => (int)Math.Min(int.MaxValue, config.GetByteSize(name) ?? 0);
 }
