@@ -50,7 +50,9 @@ internal static class LocalHost
         var (host, port) = (replica.Remote.Host.Trim('[', ']'), replica.Remote.Port!.Value);
         try
         {
-            var target = Dns.GetHostAddresses(host)[0];
+            // As a replica chooses where it listens: localhost is 127.0.0.1 also where ::1 is listed first.
+            var found = Dns.GetHostAddresses(host);
+            var target = Array.Find(found, static one => one.AddressFamily == AddressFamily.InterNetwork) ?? found[0];
             using var socket = new Socket(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
             socket.Connect(target, port);
             return ((IPEndPoint)socket.LocalEndPoint!).Address.ToString();

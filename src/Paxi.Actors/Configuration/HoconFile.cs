@@ -23,10 +23,23 @@ internal sealed class HoconFile
     public static HoconFile Load(string path, Func<string, string?>? environment = null)
     {
         var file = new HoconFile(environment ?? Environment.GetEnvironmentVariable);
-        var text = file.Read(path, null);
+        return file.Take(path, file.Read(path, null));
+    }
+
+    /// <summary>As a file of that name with that text.</summary>
+    /// <inheritdoc cref="Load"/>
+    public static HoconFile Parse(string path, string text)
+    {
+        var file = new HoconFile(Environment.GetEnvironmentVariable);
+        file._texts.Add((path, text));
+        return file.Take(path, HoconScanner.Expand(file, path, text, []));
+    }
+
+    private HoconFile Take(string path, string text)
+    {
         try
         {
-            file.Content = ConfigurationFactory.ParseString(text);
+            Content = ConfigurationFactory.ParseString(text);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
@@ -37,7 +50,7 @@ internal sealed class HoconFile
                 : new ConfigurationException($"{path} is not HOCON: {fault.Message.ReplaceLineEndings(" ")}", fault);
         }
 
-        return file;
+        return this;
     }
 
     /// <summary>Whether a message must not quote this text of a file.</summary>
@@ -66,10 +79,22 @@ internal sealed class HoconFile
         }
 
         string text;
+        var guessed = new HashSet<int>();
         try
         {
-            text = ReadText(path)
+            var bytes = ReadBytes(path)
                 ?? throw new ConfigurationException($"{path} has more than {MaxBytes} bytes; it is no configuration{from}");
+            text = TextFile.Decode(bytes, (lines, _) =>
+            {
+                if (lines.IsGuess)
+                {
+                    guessed.Add(lines.Number);
+                }
+            });
+        }
+        catch (TextException fault)
+        {
+            throw new ConfigurationException($"{path}:{fault.Line}: {fault.Problem}{from}", fault);
         }
         catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException || Directory.Exists(path))
         {
@@ -86,7 +111,7 @@ internal sealed class HoconFile
         }
 
         _texts.Add((path, text));
-        var expanded = HoconScanner.Expand(this, path, text);
+        var expanded = HoconScanner.Expand(this, path, text, guessed);
         _depth--;
         return expanded;
     }
@@ -94,13 +119,12 @@ internal sealed class HoconFile
     /// <summary>It may be a pipe, as a shell's <c>&lt;(…)</c> is, or a device that never ends.</summary>
     /// <returns>Null when it is too long.</returns>
     /// <exception cref="TimeoutException">Nobody writes to it, or not to the end; in a few words.</exception>
-    private static string? ReadText(string path)
+    private static byte[]? ReadBytes(string path)
     {
         using var file = Within(OpenPatience, () => File.OpenRead(path), "nobody writes to it");
         var bytes = new byte[MaxBytes + 1];
         var length = Within(ReadPatience, () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false), "whoever writes to it does not come to an end");
-        using var text = new StreamReader(new MemoryStream(bytes, 0, length));
-        return length > MaxBytes ? null : text.ReadToEnd();
+        return length > MaxBytes ? null : bytes[..length];
     }
 
     /// <summary>What the kernel may hold up for ever, which no token ends: then its thread stays behind.</summary>

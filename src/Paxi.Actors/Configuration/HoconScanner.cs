@@ -12,6 +12,7 @@ internal sealed partial class HoconScanner
     private readonly HoconFile _file;
     private readonly string _path;
     private readonly string _text;
+    private readonly HashSet<int> _guessed;
     private readonly StringBuilder _output = new();
     private readonly Stack<(char Bracket, int Line)> _open = new();
     private int _index;
@@ -25,12 +26,15 @@ internal sealed partial class HoconScanner
     private bool _hasRootBraces;
     private bool _isClosed;
 
-    private HoconScanner(HoconFile file, string path, string text) => (_file, _path, _text) = (file, path, text);
+    private HoconScanner(HoconFile file, string path, string text, HashSet<int> guessed) =>
+        (_file, _path, _text, _guessed) = (file, path, text, guessed);
 
     /// <param name="file">Knows the environment, and the files that are included.</param>
     /// <param name="path">The file's name, for messages.</param>
+    /// <param name="guessed">The lines that are no UTF-8.</param>
     /// <exception cref="ConfigurationException">One line that begins with <c>file:line</c>.</exception>
-    public static string Expand(HoconFile file, string path, string text) => new HoconScanner(file, path, text.ReplaceLineEndings("\n")).Expand();
+    public static string Expand(HoconFile file, string path, string text, HashSet<int> guessed) =>
+        new HoconScanner(file, path, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), guessed).Expand();
 
     private bool AtEnd => _index >= _text.Length;
 
@@ -40,7 +44,13 @@ internal sealed partial class HoconScanner
     {
         while (!AtEnd)
         {
-            Step(_text[_index]);
+            var (start, line) = (_index, _line);
+            var isComment = _text[start] == '#' || Follows("//");
+            Step(_text[start]);
+            if (!isComment && _text[start] is not ('}' or ']'))
+            {
+                RequireUtf8(_text.AsSpan(start, _index - start), line);
+            }
         }
 
         EndStatement();
@@ -50,6 +60,19 @@ internal sealed partial class HoconScanner
         }
 
         return _output.ToString();
+    }
+
+    /// <summary>Outside of comments no code page is guessed: a wrong letter in <c>data</c> would be another directory.</summary>
+    private void RequireUtf8(ReadOnlySpan<char> part, int line)
+    {
+        foreach (var letter in part)
+        {
+            line += letter == '\n' ? 1 : 0;
+            if (!char.IsAscii(letter) && _guessed.Contains(line))
+            {
+                throw Wrong(line, "a letter of this line is not UTF-8, and its code page cannot be told; save the file as UTF-8");
+            }
+        }
     }
 
     private void Step(char next)
@@ -62,6 +85,8 @@ internal sealed partial class HoconScanner
                 break;
             case var _ when _isClosed && !char.IsWhiteSpace(next):
                 throw Wrong(_line, "something stands behind the } that closes the whole file; move it inside");
+            case '\u201C' or '\u201D' or '\u201E' when !Statement.Any(char.IsAsciiLetter) || EndsWithSign(Statement):
+                throw Wrong(_line, $"{next} is a word processor's quote; write \"");
             case '"':
                 TakeText();
                 break;
@@ -331,6 +356,7 @@ internal sealed partial class HoconScanner
         }
 
         var name = rest.Slice(1, length).ToString();
+        RequireUtf8(name, _line);
         _output.Append('\n').Append(_file.Read(Path.Combine(Path.GetDirectoryName(_path) ?? "", name), $"{_path}:{_line}")).Append('\n');
         _index = _text.IndexOf('"', _text.IndexOf('"', _index) + 1) + 1;
         if (NextMark() == ',')

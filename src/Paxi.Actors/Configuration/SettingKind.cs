@@ -8,8 +8,10 @@ namespace Paxi.Actors.Configuration;
 internal sealed partial class SettingKind
 {
     private readonly Func<string, bool> _accepts;
+    private readonly Func<string, string>? _shortest;
 
-    private SettingKind(string may, Func<string, bool> accepts) => (MayBe, _accepts) = (may, accepts);
+    private SettingKind(string may, Func<string, bool> accepts, Func<string, string>? shortest = null) =>
+        (MayBe, _accepts, _shortest) = (may, accepts, shortest);
 
     /// <summary>What HOCON's null reads as: the parser does not tell the value from the word, in quotes or not.</summary>
     public const string Null = "null";
@@ -21,6 +23,9 @@ internal sealed partial class SettingKind
     public string MayBe { get; }
 
     public bool Accepts(string text) => _accepts(text);
+
+    /// <summary>A text that it accepts, as every version of Paxi does: <c>2s</c> for <c>2 seconds</c>.</summary>
+    public string Shortest(string text) => _shortest?.Invoke(text) ?? text;
 
     /// <summary>Whether a key was given HOCON's null.</summary>
     public static bool IsNull(HoconValue value) => value.IsString() && value.GetString() is null;
@@ -77,13 +82,17 @@ internal sealed partial class SettingKind
         double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number is >= 0 and <= 1e6);
 
     /// <summary>Timers of Akka take whole milliseconds.</summary>
-    private static readonly SettingKind Duration = new("a time from 1ms to 1h, as 250ms or 2s", static text => TimeOf(text) is >= 1 and <= 3_600_000);
+    private static readonly SettingKind Duration = new(
+        "a time from 1ms to 1h, as 250ms or 2s", static text => TimeOf(text) is >= 1 and <= 3_600_000, ShortTime);
 
-    private static readonly SettingKind DurationOrZero = new("0, or a time from 1ms to 1h, as 250ms or 2s", static text => text == "0" || TimeOf(text) is 0 or (>= 1 and <= 3_600_000));
+    private static readonly SettingKind DurationOrZero = new(
+        "0, or a time from 1ms to 1h, as 250ms or 2s", static text => text == "0" || TimeOf(text) is 0 or (>= 1 and <= 3_600_000), ShortTime);
 
-    private static readonly SettingKind Bytes = new("a size from 1 byte to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 1 and <= 1 << 30);
+    private static readonly SettingKind Bytes = new(
+        "a size from 1 byte to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 1 and <= 1 << 30, ShortSize);
 
-    private static readonly SettingKind BytesOrZero = new("a size from 0 to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 0 and <= 1 << 30);
+    private static readonly SettingKind BytesOrZero = new(
+        "a size from 0 to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 0 and <= 1 << 30, ShortSize);
 
     /// <summary>Times and sizes for which nothing at all is a choice.</summary>
     private static readonly string[] MayBeZero = ["lease.duration", "batch.pace", "snapshot.retain-bytes", "state-machine.compare-interval"];
@@ -113,13 +122,23 @@ internal sealed partial class SettingKind
 
     /// <summary>In milliseconds; null when it is no time.</summary>
     private static double? TimeOf(string text) => DurationForm().Match(text) is { Success: true } match
-        ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * Milliseconds(match.Groups[2].Value)
+        ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * Milliseconds(ShortUnit(match.Groups[2].Value))
         : null;
 
     /// <summary>In bytes; null when it is no size.</summary>
     private static double? SizeOf(string text) => SizeForm().Match(text) is { Success: true } match
         ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * Factor(match.Groups[2].Value)
         : null;
+
+    private static string ShortTime(string text) => DurationForm().Match(text) is { Success: true, Groups: [_, var number, { Length: > 2 } unit] }
+        ? number.Value + ShortUnit(unit.Value)
+        : text;
+
+    private static string ShortUnit(string unit) => unit == "ms" || unit.StartsWith("milli", StringComparison.Ordinal) ? "ms" : unit[..1];
+
+    private static string ShortSize(string text) => SizeForm().Match(text) is { Success: true, Groups: [_, _, { Length: > 1 }] }
+        ? string.Create(CultureInfo.InvariantCulture, $"{SizeOf(text):0}")
+        : text;
 
     private static double Milliseconds(string unit) => unit switch
     {
@@ -131,15 +150,18 @@ internal sealed partial class SettingKind
 
     private static double Factor(string unit) => unit switch
     {
-        "" or "b" or "B" => 1,
-        "k" or "K" => 1 << 10,
-        "m" or "M" => 1 << 20,
+        "" or "b" or "B" or "byte" or "bytes" => 1,
+        "kB" => 1e3,
+        "MB" => 1e6,
+        "GB" => 1e9,
+        "k" or "K" or "Ki" or "KiB" => 1 << 10,
+        "m" or "M" or "Mi" or "MiB" => 1 << 20,
         _ => 1 << 30,
     };
 
-    [GeneratedRegex(@"^(\d{1,9}(?:\.\d{1,6})?) ?(ms|s|m|h)$", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"^(\d{1,9}(?:\.\d{1,6})?) ?(ms|millis|milliseconds?|s|seconds?|m|minutes?|h|hours?)$", RegexOptions.CultureInvariant)]
     private static partial Regex DurationForm();
 
-    [GeneratedRegex(@"^(\d{1,10}) ?(b|B|k|K|m|M|g|G)?$", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"^(\d{1,10}) ?(b|B|bytes?|[kmg]|[KMG](?:iB?)?|[kMG]B)?$", RegexOptions.CultureInvariant)]
     private static partial Regex SizeForm();
 }

@@ -42,7 +42,8 @@ public static class SharedSettings
         ArgumentNullException.ThrowIfNull(settings);
         var (section, own) = (settings.Section, Protocols + protocol);
         return Defaults.Keys.Where(IsShared)
-            .Select(key => KeyValuePair.Create(key, section.GetValue(key).GetString() ?? SettingKind.Null))
+            .Select(key => KeyValuePair.Create(
+                key, SettingKind.Of(key, key, Defaults[key]).Shortest(section.GetValue(key).GetString() ?? SettingKind.Null)))
             .Where(static pair => pair.Value != Defaults[pair.Key])
             .Concat(section.HasPath(own) && section.GetValue(own).IsObject() ? Leaves(own, section.GetValue(own)) : [])
             .ToImmutableSortedDictionary(StringComparer.Ordinal);

@@ -46,6 +46,7 @@ public static class SystemConfiguration
         .WithFallback(ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
             akka.remote.dot-netty.tcp { hostname = "{{host}}", port = 0, dns-use-ipv6 = {{UsesIpv6(host)}} }
+            akka.remote.dot-netty.tcp.public-hostname = "{{(ListensOnAll(settings) ? host : "")}}"
             """))
         .WithFallback(ConfigurationFactory.ParseString(Shared))
         .WithFallback(ListedMessagesOnly)
@@ -91,6 +92,9 @@ public static class SystemConfiguration
     /// <summary>Whether the host is a literal IPv6 address, with or without brackets: the transport must be told to look among those.</summary>
     public static string UsesIpv6(string host) =>
         IPAddress.TryParse(host.Trim('[', ']'), out var ip) && ip.AddressFamily == AddressFamily.InterNetworkV6 ? "on" : "off";
+
+    private static bool ListensOnAll(PaxiSettings settings) =>
+        !settings.Akka.IsEmpty && settings.Akka.GetString($"{TransportCheck.Section}.hostname") is "0.0.0.0" or "::" or "[::]";
 
     /// <summary>The file's section <c>akka</c>, with what the transport needs to know of certificates, rules and the token.</summary>
     private static Config Secured(PaxiSettings settings, bool isReplica)

@@ -51,6 +51,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
     public async Task<Entrant?> AdmitAsync(Socket socket, Address own, CancellationToken shutdown)
     {
         var from = (IPEndPoint)socket.RemoteEndPoint!;
+        from = from.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(from.Address.MapToIPv4(), from.Port) : from;
         var peer = from.Address.ToString();
         var raw = new StrangerStream(socket);
         var tls = trust.Tls is null ? null : new SslStream(raw);

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Security;
@@ -26,7 +27,7 @@ public sealed partial class SocketTransport
     internal Reception Reception { get; }
 
     /// <summary>
-    /// Why the peer that a system dialled last was refused, or refuses it: a certificate, a token, a right. It begins with the peer's
+    /// Why the peer that a system dialled last was refused, or refuses it: a certificate, a token, a right, a name. It begins with the peer's
     /// <c>HOST:PORT</c>; null when nothing of the kind is known. For who has waited in vain for an answer.
     /// </summary>
     public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.Obstacle;
@@ -110,7 +111,7 @@ public sealed partial class SocketTransport
             var connection = Keep(new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
             {
                 Tls = tls,
-                Answered = frame => _access.Obstacle = ObstacleIn(frame, peer),
+                Answered = frame => _access.Obstacle = OtherName(frame, remote, peer) ?? ObstacleIn(frame, peer),
             });
             return !caller.May(Rights.Replicate)
                 ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
@@ -134,6 +135,21 @@ public sealed partial class SocketTransport
             _access.Obstacle = Refused.Line(reason);
             throw new InvalidAssociationException(Refused.Line(reason), fault);
         }
+    }
+
+    /// <summary>An actor system drops what is sent to it under another address than its own, as localhost for 127.0.0.1.</summary>
+    private string? OtherName(ByteString? first, Address dialled, string peer)
+    {
+        if (first is null || AkkaHandshake.Find(first.Memory) is not { Origin: var own } || (own.System == dialled.System && own.Port == dialled.Port
+            && string.Equals(own.Host.Trim('[', ']'), dialled.Host.Trim('[', ']'), StringComparison.OrdinalIgnoreCase)))
+        {
+            return null;
+        }
+
+        var line = Refused.Line(
+            $"{peer} calls itself {ClientConnection.Whole(own)} and takes nothing for {ClientConnection.Whole(dialled)}; write its address as it does");
+        _log.Warning("{0}", line);
+        return line;
     }
 
     /// <summary>In TLS 1.3 the handshake is over for who dials before its certificate is looked at.</summary>

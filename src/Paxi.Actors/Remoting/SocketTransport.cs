@@ -63,6 +63,11 @@ public sealed partial class SocketTransport : Transport
                 + "this one has its TLS from paxi.tls");
         }
 
+        if (string.Equals(config.GetString("byte-order"), "big-endian", StringComparison.OrdinalIgnoreCase))
+        {
+            _log.Warning("byte-order = big-endian is passed over: this transport is little-endian, and understands no peer that is not");
+        }
+
         _access = RemoteAccess.Of(system);
         _access.HasRules = _trust.Rules.IsOn;
         Reception = new Reception(system, _trust, _settings.ConnectTimeout, _log);
@@ -81,6 +86,11 @@ public sealed partial class SocketTransport : Transport
         try
         {
             _settings.Apply(listener);
+            if (place.Address.Equals(IPAddress.IPv6Any))
+            {
+                listener.DualMode = true;
+            }
+
             listener.Bind(place);
             listener.Listen(_settings.Backlog);
         }

@@ -133,9 +133,13 @@ internal sealed partial class AccessSection(Config section, string source)
         try
         {
             using var file = File.OpenRead(path);
-            var bytes = new byte[2 * AccessRules.MaxTokenLength];
+            var bytes = new byte[4 * AccessRules.MaxTokenLength];
             var length = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
-            return Token($"{what} {path}", Encoding.UTF8.GetString(bytes, 0, length).Trim().TrimStart('\uFEFF'), where);
+            return Token($"{what} {path}", TextFile.Decode(bytes[..length]).Trim(), where);
+        }
+        catch (TextException)
+        {
+            return Token($"{what} {path}", "", where);
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {

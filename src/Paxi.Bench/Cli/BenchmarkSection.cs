@@ -1,6 +1,6 @@
 using System.CommandLine;
-using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Paxi.Actors.Configuration;
 using Paxi.Node.Cli;
 
 namespace Paxi.Bench.Cli;
@@ -30,7 +30,7 @@ internal static class BenchmarkSection
                 throw new UsageException($"{source}: benchmark: {name} must be a single value");
             }
 
-            Add(arguments, source, name, value.GetString(), option);
+            Add(arguments, source, name, value.GetString() ?? "null", option);
         }
 
         return arguments;
@@ -40,20 +40,14 @@ internal static class BenchmarkSection
     {
         try
         {
-            var root = ConfigurationFactory.ParseString(text, name => Included(source, name)).GetValue(Section);
+            var content = HoconText.Parse(source, text);
+            var root = content.IsEmpty ? null : content.GetValue(Section);
             return root is not null && root.IsObject() ? root.GetObject().Items : throw new UsageException($"{source} has no section benchmark");
         }
-        catch (Exception fault) when (fault is not UsageException)
+        catch (ConfigurationException fault)
         {
-            throw new UsageException($"{source} is no HOCON: {fault.Message.ReplaceLineEndings(" ")}");
+            throw new UsageException(fault.Message);
         }
-    }
-
-    /// <param name="source">The file that includes it, to which the name is relative.</param>
-    private static HoconRoot Included(string source, string name)
-    {
-        var path = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(source))!, name);
-        return Parser.Parse(File.ReadAllText(path), inner => Included(path, inner));
     }
 
     private static void Add(List<string> arguments, string source, string name, string value, Option option)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
 
@@ -61,9 +62,9 @@ internal static class ChaosCommand
         {
             try
             {
-                text = File.ReadAllText(path);
+                text = TextFile.Read(path);
             }
-            catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+            catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or TextException)
             {
                 throw new UsageException($"--script {path} cannot be read: {fault.Message}");
             }

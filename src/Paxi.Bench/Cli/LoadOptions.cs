@@ -87,9 +87,9 @@ internal sealed class LoadOptions
         string text;
         try
         {
-            text = File.ReadAllText(path);
+            text = TextFile.Read(path);
         }
-        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or TextException)
         {
             throw new UsageException($"--workload {path} cannot be read: {fault.Message}");
         }

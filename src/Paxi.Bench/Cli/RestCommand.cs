@@ -128,7 +128,7 @@ internal static class RestCommand
             await Task.Delay(100, cancellation);
         }
 
-        using var http = new HttpClient();
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var status = JsonDocument.Parse(await http.GetStringAsync(new Uri(settings.Replicas[0].Rest!, "status"), cancellation));
         var leader = status.RootElement.GetProperty("leader").GetString();
         var replica = settings.Replicas.Single(replica => replica.Id.ToString() == leader);

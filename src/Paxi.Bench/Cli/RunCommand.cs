@@ -79,6 +79,8 @@ internal static class RunCommand
     internal static string ConfigurationText(PaxiSettings settings)
     {
         var text = File.Exists(settings.Source) ? File.ReadAllText(settings.Source) : null;
+        // UTF-16 without a mark is not recognised here, and neither would a secret in it be.
+        text = text?.Contains('\0', StringComparison.Ordinal) == true ? null : text;
         return text is not null && !text.Contains("token", StringComparison.Ordinal) && !text.Contains("password", StringComparison.Ordinal)
             ? text
             : string.Concat(SharedSettings.Of(settings, Deployment.Of(settings).Protocol.Settings.Name)

@@ -52,7 +52,7 @@ internal sealed class EtcdDriver : IDriver
             {
                 if (await IsLeaderAsync(member, cancellation))
                 {
-                    return new EtcdDriver([.. Enumerable.Range(0, connections).Select(_ => GrpcChannel.ForAddress(member))]);
+                    return new EtcdDriver([.. Enumerable.Range(0, connections).Select(_ => Connect(member))]);
                 }
             }
 
@@ -87,9 +87,15 @@ internal sealed class EtcdDriver : IDriver
         return default;
     }
 
+    private static GrpcChannel Connect(Uri member) => GrpcChannel.ForAddress(member, new GrpcChannelOptions
+    {
+        HttpHandler = new SocketsHttpHandler { UseProxy = false, EnableMultipleHttp2Connections = true },
+        DisposeHttpClient = true,
+    });
+
     private static async Task<bool> IsLeaderAsync(Uri member, CancellationToken cancellation)
     {
-        using var channel = GrpcChannel.ForAddress(member);
+        using var channel = Connect(member);
         try
         {
             var call = channel.CreateCallInvoker().AsyncUnaryCall(

@@ -1,5 +1,6 @@
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.Drivers;
 
@@ -7,6 +8,7 @@ namespace Paxi.Bench.Drivers;
 internal static class QuietConfiguration
 {
     public static Config Client(PaxiSettings settings) => ConfigurationFactory
-        .ParseString("""akka { loglevel = OFF, stdout-loglevel = OFF, loggers = [] }""")
+        .ParseString("akka.loggers = []")
+        .WithFallback(AkkaLog.Off)
         .WithFallback(SystemConfiguration.Client(settings));
 }

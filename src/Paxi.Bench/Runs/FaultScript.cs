@@ -65,7 +65,7 @@ internal static class FaultScript
     /// <exception cref="UsageException">One line that says which step is wrong and what it may be.</exception>
     public static IReadOnlyList<FaultStep> Parse(string text, IReadOnlyList<ReplicaId> members, TimeSpan length)
     {
-        var steps = text.Split('\n')
+        var steps = text.Split('\n', '\r')
             .Select(static line => line.Split('#')[0])
             .SelectMany(static line => line.Split(';'))
             .Select(static step => step.Trim())

@@ -83,7 +83,7 @@ internal sealed class RunFolder
             result.Latencies.OutputPercentileDistribution(distribution, TicksPerHalfDistance, NanosecondsPerMillisecond);
         }
 
-        WriteLog(result.Latencies);
+        WriteLog(result.Latencies, TimeSpan.FromSeconds(result.Report.Seconds));
         WriteText("seconds.csv", Seconds(result.Seconds));
         if (history is not null)
         {
@@ -125,14 +125,14 @@ internal sealed class RunFolder
         return path;
     }
 
-    private void WriteLog(LongHistogram latencies)
+    private void WriteLog(LongHistogram latencies, TimeSpan window)
     {
         // The writer puts down when the values were recorded, and wants it to be set.
         var copy = (LongHistogram)latencies.Copy();
         copy.EndTimeStamp = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-        copy.StartTimeStamp = copy.EndTimeStamp;
+        copy.StartTimeStamp = copy.EndTimeStamp - (long)window.TotalMilliseconds;
         using var log = new MemoryStream();
-        HistogramLogWriter.Write(log, DateTime.UtcNow, copy);
+        HistogramLogWriter.Write(log, DateTime.UtcNow - window, copy);
         // The writer writes UTF-16, which HdrHistogram's tools for other platforms do not read.
         WriteText("latency.hlog", Encoding.Unicode.GetString(log.ToArray()).TrimStart('\uFEFF'));
     }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Configuration;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.Bench.Wan;
 
@@ -89,7 +90,7 @@ public sealed class RegionMatrix
 
     /// <summary>
     /// By name, or from a file. As CSV: a line with the names, then one for each region, its name first; empty fields and <c>#</c> lines
-    /// are left out. As HOCON (<c>.hocon</c>, <c>.conf</c>):
+    /// are left out. As HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>):
     /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, each pair once.
     /// </summary>
     /// <exception cref="ArgumentException">There is no such matrix, or the file is not one; one line.</exception>
@@ -108,40 +109,22 @@ public sealed class RegionMatrix
             throw new ArgumentException($"--matrix is '{name}'; it may be {Composite.Name}, {Ppm.Name}, or a file of HOCON or CSV that exists");
         }
 
-        var text = File.ReadAllText(name);
-        return Path.GetExtension(name) is ".hocon" or ".conf" ? FromHocon(name, text) : FromCsv(name, text);
+        try
+        {
+            var text = TextFile.Read(name);
+            return Path.GetExtension(name).ToUpperInvariant() is ".HOCON" or ".CONF" or ".JSON" ? FromHocon(name, text) : FromCsv(name, text);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or TextException)
+        {
+            throw new ArgumentException($"{name}: {fault.Message.ReplaceLineEndings(" ")}", fault);
+        }
     }
 
     /// <summary>See <see cref="Find"/>.</summary>
     public static RegionMatrix FromCsv(string name, string text)
     {
-        string[][] rows =
-        [
-            .. text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Where(static line => !line.StartsWith('#'))
-                .Select(static line => line.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)),
-        ];
-        var regions = rows.Length > 0 ? rows[0] : throw new ArgumentException($"{name}: it has no lines; the first names the regions");
-        var matrix = new double[regions.Length, regions.Length];
-        if (rows.Length != regions.Length + 1)
-        {
-            throw new ArgumentException($"{name}: {regions.Length} regions in the first line and {rows.Length - 1} lines after it; each region has a line");
-        }
-
-        for (var from = 0; from < regions.Length; from++)
-        {
-            var row = rows[from + 1];
-            if (row.Length != regions.Length + 1 || row[0] != regions[from])
-            {
-                throw new ArgumentException($"{name}: line {from + 2} must be {regions[from]} and {regions.Length} round trips in ms");
-            }
-
-            for (var to = 0; to < regions.Length; to++)
-            {
-                matrix[from, to] = Number(name, row[to + 1]);
-            }
-        }
-
-        return new RegionMatrix(name, regions, matrix);
+        var (regions, milliseconds) = MatrixCsv.Read(name, text);
+        return new RegionMatrix(name, regions, milliseconds);
     }
 
     /// <summary>See <see cref="Find"/>.</summary>
@@ -150,11 +133,11 @@ public sealed class RegionMatrix
         Config config;
         try
         {
-            config = ConfigurationFactory.ParseString(text);
+            config = HoconText.Parse(name, text);
         }
-        catch (Exception fault) when (fault is not OutOfMemoryException)
+        catch (Actors.Configuration.ConfigurationException fault)
         {
-            throw new ArgumentException($"{name} is not HOCON: {fault.Message.ReplaceLineEndings(" ")}");
+            throw new ArgumentException(fault.Message, fault);
         }
 
         string[] regions = [.. config.GetStringList("regions", [])];
@@ -172,7 +155,7 @@ public sealed class RegionMatrix
         return new RegionMatrix(name, regions, matrix);
     }
 
-    private static double Number(string name, string text) =>
+    internal static double Number(string name, string text) =>
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
             ? value
             : throw new ArgumentException($"{name}: '{text}' is no round trip in ms");

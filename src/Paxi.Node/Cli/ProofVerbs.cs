@@ -19,12 +19,19 @@ internal static class ProofVerbs
             Notes =
             [
                 "On a no, prints the shortest impossible fragment found and writes a picture of it beside the file, as FILE.html.",
-                "Exit status: 0 linearizable, 1 not, 2 the file is missing or malformed, 3 a limit of time or memory was reached first.",
+                "Exit status: 0 linearizable, 1 not, 2 the file is missing, malformed or empty, 3 undecided: a limit was reached, or keys are lacking.",
             ],
         };
         verb.Add(file);
+        var oneKey = new Option<bool>("--one-key")
+        {
+            Description = "all operations of a file without keys (history.csv of Paxi's benchmark) had the same key",
+            Arity = ArgumentArity.Zero,
+        };
+        verb.Add(oneKey);
         verb.Add(json);
-        verb.SetAction((parsed, _) => Task.Run(() => CheckCommand.Run(parsed.GetRequiredValue(file), parsed.GetValue(json), context.Out, context.Error)));
+        verb.SetAction((parsed, _) => Task.Run(() => CheckCommand.Run(
+            parsed.GetRequiredValue(file), parsed.GetValue(json), parsed.GetValue(oneKey), context.Out, context.Error)));
         return verb;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Paxi.Actors.Configuration;
 using Paxi.Protocols;
 using Paxi.TestKit.Film;
 using Paxi.TestKit.Simulation;
@@ -14,7 +15,7 @@ internal static class TranscriptFilm
     /// <exception cref="UsageException">A file cannot be read or written, or a line is not understood.</exception>
     public static async Task<int> RunAsync(CliContext context, string transcript, string path, CancellationToken cancellation)
     {
-        var text = Encoding.UTF8.GetString((await Files.ReadAsync(transcript, "--transcript", MaxTranscriptBytes, cancellation)).Span);
+        var bytes = (await Files.ReadAsync(transcript, "--transcript", MaxTranscriptBytes, cancellation)).ToArray();
         if (Files.AreSame(transcript, path))
         {
             throw new UsageException($"--film must be another file than --transcript; it would overwrite {transcript}");
@@ -23,9 +24,9 @@ internal static class TranscriptFilm
         FilmPage film;
         try
         {
-            film = await Files.LoadAsync(() => FilmPage.OfTranscript(text, ProtocolList.Find), cancellation);
+            film = await Files.LoadAsync(() => FilmPage.OfTranscript(TextFile.Decode(bytes), ProtocolList.Find), cancellation);
         }
-        catch (TranscriptException problem)
+        catch (Exception problem) when (problem is TranscriptException or TextException)
         {
             throw new UsageException($"{transcript}, {problem.Message.ReplaceLineEndings(" ")}");
         }

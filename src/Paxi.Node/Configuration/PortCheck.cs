@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
@@ -7,8 +8,10 @@ namespace Paxi.Node.Configuration;
 /// <summary>Takes every port that replicas are about to use, and lets go of them again: what is taken is known before anything is started or written.</summary>
 internal static class PortCheck
 {
+    private const string PortKey = "akka.remote.dot-netty.tcp.port";
+
     /// <exception cref="ConfigurationException">A port in use, or an address that is not this machine's; one line that names the key.</exception>
-    public static void Check(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas)
+    public static void Check(PaxiSettings settings, IReadOnlyList<ReplicaAddress> replicas)
     {
         SystemConfiguration.CheckNode(settings);
         var taken = new List<Socket>();
@@ -17,7 +20,14 @@ internal static class PortCheck
             foreach (var replica in replicas)
             {
                 var key = $"paxi.address.\"{replica.Id}\" = {replica.Remote}";
-                taken.Add(Take(key, new IPEndPoint(Resolve(key, RemotingHost(settings, replica), settings.Source), replica.Remote.Port!.Value), settings.Source));
+                var (host, port) = (Resolve(key, RemotingHost(settings, replica), settings.Source), RemotingPort(settings, replica));
+                if (port != replica.Remote.Port)
+                {
+                    key = replicas.Count == 1 ? $"{PortKey} = {port}" : throw new ConfigurationException(
+                        $"{PortKey} = {port} is for a process with one replica, and {key} has another port; take it out ({settings.Source})");
+                }
+
+                taken.Add(Take(key, new IPEndPoint(host, port), settings.Source));
                 if (replica.Rest is { } rest)
                 {
                     key = $"paxi.http-address.\"{replica.Id}\" = {rest.GetLeftPart(UriPartial.Authority)}";
@@ -45,6 +55,15 @@ internal static class PortCheck
         settings.Akka.IsEmpty
             ? Bare(replica.Remote.Host)
             : Bare(settings.Akka.GetString("akka.remote.dot-netty.tcp.hostname", replica.Remote.Host));
+
+    /// <summary>And at which port: within a container it may be another than the one that is published.</summary>
+    /// <exception cref="ConfigurationException">The file's is no port.</exception>
+    public static int RemotingPort(PaxiSettings settings, ReplicaAddress replica) =>
+        (settings.Akka.IsEmpty ? null : settings.Akka.GetString(PortKey)) is not { } text ? replica.Remote.Port!.Value
+        : !ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            ? throw new ConfigurationException($"{PortKey} = {text}: it may be 1 to 65535, or 0 for that of paxi.address ({settings.Source})")
+        : port == 0 ? replica.Remote.Port!.Value
+        : port;
 
     /// <summary>Where REST listens: at that address of this machine; for a name at all of them, since a name may mean something else to clients.</summary>
     public static IPEndPoint RestEndPoint(Uri rest)

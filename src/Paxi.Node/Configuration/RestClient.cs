@@ -20,8 +20,8 @@ internal static class RestClient
     public static HttpClient Create(SocketsHttpHandler handler, AccessRules access, TlsFiles? tls)
     {
         handler.AllowAutoRedirect = false;
-        // A proxy of the environment would read the token.
-        handler.UseProxy &= access.OwnToken is null && tls is null;
+        // Replicas are reached directly, as by Akka.Remote. A proxy of the environment would be asked for loopback too, and read the token.
+        handler.UseProxy = false;
         if (tls is not null)
         {
             handler.ConnectCallback = (context, cancellation) => ConnectAsync(context, tls, cancellation);

@@ -94,6 +94,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         _security = RestSecurity.Of(deployment.Settings, self, line => output.Error($"{self.Id} warning: {line}"));
+        if (PortCheck.RemotingPort(deployment.Settings, self) is var port && port != self.Remote.Port)
+        {
+            output.Line($"{self.Id} listens on port {port} (akka.remote.dot-netty.tcp.port); {self.Remote} must lead there");
+        }
+
         _host = Build(output);
     }
 
@@ -231,11 +236,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
         akka.AddHocon(SystemConfiguration.Node(settings), HoconAddMode.Prepend)
             .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)
+            .AddHocon(AkkaLog.Own, HoconAddMode.Prepend)
             .WithRemoting(new RemoteOptions
             {
                 HostName = host,
                 PublicHostName = _self.Remote.Host.Trim('[', ']'),
-                Port = _self.Remote.Port,
+                Port = PortCheck.RemotingPort(settings, _self),
                 PublicPort = _self.Remote.Port,
             })
             .WithClustering(new ClusterOptions

@@ -1,42 +1,124 @@
 using System.Globalization;
-using System.Text;
+using System.Text.RegularExpressions;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// Paxi's history lines, <c>key,input,output,start,end</c>: a line with an input is a set, any other a get. Empty,
-/// <c>null</c> and <c>&lt;nil&gt;</c> stand for none. Every line is a completed operation.
+/// Paxi's history lines: one with an input is a set, any other a get. Empty, <c>null</c> and <c>&lt;nil&gt;</c> stand for none,
+/// the largest time for an end that never came. Paxi reads <c>key,input,output,start,end</c> in nanoseconds; its benchmark writes
+/// <c>input,output,start,end</c> in seconds, with lines <c>PerSecond …</c> between.
 /// </summary>
-internal static class HistoryCsv
+internal sealed partial class HistoryCsv
 {
-    private const string Form = "key,input,output,start,end";
+    /// <summary>Of all operations of a file that names none.</summary>
+    public const string NoKey = "*";
 
-    /// <summary>The operation of a line, without its client; null for a heading on the first line.</summary>
-    public static Operation? Read(ReadOnlySpan<byte> line, int number, bool isFirst)
+    private const string Form = "key,input,output,start,end";
+    private const string KeylessForm = "input,output,start,end";
+
+    /// <summary>What Paxi's benchmark reads where there is no value.</summary>
+    private const string Zero = "0";
+
+    private static readonly string[] Names = Form.Split(',');
+
+    private readonly SeparatedValues _rows = new(HistoryFile.LongestLine);
+
+    /// <summary>Where each of <see cref="Names"/> stands in a row.</summary>
+    private int[] _columns = [0, 1, 2, 3, 4];
+    private int _width = Names.Length;
+    private bool _isFirst = true;
+
+    public bool HasKeys => _columns[0] >= 0;
+
+    /// <summary>A key may begin as a comment does; this tells the two apart.</summary>
+    public static bool EndsWithTimes(string line) => Times().IsMatch(line);
+
+    /// <summary>The operation that ends with this line, without its client; null when there is none.</summary>
+    public Operation? Read(string line, string end, int number)
     {
-        string text = Encoding.UTF8.GetString(line);
-        string[] fields = text.Split(',');
-        if (isFirst && text.Replace(" ", "", StringComparison.Ordinal).Equals(Form, StringComparison.OrdinalIgnoreCase))
+        if (!_rows.IsOpen && ((line.StartsWith('#') && !EndsWithTimes(line)) || (!HasKeys && line.StartsWith("PerSecond ", StringComparison.Ordinal))))
         {
             return null;
         }
 
-        if (fields.Length != 5)
+        if (_rows.Separator is null && Times().Match(line) is { Success: true } times)
         {
-            string expected = isFirst ? $"expected a JSON object or {Form}" : $"expected {Form}";
-            throw new HistoryException(number, $"{fields.Length} fields; {expected}");
+            // Values may have more of another one.
+            _rows.Separator = times.Groups["separator"].Value[0];
         }
 
-        string? input = Value(fields[1]);
+        if (_rows.Add(line, end, number) is not { } fields)
+        {
+            return null;
+        }
+
+        var isFirst = _isFirst;
+        _isFirst = false;
+        if (TryHeading(fields))
+        {
+            return null;
+        }
+
+        if (isFirst && fields is [_, _, var start, var last] && start.Contains('.') && last.Contains('.'))
+        {
+            (_columns, _width) = ([-1, 0, 1, 2, 3], 4);
+        }
+
+        // Spreadsheets fill rows up with empty cells.
+        if (fields.Length < _width || Array.FindLastIndex(fields, static field => field.Length > 0) >= _width)
+        {
+            string expected = isFirst ? $"a JSON object or {Form}" : HasKeys ? Form : KeylessForm;
+            throw new HistoryException(_rows.Line, $"{fields.Length} fields; expected {expected}");
+        }
+
+        return ToOperation(fields, _rows.Line);
+    }
+
+    /// <summary>All operations of the file, with clients.</summary>
+    public List<Operation> Finish(List<Operation> operations)
+    {
+        _rows.Finish();
+        if (!HasKeys && !operations.Exists(static operation => operation.Value == Zero))
+        {
+            operations = operations.ConvertAll(static operation => operation.Result == Zero ? operation with { Result = null } : operation);
+        }
+
+        return WithClients(operations);
+    }
+
+    /// <summary>It may have the names in any order, and columns without a name, as the index that pandas and R write.</summary>
+    private bool TryHeading(string[] fields)
+    {
+        int Column(string name) => Array.FindIndex(fields, field => field.Equals(name, StringComparison.OrdinalIgnoreCase));
+        if (Column("start") < 0 || Array.ConvertAll(Names, Column) is var columns && columns.Contains(-1))
+        {
+            return false;
+        }
+
+        if (fields.Where((field, index) => field.Length > 0 && !columns.Contains(index)).FirstOrDefault() is { } other)
+        {
+            throw new HistoryException(_rows.Line, $"a column {Operation.Quote(other)}; expected {Form} and no others");
+        }
+
+        (_columns, _width) = (columns, columns.Max() + 1);
+        return true;
+    }
+
+    private Operation ToOperation(string[] fields, int number)
+    {
+        string? input = Value(fields[_columns[1]]);
+        long start = Time(fields[_columns[3]], "start", number), end = Time(fields[_columns[4]], "end", number);
+        bool isKnown = end != long.MaxValue;
         var operation = new Operation
         {
             Kind = input is null ? OperationKind.Get : OperationKind.Set,
-            Key = fields[0].Trim(),
+            Key = HasKeys ? fields[_columns[0]] : NoKey,
             Value = input,
-            Result = input is null ? Value(fields[2]) : null,
-            Ok = true,
-            Start = Time(fields[3], "start", number),
-            End = Time(fields[4], "end", number),
+            Result = input is null && isKnown ? Value(fields[_columns[2]]) : null,
+            Ok = isKnown ? true : null,
+            Start = start,
+            End = isKnown ? end : null,
             Line = number,
         };
         return HistoryValidation.Fault(operation) is { } fault ? throw new HistoryException(number, fault) : operation;
@@ -46,7 +128,7 @@ internal static class HistoryCsv
     /// The lines name no clients. Each operation gets the lowest client that is free when it starts, which is what
     /// a picture needs and adds no order that the times do not have.
     /// </summary>
-    public static List<Operation> WithClients(List<Operation> operations)
+    private static List<Operation> WithClients(List<Operation> operations)
     {
         var order = Enumerable.Range(0, operations.Count).OrderBy(index => operations[index].Start).ToArray();
         var busy = new PriorityQueue<int, long>();
@@ -63,22 +145,30 @@ internal static class HistoryCsv
 
             int chosen = free.Count > 0 ? free.Dequeue() : ++clients;
             operations[index] = operations[index] with { Client = chosen };
-            busy.Enqueue(chosen, operations[index].End!.Value);
+            busy.Enqueue(chosen, operations[index].End ?? long.MaxValue);
         }
 
         return operations;
     }
 
-    private static string? Value(string field) => field.Trim() is "" or "null" or "<nil>" ? null : field.Trim();
+    private static string? Value(string field) => field is "" or "null" or "<nil>" ? null : field;
 
-    private static long Time(string field, string name, int number)
+    private long Time(string field, string name, int number)
     {
-        ReadOnlySpan<char> text = field.AsSpan().Trim();
-        if (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long time))
+        if (HasKeys && long.TryParse(field, NumberStyles.Integer, CultureInfo.InvariantCulture, out long time))
         {
             return time;
         }
 
-        throw new HistoryException(number, $"{name} is '{text}'; expected a whole number of nanoseconds");
+        if (!HasKeys && decimal.TryParse(field, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds))
+        {
+            return seconds >= long.MaxValue / 1_000_000_000 ? long.MaxValue : (long)(seconds * 1_000_000_000);
+        }
+
+        string shown = (field.Length > 60 ? field[..60] + "…" : field).ReplaceLineEndings(" ");
+        throw new HistoryException(number, $"{name} is '{shown}'; expected {(HasKeys ? "a whole number of nanoseconds" : "seconds, as 1.5")}");
     }
+
+    [GeneratedRegex("""[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *(?<separator>[,;\t|])[ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""", RegexOptions.RightToLeft)]
+    private static partial Regex Times();
 }

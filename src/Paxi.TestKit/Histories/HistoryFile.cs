@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
 /// Histories as text: JSON Lines, an operation a line, or Paxi's <c>key,input,output,start,end</c>. Which of the two
-/// a file is, its first character that is no white space tells: a brace opens JSON.
+/// a file is, its first line that is no comment tells: a brace opens JSON.
 /// </summary>
 public static class HistoryFile
 {
@@ -20,62 +21,30 @@ public static class HistoryFile
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static History Read(string path)
     {
-        using FileStream file = new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+        using FileStream file = Open(path);
         return Read(file);
     }
 
-    /// <summary>Reads UTF-8 text to its end.</summary>
+    /// <summary>Reads text to its end, in the encodings of <see cref="TextLines"/>.</summary>
     /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
-    public static History Read(Stream stream)
-    {
-        var parser = new HistoryParser();
-        byte[] buffer = ArrayPool<byte>.Shared.Rent(InitialBuffer);
-        try
-        {
-            int held = 0;
-            while (true)
-            {
-                if (held == buffer.Length)
-                {
-                    buffer = Grow(buffer, parser.NextLine);
-                }
-
-                int count = stream.Read(buffer, held, buffer.Length - held);
-                int consumed = parser.Lines(buffer.AsSpan(0, held + count), isEnd: count == 0);
-                held = held + count - consumed;
-                buffer.AsSpan(consumed, held).CopyTo(buffer);
-                if (count == 0)
-                {
-                    return parser.Finish();
-                }
-            }
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(buffer);
-        }
-    }
+    public static History Read(Stream stream) => WithKeys(Parse(parser => AddLines(parser, stream)));
 
     /// <summary>Reads text to its end.</summary>
     /// <exception cref="HistoryException">A line is malformed, or the operations cannot be a history.</exception>
-    public static History Read(TextReader reader)
+    public static History Read(TextReader reader) => WithKeys(Parse(parser =>
     {
-        var parser = new HistoryParser();
-        byte[] bytes = [];
-        while (reader.ReadLine() is { } line)
+        for (int number = 1; reader.ReadLine() is { } line; number++)
         {
-            int needed = Encoding.UTF8.GetMaxByteCount(line.Length) + 1;
-            if (bytes.Length < needed)
-            {
-                bytes = new byte[Math.Max(needed, 1024)];
-            }
-
-            int count = Encoding.UTF8.GetBytes(line, bytes);
-            bytes[count] = (byte)'\n';
-            parser.Lines(bytes.AsSpan(0, count + 1), isEnd: false);
+            parser.Add(Encoding.UTF8.GetBytes(line), "\n", number, isGuess: false);
         }
+    }));
 
-        return parser.Finish();
+    /// <summary>Also a file that names no keys, as Paxi's benchmark writes it; all its operations have the same key then.</summary>
+    /// <inheritdoc cref="Read(string)"/>
+    internal static (History History, bool HasKeys) ReadAny(string path)
+    {
+        using FileStream file = Open(path);
+        return Parse(parser => AddLines(parser, file));
     }
 
     /// <summary>Writes a history to a file as JSON Lines, in its order.</summary>
@@ -107,16 +76,34 @@ public static class HistoryFile
         stream.Flush();
     }
 
-    private static byte[] Grow(byte[] buffer, int line)
-    {
-        if (buffer.Length >= LongestLine)
-        {
-            throw new HistoryException(line, $"longer than {LongestLine} bytes; expected one operation");
-        }
+    private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
 
-        byte[] larger = ArrayPool<byte>.Shared.Rent(buffer.Length * 2);
-        buffer.CopyTo(larger, 0);
-        ArrayPool<byte>.Shared.Return(buffer);
-        return larger;
+    private static void AddLines(HistoryParser parser, Stream stream)
+    {
+        var lines = new TextLines(stream, LongestLine);
+        while (lines.TryRead(out ReadOnlySpan<byte> line))
+        {
+            // Values are only compared, so the code page does not matter as long as there is one.
+            lines.RequireOneEncoding();
+            parser.Add(line, lines.End, lines.Number, lines.IsGuess);
+        }
     }
+
+    private static (History History, bool HasKeys) Parse(Action<HistoryParser> addLines)
+    {
+        try
+        {
+            var parser = new HistoryParser();
+            addLines(parser);
+            return (parser.Finish(), parser.HasKeys);
+        }
+        catch (TextException fault)
+        {
+            throw new HistoryException(fault.Line, fault.Problem);
+        }
+    }
+
+    private static History WithKeys((History History, bool HasKeys) read) => read.HasKeys
+        ? read.History
+        : throw new HistoryException(0, "it names no keys, as history.csv of Paxi's benchmark; paxi check tells what can be told of it");
 }

@@ -1,71 +1,76 @@
+using System.Text;
+
 namespace Paxi.TestKit.Histories;
 
-/// <summary>Takes the bytes of a history file in pieces and gives the history.</summary>
+/// <summary>Takes the lines of a history file and gives the history.</summary>
 internal sealed class HistoryParser
 {
     private readonly List<Operation> _operations = [];
     private readonly HistoryJson _json = new();
-    private bool? _isJson;
+    private HistoryCsv? _csv;
+    private bool _isJson;
+    private bool _hasEscapes;
+    private int _guessed;
 
-    /// <summary>The number of the line that comes next, from 1.</summary>
-    public int NextLine { get; private set; } = 1;
+    /// <summary>False for what Paxi's benchmark writes.</summary>
+    public bool HasKeys => _csv?.HasKeys ?? true;
 
-    /// <summary>Parses the whole lines of a piece, and the rest of it as well when the text ends there.</summary>
-    /// <returns>How many bytes were used.</returns>
-    public int Lines(ReadOnlySpan<byte> bytes, bool isEnd)
+    /// <param name="line">In UTF-8, without its end.</param>
+    /// <param name="end">Its end, as it was in the file.</param>
+    /// <param name="number">From 1.</param>
+    /// <param name="isGuess">Whether it was taken for Windows-1252.</param>
+    public void Add(ReadOnlySpan<byte> line, string end, int number, bool isGuess)
     {
-        int used = 0;
-        while (used < bytes.Length)
+        if (_csv is null)
         {
-            ReadOnlySpan<byte> rest = bytes[used..];
-            int length = rest.IndexOf((byte)'\n');
-            if (length < 0 && !isEnd)
+            var text = (line.StartsWith("\uFEFF"u8) ? line[3..] : line).Trim(" \t"u8);
+            var isComment = text.StartsWith("#"u8) || text.StartsWith("//"u8);
+            if (text.IsEmpty || (isComment && (_isJson || !HistoryCsv.EndsWithTimes(Encoding.UTF8.GetString(text)))))
             {
-                break;
+                return;
             }
 
-            ReadOnlySpan<byte> line = length < 0 ? rest : rest[..length];
-            Line(line);
-            used += length < 0 ? rest.Length : length + 1;
-            NextLine++;
+            if (_isJson || text[0] == '{')
+            {
+                AddJson(text, number, isGuess);
+                return;
+            }
+
+            if (text[0] == '[' && text[1..].TrimStart(" \t"u8) is [] or [(byte)'{', ..] or [(byte)']'])
+            {
+                throw new HistoryException(number, "a JSON array; expected one operation a line, as jq -c '.[]' writes them");
+            }
+
+            _csv = new HistoryCsv();
         }
 
-        return used;
-    }
-
-    /// <summary>The history, once all text was given.</summary>
-    public History Finish()
-    {
-        if (_isJson == false)
-        {
-            return History.FromValidated(HistoryCsv.WithClients(_operations), checkClients: false);
-        }
-
-        return History.FromValidated(_operations, checkClients: true);
-    }
-
-    private void Line(ReadOnlySpan<byte> line)
-    {
-        if (NextLine == 1 && line.StartsWith("\uFEFF"u8))
-        {
-            line = line[3..];
-        }
-
-        line = line.Trim(" \t\r"u8);
-        if (line.IsEmpty)
-        {
-            return;
-        }
-
-        bool isFirst = _isJson is null;
-        _isJson ??= line[0] == (byte)'{';
-        if (_isJson.Value)
-        {
-            _operations.Add(_json.Read(line, NextLine));
-        }
-        else if (HistoryCsv.Read(line, NextLine, isFirst) is { } operation)
+        if (_csv.Read(Encoding.UTF8.GetString(line), end, number) is { } operation)
         {
             _operations.Add(operation);
         }
+    }
+
+    /// <summary>The history, once all text was given.</summary>
+    public History Finish() => _csv is null
+        ? History.FromValidated(_operations, checkClients: true)
+        : History.FromValidated(_csv.Finish(_operations), checkClients: false);
+
+    private void AddJson(ReadOnlySpan<byte> text, int number, bool isGuess)
+    {
+        if (text.Length == 1 && text[0] == '{')
+        {
+            throw new HistoryException(number, "an object over several lines; expected one operation a line, as jq -c writes them");
+        }
+
+        // In another code page than the one that is guessed, a byte and an escape would be two letters that read as one.
+        _hasEscapes = _hasEscapes || text.IndexOf("\\u"u8) >= 0;
+        _guessed = _guessed == 0 && isGuess ? number : _guessed;
+        if (_hasEscapes && _guessed > 0)
+        {
+            throw new HistoryException(_guessed, "it is not UTF-8, and the file has letters as \\u too; save it as UTF-8");
+        }
+
+        _isJson = true;
+        _operations.Add(_json.Read(text, number));
     }
 }

@@ -16,10 +16,10 @@ public static class CheckCommand
     /// <summary>The history is not linearizable.</summary>
     public const int Violation = 1;
 
-    /// <summary>The file is missing or malformed.</summary>
+    /// <summary>The file is missing, malformed or without operations.</summary>
     public const int BadFile = 2;
 
-    /// <summary>A limit was reached first.</summary>
+    /// <summary>A limit was reached first, or the verdict depends on keys that the file does not name.</summary>
     public const int Undecided = 3;
 
     /// <summary>
@@ -31,12 +31,21 @@ public static class CheckCommand
     /// <param name="error">For what is wrong with the file, in one line.</param>
     /// <param name="limits">What the check may spend.</param>
     /// <returns>The exit status.</returns>
-    public static int Run(string file, bool json, TextWriter output, TextWriter error, CheckLimits? limits = null)
+    public static int Run(string file, bool json, TextWriter output, TextWriter error, CheckLimits? limits = null) =>
+        Run(file, json, oneKey: false, output, error, limits);
+
+    /// <summary>
+    /// The same. A file that names no keys, as Paxi's benchmark writes it, is judged as of one key; a violation counts only with
+    /// <paramref name="oneKey"/>, by which the caller says that it had no more.
+    /// </summary>
+    /// <returns>The exit status.</returns>
+    public static int Run(string file, bool json, bool oneKey, TextWriter output, TextWriter error, CheckLimits? limits = null)
     {
         History history;
+        bool hasKeys;
         try
         {
-            history = HistoryFile.Read(file);
+            (history, hasKeys) = HistoryFile.ReadAny(file);
         }
         catch (Exception problem) when (problem is HistoryException or IOException or UnauthorizedAccessException)
         {
@@ -44,7 +53,23 @@ public static class CheckCommand
             return BadFile;
         }
 
+        if (history.Operations.Count == 0)
+        {
+            error.WriteLine($"{file}: it has no operations, so there is nothing to judge; did the recording fail?");
+            return BadFile;
+        }
+
         CheckReport report = LinearizabilityChecker.Check(history, limits);
+        if (!hasKeys && !oneKey && report.Verdict == Verdict.No)
+        {
+            report = report with
+            {
+                Verdict = Verdict.Unknown,
+                Key = null,
+                Reason = "the file names no keys, and is not linearizable as of one; if the run had one key (K = 1), say --one-key",
+            };
+        }
+
         string? picture = report.Verdict == Verdict.No ? TryPicture(file + ".html", report, error) : null;
         Print(file, report, picture, output);
         if (json)

@@ -1,4 +1,5 @@
 using System.Text;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Transcripts;
@@ -34,10 +35,11 @@ public static class Transcript
     }
 
     /// <summary>Runs the file; null when every output is as written (or was written now), else where and how it differs.</summary>
+    /// <exception cref="TextException">It is no text, or its encoding is in doubt.</exception>
     public static string? Check(string path, Func<string, IProtocol> find)
     {
-        var expected = File.ReadAllText(path).ReplaceLineEndings("\n");
-        var actual = Run(expected, find);
+        var expected = TranscriptFile.Trimmed(TextFile.Read(path));
+        var actual = TranscriptFile.Trimmed(Run(expected, find));
         if (actual == expected)
         {
             return null;

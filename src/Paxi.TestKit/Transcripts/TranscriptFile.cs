@@ -22,7 +22,7 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
     /// <exception cref="TranscriptException">A command without its rule; the message names the line.</exception>
     public static TranscriptFile Parse(string text)
     {
-        var lines = text.ReplaceLineEndings("\n").TrimEnd('\n').Split('\n');
+        var lines = Trimmed(text).TrimEnd('\n').Split('\n');
         var steps = new List<TranscriptStep>();
         var prose = new StringBuilder();
         for (var index = 0; index < lines.Length; index++)
@@ -52,6 +52,10 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
 
         return new TranscriptFile(steps, prose.ToString());
     }
+
+    /// <summary>Without what editors add or take away unseen: blanks at the ends of lines, and lines at the end.</summary>
+    internal static string Trimmed(string text) =>
+        string.Join('\n', text.ReplaceLineEndings("\n").Split('\n').Select(static line => line.TrimEnd(' ', '\t'))).TrimEnd('\n') + "\n";
 
     /// <summary>The file's text; <see cref="Parse"/> reads it back.</summary>
     public override string ToString()

@@ -42,6 +42,7 @@ public sealed class RunFolderTests : IDisposable
         folder.Write(result, null);
         // A line of the log ends with the histogram, compressed and in base64.
         var line = File.ReadAllLines(Path.Combine(_path, "latency.hlog"))[^1];
+        Assert.Equal(result.Report.Seconds, double.Parse(line.Split(',')[1], System.Globalization.CultureInfo.InvariantCulture), 2);
         var bytes = Convert.FromBase64String(line[(line.LastIndexOf(',') + 1)..]);
         var buffer = HdrHistogram.Utilities.ByteBuffer.Allocate(bytes);
         var read = HistogramEncoding.DecodeFromCompressedByteBuffer(buffer, 0);

@@ -41,11 +41,35 @@ public class RegionMatrixTests
     [InlineData(",A,B\nA,1,10\nB,10,0", "A to A is 1 ms")]
     [InlineData(",A,A\nA,0,10\nA,10,0", "each with a name of its own")]
     [InlineData("", "it has no lines")]
+    [InlineData(";A;B\nA;0;1.234\nB;1.234;0", "line 2: '1.234' may have a decimal mark or one of thousands")]
+    [InlineData("Round trips\n,A,B\nA,0,1\nB,1,0", "it begins with 'Round trips'")]
+    [InlineData(",é,B\ne\u0301,0,1\nB,1,0", "an accent is a letter of its own")]
     public void BadCsvIsOneLine(string text, string expected)
     {
         var fault = Assert.Throws<ArgumentException>(() => RegionMatrix.FromCsv("x.csv", text));
         Assert.Contains(expected, fault.Message, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', fault.Message);
+    }
+
+    [Theory]
+    [InlineData("m.csv", "sep=;\r\n;Zürich;B\r\nZürich;0;20,5\r\nB;20,5;0\r\n;;", 28591)]
+    [InlineData("m.txt", "ms\tZürich\tB\rB\t20.5\t0\rZürich\t0\t20.5", 1200)]
+    [InlineData("m.csv", "\"\",\"Zürich\",\"B\"\n\"Zürich\",\"0\",\"20.5\"\n\"B\",\"20.5\",\"0\"", 65001)]
+    [InlineData("M.HOCON", "{ regions = [Zürich, B], rtt { Zürich { B = 20.5 }, } }", 1200)]
+    public void AFileIsReadAsItWasSaved(string name, string text, int codePage)
+    {
+        var directory = Directory.CreateTempSubdirectory("paxi-matrix-");
+        try
+        {
+            var path = Path.Combine(directory.FullName, name);
+            File.WriteAllText(path, text, System.Text.Encoding.GetEncoding(codePage));
+            var matrix = RegionMatrix.Find(path);
+            Assert.Equal(("Zürich B", 20.5), (string.Join(' ', matrix.Regions), matrix[0, 1]));
+        }
+        finally
+        {
+            directory.Delete(recursive: true);
+        }
     }
 
     [Fact]

@@ -84,14 +84,6 @@ public class HistoryFileTests
     }
 
     [Fact]
-    public void Text_that_is_no_utf8_is_named()
-    {
-        byte[] line = [.. Encoding.UTF8.GetBytes("""{"client":2,"op":"get","key":" """.TrimEnd()), 0xFF, 0xFE, .. "\",\"ok\":true,\"start\":0,\"end\":1}"u8];
-        HistoryException fault = Assert.Throws<HistoryException>(() => HistoryFile.Read(new MemoryStream(line)));
-        Assert.Equal(1, fault.Line);
-    }
-
-    [Fact]
     public void What_one_client_did_may_touch_and_go_on_after_an_unknown_outcome()
     {
         History history = Read("""

@@ -44,4 +44,8 @@ public class TranscriptFileTests
             () => Transcript.Run($"hide Beat\n----\n\nstart copy zones=1 nodes=2\n----\n\n{command}\n----\n", _ => new PrimaryCopy()));
         Assert.StartsWith($"line 7: {expected}", fault.Message, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void Blanks_at_the_ends_of_lines_do_not_count() =>
+        Assert.Equal("a\n----\nb\n\nc\n----\n", TranscriptFile.Parse("a \r---- \rb\t\r  \rc\r----\r\r ").ToString());
 }

@@ -41,6 +41,14 @@ internal sealed class ShellSession
         var status = ExitStatus.Good;
         while (await reader.ReadLineAsync(cancellation) is { } line)
         {
+            if (line.Contains('\uFFFD', StringComparison.Ordinal))
+            {
+                // Every byte that is no UTF-8 reads as this one letter, so different keys would be the same.
+                _context.Error.WriteLine("paxi shell: a line is not UTF-8, and is left out; save the file as UTF-8");
+                status = ExitStatus.Usage;
+                continue;
+            }
+
             if (!IsExit(line))
             {
                 status = await RunLineAsync(line, cancellation) ?? status;

@@ -1,0 +1,133 @@
+using System.Text;
+using Paxi.Actors.Configuration;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Configuration;
+
+/// <summary>Text and CSV as people save them: the same as the clean file, or the cause.</summary>
+public sealed class SavedTextTests
+{
+    private static readonly string[] Ends = ["\n", "\r\n", "\r"];
+    private static readonly string[] Letters = ["a", "b", "7", " ", "\t", ",", ";", "|", "\"", "é", "長", "😀", "\u2028", "\u00A0"];
+    private static readonly Encoding[] Encodings = [Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode, Encoding.UTF32, new UTF32Encoding(true, true)];
+
+    [Fact]
+    public void Lines_are_the_same_in_every_encoding_with_every_end_in_pieces_of_any_size()
+    {
+        for (var seed = 0; seed < 500; seed++)
+        {
+            var random = new Random(seed);
+            var longest = seed % 50 == 0 ? 100_000 : 20;
+            string[] lines = [.. Enumerable.Range(0, random.Next(1, 9)).Select(_ => "x" + Word(random, Letters, longest))];
+            var text = string.Concat(lines.Select(line => line + Ends[random.Next(3)]));
+            var encoding = Encodings[random.Next(Encodings.Length)];
+            byte[] bytes =
+            [
+                .. encoding is UTF32Encoding || random.Next(2) == 0 ? encoding.GetPreamble() : [],
+                .. encoding.GetBytes(random.Next(2) == 0 ? text : text.TrimEnd('\r', '\n')),
+            ];
+
+            Assert.Equal(lines, Read(new Trickle(bytes, random, longest)).Select(static line => line.Text));
+        }
+    }
+
+    [Fact]
+    public void Any_bytes_are_read_so_that_they_can_be_had_back()
+    {
+        var western = CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
+        for (var seed = 0; seed < 500; seed++)
+        {
+            var random = new Random(seed);
+            byte[] bytes = [.. "ab\n"u8, .. Enumerable.Range(0, random.Next(300)).Select(_ => (byte)random.Next(256))];
+
+            var back = Read(new Trickle(bytes, random, 9)).SelectMany(line => (line.IsGuess ? western : Encoding.UTF8).GetBytes(line.Text + line.End));
+
+            Assert.Equal(bytes, back);
+        }
+    }
+
+    [Theory]
+    [InlineData("5AFC72696368", "Zürich")]
+    [InlineData("61202320CCEEF1EA0D0A62", "a # Ìîñê\nb")]
+    [InlineData("EFBBBF610AEFBBBF62", "a\nb")]
+    [InlineData("", "")]
+    public void A_small_text_is_read_whole(string hex, string text) => Assert.Equal(text, TextFile.Decode(Convert.FromHexString(hex)));
+
+    [Theory]
+    [InlineData("610ACCEEF1EAE2E0", "line 2: it is not UTF-8, and its code page cannot be told")]
+    [InlineData("5A9F72696368", "line 1: it is not UTF-8, and its code page cannot be told")]
+    [InlineData("C3A90AE9", "line 2: it is not UTF-8, and line 1 is")]
+    [InlineData("FFFE610000D86100", "line 1: the file begins as UTF-16 or UTF-32, and is damaged")]
+    [InlineData("FFFE610062", "line 1: the file begins as UTF-16 or UTF-32, and is damaged")]
+    [InlineData("504B030414", "line 1: it is a workbook or an archive")]
+    [InlineData("1F8B0800", "line 1: it is compressed")]
+    [InlineData("7F454C460200", "line 1: it has bytes of zero")]
+    public void What_is_in_doubt_is_named(string hex, string message) =>
+        Assert.StartsWith(message, Assert.Throws<TextException>(() => TextFile.Decode(Convert.FromHexString(hex))).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_line_has_a_bound() =>
+        Assert.Equal("line 2: longer than 5 bytes", Assert.Throws<TextException>(() => Read(new MemoryStream("12345\n123456"u8.ToArray()), 5)).Message);
+
+    [Fact]
+    public void Rows_come_back_as_they_were_written_with_every_separator()
+    {
+        for (var seed = 0; seed < 1000; seed++)
+        {
+            var random = new Random(seed);
+            var (separator, end, quotesAll) = (",;\t|"[random.Next(4)], Ends[random.Next(3)], random.Next(2) == 0);
+            string[][] rows =
+            [
+                ["a", "b", "c"],
+                .. Enumerable.Range(0, 5).Select(_ => new[] { Word(random, [.. Letters, .. Ends], 6), "x", Word(random, [.. Letters, .. Ends], 6) }),
+            ];
+            string Field(string field) => quotesAll || field.AsSpan().ContainsAny($"\" \t\r\n{separator}")
+                ? $"\"{field.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
+                : field;
+
+            var text = string.Concat(rows.Select(row => string.Join(separator, row.Select(Field)) + end + (random.Next(4) == 0 ? end : "")));
+
+            Assert.Equal(rows, Rows(text));
+        }
+    }
+
+    [Theory]
+    [InlineData("sep=;\na,b,c;d", "a,b,c/d")]
+    [InlineData(" a , \" b \" ,c\"d\n,,", "a/ b /c\"d")]
+    public void A_row_is_read(string text, string fields) => Assert.Equal(fields, string.Join('/', Assert.Single(Rows(text))));
+
+    [Theory]
+    [InlineData("a,b\n\"c,d\ne", "line 2: a \" of this line is never closed")]
+    [InlineData("a,\"b\"c", "line 1: field 2 goes on behind its closing quote")]
+    public void A_wrong_quote_is_named(string text, string message) =>
+        Assert.StartsWith(message, Assert.Throws<TextException>(() => Rows(text)).Message, StringComparison.Ordinal);
+
+    private static string Word(Random random, string[] letters, int longest) => string.Concat(random.GetItems(letters, random.Next(longest)));
+
+    private static List<(string Text, string End, bool IsGuess)> Read(Stream stream, int longest = int.MaxValue)
+    {
+        var (lines, read) = (new TextLines(stream, longest), new List<(string, string, bool)>());
+        while (lines.TryRead(out var line))
+        {
+            read.Add((Encoding.UTF8.GetString(line), lines.End, lines.IsGuess));
+        }
+
+        return read;
+    }
+
+    private static string[][] Rows(string text)
+    {
+        var values = new SeparatedValues(1000);
+        string[][] rows =
+        [
+            .. Read(new MemoryStream(Encoding.UTF8.GetBytes(text))).Select((line, index) => values.Add(line.Text, line.End, index + 1)).OfType<string[]>(),
+        ];
+        values.Finish();
+        return rows;
+    }
+
+    private sealed class Trickle(byte[] bytes, Random random, int most) : MemoryStream(bytes)
+    {
+        public override int Read(byte[] buffer, int offset, int count) => base.Read(buffer, offset, Math.Min(count, random.Next(1, most)));
+    }
+}

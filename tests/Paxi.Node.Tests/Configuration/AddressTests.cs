@@ -1,0 +1,99 @@
+using System.Net;
+using System.Net.Sockets;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Security;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+using Paxi.Node.Tests.Hosting;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Configuration;
+
+/// <summary>Names, ports and sections <c>akka</c> as people have them.</summary>
+public sealed class AddressTests : ConfigurationFiles
+{
+    private static readonly Set Write1 = new("k", "v"u8.ToArray());
+
+    [Fact]
+    public async Task Who_calls_a_replica_by_another_name_is_told_both()
+    {
+        await using var cluster = new TestCluster(1, "journal = memory");
+        await cluster.StartAsync(1);
+        var own = cluster.Settings.Replicas[0].Remote;
+        var called = own.WithHost("localhost");
+        await using var access = new ClusterAccess(Load($"paxi {{ address.\"1.1\" = \"{called}\", client.timeout = 500ms }}"));
+
+        await cluster.UntilAsync("the error names both", async () =>
+            (await access.SendAsync(Write1, null, CancellationToken.None)).Error!
+            .Contains($"calls itself {own} and takes nothing for {called}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task The_section_of_an_application_serves_replica_and_client()
+    {
+        await using var cluster = new TestCluster(1, "journal = memory, client.timeout = 60s", """
+            akka {
+              loggers = ["Akka.Logger.Serilog.SerilogLogger, Akka.Logger.Serilog"]
+              logger-formatter = "Akka.Logger.Serilog.SerilogLogMessageFormatter, Akka.Logger.Serilog"
+              actor.provider = "Akka.Actor.LocalActorRefProvider"
+              remote.dot-netty.tcp { port = 0, public-hostname = localhost, hostname = null }
+            }
+            """);
+        await cluster.StartAsync(1);
+        await using var access = new ClusterAccess(cluster.Settings);
+
+        Assert.Equal(Outcome.Done, (await access.SendAsync(Write1, null, CancellationToken.None)).Outcome);
+    }
+
+    [Fact]
+    public async Task A_replica_listens_at_the_port_inside_and_is_reached_at_the_published_one()
+    {
+        var inside = FreePorts.Take(1)[0];
+        await using var cluster = new TestCluster(1, "journal = memory, client.timeout = 60s", $"akka.remote.dot-netty.tcp.port = {inside}");
+        await cluster.StartAsync(1);
+        using var published = new TcpListener(IPAddress.Loopback, cluster.Settings.Replicas[0].Remote.Port!.Value);
+        published.Start();
+        _ = ForwardAsync(published, inside);
+        await using var access = new ClusterAccess(cluster.Settings);
+
+        Assert.Equal(Outcome.Done, (await access.SendAsync(Write1, null, CancellationToken.None)).Outcome);
+    }
+
+    [Theory]
+    [InlineData("5", "akka.remote.dot-netty.tcp.port = 5 is for a process with one replica, and paxi.address.\"1.1\" = ")]
+    [InlineData("http", "akka.remote.dot-netty.tcp.port = http: it may be 1 to 65535")]
+    public void A_port_inside_that_cannot_be_is_named(string port, string message)
+    {
+        var settings = Load($"paxi {{ {Three} }}\nakka.remote.dot-netty.tcp.port = {port}");
+
+        Assert.StartsWith(message, Assert.Throws<ConfigurationException>(() => PortCheck.Check(settings, settings.Replicas)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void No_proxy_of_the_environment_is_asked()
+    {
+        var handler = new SocketsHttpHandler();
+        using var client = RestClient.Create(handler, AccessRules.Off, null);
+
+        Assert.False(handler.UseProxy);
+    }
+
+    /// <summary>As a container's runtime does; it ends with the listener.</summary>
+    private static async Task ForwardAsync(TcpListener published, int inside)
+    {
+        while (true)
+        {
+            _ = JoinAsync(await published.AcceptTcpClientAsync());
+        }
+
+        async Task JoinAsync(TcpClient accepted)
+        {
+            using var outer = accepted;
+            using var inner = new TcpClient();
+            await inner.ConnectAsync(IPAddress.Loopback, inside);
+            await Task.WhenAny(outer.GetStream().CopyToAsync(inner.GetStream()), inner.GetStream().CopyToAsync(outer.GetStream()));
+        }
+    }
+}
