@@ -134,7 +134,8 @@ internal sealed class LeaseClock
 
     private Tick Next(long last, TimeSpan now)
     {
-        var elapsed = Max(TimeSpan.Zero, now - _from);
+        // A process that stood still for so long has taken no renewals either.
+        var elapsed = now - _from > Outage ? TimeSpan.Zero : Max(TimeSpan.Zero, now - _from);
         if (_proposal is { HasCounted: true } own && own.Tick.After == last - 1)
         {
             elapsed += Min(_roundTrip, own.Tick.Allowance);

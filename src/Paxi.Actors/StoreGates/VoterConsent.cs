@@ -57,12 +57,11 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
     private readonly Dictionary<ReplicaId, Consent> _heard = [];
 
     /// <summary>Null until the journal was looked into.</summary>
-    private bool? _isGiven;
+    private bool? _isKept;
 
     /// <summary>By all voters.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public bool IsGiven => _isGiven ??= context.StoreWatch is { HasBegun: true }
-        || context.Store.ReadDurable(KernelTable, Key).Take(1).Any(static row => row.Key.AsSpan().SequenceEqual(Key));
+    public bool IsGiven => context.StoreWatch is { HasBegun: true } || IsKept;
 
     /// <summary>One line, while it is not <see cref="IsGiven"/>.</summary>
     public string Obstacle
@@ -80,6 +79,9 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
         }
     }
 
+    private bool IsKept =>
+        _isKept ??= context.Store.ReadDurable(KernelTable, Key).Take(1).Any(static row => row.Key.AsSpan().SequenceEqual(Key));
+
     /// <summary>Asks those who have not agreed.</summary>
     public void Ask()
     {
@@ -95,7 +97,8 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
 
     public void Take(ConsentNote note)
     {
-        if (note.Consent == Consent.GivenByAll)
+        // Between epochs of different numbers, nothing else tells a gateway of another deployment from one of this.
+        if (note.Consent == Consent.GivenByAll && context.Epoch.Identity is not null)
         {
             Keep();
         }
@@ -130,9 +133,9 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
     /// <summary>Nobody waits for the disk: who loses the row asks again.</summary>
     private void Keep()
     {
-        if (!IsGiven)
+        if (!IsKept)
         {
-            _isGiven = true;
+            _isKept = true;
             context.Journal.Tell(new Persist([JournalWrite.Put(KernelTable, Key, new byte[] { 1 })], Key), gateway);
         }
     }

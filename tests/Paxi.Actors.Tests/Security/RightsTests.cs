@@ -11,6 +11,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.TestKit;
 using Xunit;
@@ -60,6 +61,30 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     private SecureNode Node => replica.Node;
 
     private TestAuthority Authority => replica.Authority;
+
+    [Fact]
+    public async Task A_reader_may_scan_and_so_begin_revisions_but_neither_write_nor_keep_a_lease()
+    {
+        await using var client = Node.Connect(Authority.Issue("reader"), "");
+        Scan scan = new(KeyRange.Of("k"));
+        Put put = new("k", default);
+        Conditional reading = new([Condition.Present("k")], [scan], []);
+        foreach (var read in (StoreCommand[])[scan, reading, new ReadChanges([KeyRange.All], 0), new ListLeases(), new GetStoreStatus()])
+        {
+            Assert.Null((await client.SendAsync(read with { Timeout = SecureNode.Patience })).Error);
+        }
+
+        StoreCommand[] writes =
+        [
+            put, reading with { Else = [put] }, new DeleteRange(KeyRange.All), new Compact(1),
+            new GrantLease(TimeSpan.FromSeconds(5)), new RenewLeases([1]), new RevokeLease(1),
+        ];
+        foreach (var write in writes)
+        {
+            var reply = await client.SendAsync(write with { Timeout = SecureNode.Patience });
+            Assert.Contains("reader lacks the right write", reply.Error, StringComparison.Ordinal);
+        }
+    }
 
     [Theory]
     [InlineData("reader", "", null, "reader lacks the right write")]

@@ -1,0 +1,92 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Clients;
+
+/// <summary>What becomes of a write when revisions do not begin.</summary>
+public sealed class ClientBeginningTests : ClientSpec
+{
+    private static readonly Put Write = new("k", Bytes("v")) { Timeout = TimeSpan.FromSeconds(3) };
+
+    [Fact]
+    public void It_has_failed_when_its_time_ends_before_they_have_begun()
+    {
+        StartOpen();
+        Send(Write);
+        End(Next(), CommandStatus.Invalid, "not begun");
+        var reply = Ended(TimeSpan.FromSeconds(3.1));
+        Assert.Equal((Outcome.Failed, "timed out before it was sent; it waited for revisions to begin"), (reply.Outcome, reply.Error));
+    }
+
+    [Fact]
+    public void It_has_failed_when_the_beginning_has()
+    {
+        StartOpen();
+        Send(Write);
+        End(Next(), CommandStatus.Invalid, "not begun");
+        End(Next(), CommandStatus.Invalid, "no beginning");
+        AssertNotBegun("no beginning");
+    }
+
+    [Fact]
+    public void It_has_failed_when_the_client_stops_meanwhile()
+    {
+        StartOpen();
+        Send(Write);
+        End(Next(), CommandStatus.Invalid, "not begun");
+        Next();
+        Sys.Stop(Client);
+        Assert.Equal(Outcome.Failed, Ended().Outcome);
+    }
+
+    [Fact]
+    public void It_goes_again_a_few_times_while_it_is_kept_out()
+    {
+        StartOpen();
+        Send(Write);
+        for (var attempt = 0; attempt < 8; attempt++)
+        {
+            End(Next(), CommandStatus.Refused, "1.3 is silent");
+        }
+
+        AssertNotBegun("1.3 is silent");
+        ExpectSilence(TimeSpan.FromSeconds(5));
+    }
+
+    [Fact]
+    public void It_is_unknown_and_stays_when_one_of_two_copies_is_kept_out()
+    {
+        StartOpen();
+        Send(Write);
+        Next();
+        End(Next(TimeSpan.FromSeconds(1)), CommandStatus.Refused, "1.3 is silent");
+        Assert.Equal(Outcome.Unknown, Ended().Outcome);
+        ExpectSilence(TimeSpan.FromSeconds(5));
+    }
+
+    [Fact]
+    public void A_replica_without_a_gate_is_named()
+    {
+        StartOpen();
+        Send(Write);
+        Answer(Next(), Second);
+        AssertNotBegun("the first use of this command needs every voter, and replica 1.2 is of an earlier Paxi");
+    }
+
+    private void End(SentRequests sent, CommandStatus status, string line)
+    {
+        var results = new ResultBlocks(1);
+        results.Add(Assert.Single(sent.Sequences), status, StoreRefusals.Body(StoreFault.NotBegun, line));
+        Client.Tell(new ClientReplies(sent.Session, sent.To, 0, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results), null);
+    }
+
+    private void AssertNotBegun(string line)
+    {
+        var reply = Ended();
+        Assert.Equal((Outcome.Failed, line, StoreFault.NotBegun), (reply.Outcome, reply.Error, (reply.Store as StoreRefusal)?.Fault));
+    }
+}
