@@ -109,7 +109,8 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
         var lease = LeaseTable.Read(key, value);
         Require(lease.Id != 0 && !(lease.Id <= _lastLease), "the ids of the leases ascend");
         Require(lease.TimeToLive >= StoreLimits.MinTimeToLive.Ticks && lease.TimeToLive <= StoreLimits.MaxTimeToLive.Ticks
-            && lease.Deadline >= 0 && lease.Deadline <= Store.Leases.Clock + lease.TimeToLive, "the times of a lease are within their ranges");
+            && lease.Deadline >= 0 && lease.Deadline <= Store.Leases.Clock + StoreLimits.MaxTickCredit.Ticks + lease.TimeToLive,
+            "the times of a lease are within their ranges");
         Store.Leases.Add(lease);
         _lastLease = lease.Id;
         _leases--;
