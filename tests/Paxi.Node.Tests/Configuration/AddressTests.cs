@@ -14,7 +14,7 @@ namespace Paxi.Node.Tests.Configuration;
 /// <summary>Names, ports and sections <c>akka</c> as people have them.</summary>
 public sealed class AddressTests : ConfigurationFiles
 {
-    private static readonly Set Write1 = new("k", "v"u8.ToArray());
+    private static readonly Set AnyWrite = new("k", "v"u8.ToArray());
 
     [Fact]
     public async Task Who_calls_a_replica_by_another_name_is_told_both()
@@ -26,7 +26,7 @@ public sealed class AddressTests : ConfigurationFiles
         await using var access = new ClusterAccess(Load($"paxi {{ address.\"1.1\" = \"{called}\", client.timeout = 500ms }}"));
 
         await cluster.UntilAsync("the error names both", async () =>
-            (await access.SendAsync(Write1, null, CancellationToken.None)).Error!
+            (await access.SendAsync(AnyWrite, null, CancellationToken.None)).Error!
             .Contains($"calls itself {own} and takes nothing for {called}", StringComparison.Ordinal));
     }
 
@@ -44,7 +44,7 @@ public sealed class AddressTests : ConfigurationFiles
         await cluster.StartAsync(1);
         await using var access = new ClusterAccess(cluster.Settings);
 
-        Assert.Equal(Outcome.Done, (await access.SendAsync(Write1, null, CancellationToken.None)).Outcome);
+        Assert.Equal(Outcome.Done, (await access.SendAsync(AnyWrite, null, CancellationToken.None)).Outcome);
     }
 
     [Fact]
@@ -58,7 +58,7 @@ public sealed class AddressTests : ConfigurationFiles
         _ = ForwardAsync(published, inside);
         await using var access = new ClusterAccess(cluster.Settings);
 
-        Assert.Equal(Outcome.Done, (await access.SendAsync(Write1, null, CancellationToken.None)).Outcome);
+        Assert.Equal(Outcome.Done, (await access.SendAsync(AnyWrite, null, CancellationToken.None)).Outcome);
     }
 
     [Theory]
