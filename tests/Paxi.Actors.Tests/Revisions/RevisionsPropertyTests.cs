@@ -1,0 +1,190 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Tests.StateMachines;
+using Paxi.Actors.Wire;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Revisions;
+
+/// <summary>PAXI_STORE_SEEDS asks for more seeds.</summary>
+public sealed class RevisionsPropertyTests
+{
+    private const int MaxVersions = 3;
+
+    private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("PAXI_STORE_SEEDS"), out var seeds) ? seeds : 24;
+
+    [Fact]
+    public void A_store_and_its_restored_twin_do_what_the_model_does()
+    {
+        var faults = new HashSet<StoreFault>();
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            Run(seed, faults);
+        }
+
+        Assert.Equal(Enum.GetValues<StoreFault>().Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge]), faults.Order());
+    }
+
+    [Fact]
+    public void Damaged_commands_are_refused_without_effect_or_are_other_commands()
+    {
+        var refused = 0;
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var random = new Random(seed);
+            var (store, commands) = Filled(random, 40);
+            var target = seed % 4 == 0 ? new KeyValueStore() : store;
+            for (var step = 0; step < 200; step++)
+            {
+                var command = commands.Next();
+                var whole = command is Conditional && step % 2 == 0 ? StoreBodies.Mark(Stores.Body(command)) : Stores.Body(command);
+                var (body, before) = (Damaged(whole, random), target.Snapshot());
+                target.Conflicts(body, whole);
+                Succeeds<InvalidCommandException>(() => target.ListObjects(body, []));
+                var isDone = Succeeds<InvalidCommandException>(() => target.Execute(body, new WireWriter()));
+                refused += isDone ? 0 : 1;
+                Assert.True((isDone && !target.IsReadOnly(body)) || before.AsSpan().SequenceEqual(target.Snapshot()), $"seed {seed}");
+            }
+
+            new KeyValueStore().ReadSnapshot(target.Snapshot());
+        }
+
+        Assert.InRange(refused, Seeds * 50, Seeds * 199);
+    }
+
+    [Fact]
+    public void Damaged_snapshots_are_refused_without_effect_or_are_stores_that_work()
+    {
+        var refused = 0;
+        for (var seed = 0; seed < Seeds; seed++)
+        {
+            var random = new Random(seed);
+            var (store, commands) = Filled(random, 40);
+            var snapshot = store.Snapshot();
+            for (var step = 0; step < 60; step++)
+            {
+                var other = new KeyValueStore();
+                other.ReadSnapshot(snapshot);
+                if (!Succeeds<WireFormatException>(() => other.BeginRestore().Restore(Damaged(snapshot, random).Cut(random, 4000))))
+                {
+                    refused++;
+                    Assert.True(snapshot.AsSpan().SequenceEqual(other.Snapshot()), $"seed {seed}");
+                    continue;
+                }
+
+                for (var command = 0; command < 20; command++)
+                {
+                    other.Send(commands.Next());
+                }
+            }
+        }
+
+        Assert.InRange(refused, Seeds * 10, Seeds * 59);
+    }
+
+    private static void Run(int seed, HashSet<StoreFault> faults)
+    {
+        var random = new Random(seed);
+        var mostBytes = seed % 3 == 0 ? random.Next(200, 1500) : KeyValueStore.DefaultMaxContentBytes;
+        var historyBytes = seed % 2 == 0 ? random.Next(6000) : StoreLimits.DefaultHistoryBytes;
+        var model = new RevisionsModel(MaxVersions, mostBytes);
+        var commands = new RandomCommands(random, model, random.Next(3, 40));
+        var (store, twin) = (NewStore(), NewStore());
+        var (begin, drawn, pulse) = (random.Next(60), new HashSet<long>(), default(StorePulse));
+        store.Pulsed = told => pulse = told;
+        (ISnapshotParts Parts, byte[] Whole, WireWriter Read)? frozen = null;
+        for (var step = 0; step < 500; step++)
+        {
+            if (step == begin)
+            {
+                model.Begin();
+                store.Begin(historyBytes);
+                twin.Begin(historyBytes);
+            }
+
+            var command = step < begin ? commands.Plain() : commands.Next();
+            var reply = store.Send(command);
+            var id = command is GrantLease { Id: 0 } && reply.Store is LeaseResult lease ? lease.Id : 0;
+            Assert.True(id == 0 || (id > 0 && drawn.Add(id)));
+            var expected = Stores.Show(model.Execute(command, id));
+            var found = Stores.Show(reply.Store is StoreStatus status ? reply with { Store = status with { Bytes = 0 } } : reply);
+            if (expected != found || Stores.Show(reply) != Stores.Show(twin.Send(command)))
+            {
+                Assert.Fail($"seed {seed}, step {step}: {Stores.Show(command)}\nthe model: {expected}\nthe store: {found}");
+            }
+
+            faults.UnionWith(reply.Store is StoreRefusal refusal ? [refusal.Fault] : []);
+            Assert.Equal((model.Revision, model.LastTick, model.Leases.Count), (pulse.Revision, pulse.LastTick, pulse.Leases));
+            Assert.Equal(model.Bytes, store.ContentBytes);
+            FollowCompaction(store, model, historyBytes);
+            if (frozen is var (parts, whole, read) && !parts.Write(read, random.Next(1, read.Length + 30)))
+            {
+                parts.Dispose();
+                frozen = null;
+                Assert.True(whole.AsSpan().SequenceEqual(read.WrittenSpan), $"seed {seed}, step {step}: the parts are not the snapshot");
+            }
+            else if (frozen is null && random.Next(8) == 0)
+            {
+                frozen = (store.BeginSnapshot(), store.Snapshot(), new WireWriter());
+                Assert.True(frozen.Value.Whole.AsSpan().SequenceEqual(twin.Snapshot()), $"seed {seed}, step {step}: the twin differs");
+                twin = NewStore();
+                twin.BeginRestore().Restore(frozen.Value.Whole.Cut(random, random.Next(2) == 0 ? 9 : 3000));
+            }
+        }
+
+        KeyValueStore NewStore() => new(MaxVersions) { MaxContentBytes = mostBytes };
+    }
+
+    /// <summary>The model does not count the bytes of the history; it is told where a short one begins.</summary>
+    private static void FollowCompaction(KeyValueStore store, RevisionsModel model, long historyBytes)
+    {
+        var status = store.Do<StoreStatus>(new GetStoreStatus());
+        Assert.InRange(status.Bytes - model.Bytes, 0, historyBytes);
+        Assert.InRange(status.OldestRevision, model.Oldest, historyBytes < StoreLimits.DefaultHistoryBytes ? model.Revision + 1 : model.Oldest);
+        model.Oldest = status.OldestRevision;
+    }
+
+    private static (KeyValueStore Store, RandomCommands Commands) Filled(Random random, int steps)
+    {
+        var (store, model) = (Stores.Begun(3000), new RevisionsModel(KeyValueStore.DefaultMaxVersions, long.MaxValue));
+        model.Begin();
+        var commands = new RandomCommands(random, model, 8);
+        for (var step = 0; step < steps; step++)
+        {
+            var command = commands.Next();
+            model.Execute(command, (store.Send(command).Store as LeaseResult)?.Id ?? 0);
+        }
+
+        return (store, commands);
+    }
+
+    private static byte[] Damaged(byte[] bytes, Random random)
+    {
+        var at = random.Next(random.Next(2) == 0 ? bytes.Length : Math.Min(bytes.Length, 40));
+        byte[] huge = [.. Enumerable.Repeat((byte)255, random.Next(2, 10)), (byte)random.Next(128)];
+        return random.Next(6) switch
+        {
+            0 => bytes[..Math.Max(at, 1)],
+            1 => [.. bytes[..at], (byte)random.Next(256), .. bytes[at..]],
+            2 => [.. bytes[..at], .. huge, .. bytes[(at + 1)..]],
+            3 => [.. bytes[..at], (byte)random.Next(24), .. bytes[(at + 1)..]],
+            _ => [.. bytes[..at], (byte)(bytes[at] ^ (1 << random.Next(8))), .. bytes[(at + 1)..]],
+        };
+    }
+
+    private static bool Succeeds<T>(Action action)
+        where T : Exception
+    {
+        try
+        {
+            action();
+            return true;
+        }
+        catch (T)
+        {
+            return false;
+        }
+    }
+}
