@@ -32,7 +32,8 @@ internal static class ChangeReader
         effort.Add(next - changes.Find(revision));
     }
 
-    private static ReadOnlySpan<byte> Told(ReadChanges read, Change change) => read.WantsPrevious ? change.Bytes : change.WithoutBefore;
+    private static ReadOnlySpan<byte> Told(ReadChanges read, Change change) =>
+        read.WantsPrevious ? change.Bytes : change.WithoutBefore;
 
     /// <summary>Adds the changes of one page; the first change behind it.</summary>
     private static long Choose(ReadChanges read, ChangeLog changes, long start, List<long> chosen)

@@ -17,7 +17,9 @@ internal static class Conditions
         _ => 0,
     };
 
-    /// <summary>Adds whether the conditions hold, of it and of each transaction in the branch that is taken, in their order.</summary>
+    /// <summary>
+    /// Adds whether the conditions hold, of it and of each transaction in the branch that is taken, in their order.
+    /// </summary>
     public static void Decide(Conditional conditional, RevisedKeys store, Effort effort, Queue<bool> decisions)
     {
         var holds = true;
@@ -71,7 +73,8 @@ internal static class Conditions
                     var (put, other) = writes[later].IsPut ? (writes[later], writes[earlier]) : (writes[earlier], writes[later]);
                     if (put.IsPut && other.Range.Contains(put.Range.Start.Span))
                     {
-                        throw store.Refusal(StoreFault.DuplicateKey, $"a transaction would write the key {Shown(put.Range.Start.Span)} twice");
+                        throw store.Refusal(StoreFault.DuplicateKey,
+                            $"a transaction would write the key {Shown(put.Range.Start.Span)} twice");
                     }
                 }
             }

@@ -156,5 +156,6 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
 
     private int Existing(long id) => _leases.Find(id) is >= 0 and var number ? number : throw NoSuchLease(id);
 
-    private InvalidCommandException NoSuchLease(long id) => store.Refusal(StoreFault.NoSuchLease, $"lease {id:x} has ended, or never was");
+    private InvalidCommandException NoSuchLease(long id) =>
+        store.Refusal(StoreFault.NoSuchLease, $"lease {id:x} has ended, or never was");
 }

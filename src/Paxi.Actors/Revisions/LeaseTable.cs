@@ -47,14 +47,17 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     /// <summary>The numbers of the leases from that id on.</summary>
     public KeyOrder.Walk From(long id) => ById.Between(KeyOf(id, stackalloc byte[Width]), default, isEndless: true);
 
-    /// <summary>The ids of the first leases with a deadline from <paramref name="least"/> to <paramref name="most"/>, by deadline and id.</summary>
+    /// <summary>
+    /// The ids of the first leases with a deadline from <paramref name="least"/> to <paramref name="most"/>, by deadline and id.
+    /// </summary>
     public List<long> Queued(long least, long most, int count)
     {
         Span<byte> bounds = stackalloc byte[2 * Width];
         BinaryPrimitives.WriteInt64BigEndian(bounds, least);
         BinaryPrimitives.WriteInt64BigEndian(bounds[Width..], most + 1);
         var ids = new List<long>();
-        for (var walk = _queue.Between(bounds[..Width], bounds[Width..], false); ids.Count < count && walk.TryNext(false, out var next);)
+        for (var walk = _queue.Between(bounds[..Width], bounds[Width..], false);
+            ids.Count < count && walk.TryNext(false, out var next);)
         {
             ids.Add(IdOf(_queue.KeyOf(next)[Width..]));
         }

@@ -101,7 +101,7 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     private bool WriteSorted(Scan scan, long revision, long count)
     {
         effort.Visit(count);
-        var candidates = new List<(Found, Rank)>();
+        var candidates = new List<(Found Key, Rank Rank)>();
         for (var walk = new RangeWalk(store, scan.Range, revision); walk.TryNext(out var found);)
         {
             var facts = found.StateIn(store).Facts;
@@ -115,7 +115,7 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
         var heap = new PriorityQueue<Found, Rank>(candidates, Comparer<Rank>.Create((left, right) =>
         {
             var order = scan.SortBy == EntryField.Value
-                ? candidates[left.Place].Item1.StateIn(store).Value.SequenceCompareTo(candidates[right.Place].Item1.StateIn(store).Value)
+                ? ValueAt(left).SequenceCompareTo(ValueAt(right))
                 : left.Number.CompareTo(right.Number);
             return order == 0 ? left.Place - right.Place : scan.Descending ? -order : order;
         }));
@@ -128,6 +128,8 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
         }
 
         return false;
+
+        ReadOnlySpan<byte> ValueAt(Rank rank) => candidates[rank.Place].Key.StateIn(store).Value;
     }
 
     /// <summary>A page is never empty for lack of room: that would look like an absent key.</summary>

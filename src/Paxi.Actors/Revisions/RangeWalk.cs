@@ -6,7 +6,8 @@ namespace Paxi.Actors.Revisions;
 /// <summary>A key as it is or was: the number of one that is there, or the change before which it was so.</summary>
 internal readonly record struct Found(int Number, long Change)
 {
-    public ReadOnlySpan<byte> KeyIn(RevisedKeys store) => Change == 0 ? store.Keys.KeyOf(Number) : store.History.Changes[Change].Key;
+    public ReadOnlySpan<byte> KeyIn(RevisedKeys store) =>
+        Change == 0 ? store.Keys.KeyOf(Number) : store.History.Changes[Change].Key;
 
     public KeyState StateIn(RevisedKeys store) => Change == 0 ? store.StateOf(Number) : store.History.Changes[Change].Before;
 }

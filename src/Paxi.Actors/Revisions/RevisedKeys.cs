@@ -84,7 +84,8 @@ internal sealed class RevisedKeys
         // A revision that is over the bound by itself will be forgotten at once, so the rest of it is not worth copying.
         if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MostBytes))
         {
-            History.NoteDeleted(key, History.Changes.Append(Revision + 1, key, default, StateOf(number), LastChangeOf(number, key)));
+            History.NoteDeleted(key,
+                History.Changes.Append(Revision + 1, key, default, StateOf(number), LastChangeOf(number, key)));
         }
 
         Keys.Remove(number);
@@ -141,7 +142,8 @@ internal sealed class RevisedKeys
     public void Restore(in Change change)
     {
         var number = Keys.Find(change.Key, out _);
-        var added = History.Changes.Append(change.Revision, change.Key, change.After, change.Before, LastChangeOf(number, change.Key));
+        var added = History.Changes.Append(change.Revision, change.Key, change.After, change.Before,
+            LastChangeOf(number, change.Key));
         _open = History.Changes.End;
         if (number >= 0)
         {
@@ -153,7 +155,8 @@ internal sealed class RevisedKeys
         }
     }
 
-    private long LastChangeOf(int number, ReadOnlySpan<byte> key) => number < 0 ? History.LastChangeOf(key) : Slots.Read(number).LastChange;
+    private long LastChangeOf(int number, ReadOnlySpan<byte> key) =>
+        number < 0 ? History.LastChangeOf(key) : Slots.Read(number).LastChange;
 
     private int Write(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int mostVersions)
     {

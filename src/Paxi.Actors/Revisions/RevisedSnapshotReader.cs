@@ -80,7 +80,8 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
 
         if (form != RevisedSnapshot.Form)
         {
-            throw new WireFormatException($"a snapshot of the store has form {form}; this version knows up to {RevisedSnapshot.Form}");
+            throw new WireFormatException(
+                $"a snapshot of the store has form {form}; this version knows up to {RevisedSnapshot.Form}");
         }
 
         if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest) && reader.TryVarInt(out var historyBytes)
@@ -90,8 +91,9 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
             return false;
         }
 
-        Require(revision is >= 1 and <= MostNumber && oldest >= 1 && oldest <= revision + 1 && historyBytes <= StoreLimits.MaxHistoryBytes
-            && tick <= MostNumber && clock <= MostClock && drawn <= MostNumber, "the numbers of the head are within their ranges");
+        Require(revision is >= 1 and <= MostNumber && oldest >= 1 && oldest <= revision + 1
+            && historyBytes <= StoreLimits.MaxHistoryBytes && tick <= MostNumber && clock <= MostClock && drawn <= MostNumber,
+            "the numbers of the head are within their ranges");
         _store = new RevisedKeys(new StoredKeys(), revision, new History(historyBytes, oldest));
         (_store.Leases.LastTick, _store.Leases.Clock, _store.Leases.Drawn) = (tick, clock, drawn);
         _lastRevision = Math.Max(oldest, 2);
@@ -100,7 +102,8 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
 
     private bool TryLease(PartReader reader)
     {
-        if (!(reader.TryBytes(sizeof(long), out var key) && reader.TryByte(out var versions) && reader.TryBytes(2 * sizeof(long), out var value)))
+        if (!(reader.TryBytes(sizeof(long), out var key) && reader.TryByte(out var versions)
+            && reader.TryBytes(2 * sizeof(long), out var value)))
         {
             return false;
         }
@@ -119,14 +122,15 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
 
     private bool TryKey(PartReader reader)
     {
-        if (!(reader.TryBytes(KeyValueStore.MaxKeyBytes, out var key) && reader.TryVarInt(out var create) && reader.TryVarInt(out var mod)
-            && reader.TryVarInt(out var version) && reader.TryVarUInt(out var lease)))
+        if (!(reader.TryBytes(KeyValueStore.MaxKeyBytes, out var key) && reader.TryVarInt(out var create)
+            && reader.TryVarInt(out var mod) && reader.TryVarInt(out var version) && reader.TryVarUInt(out var lease)))
         {
             return false;
         }
 
         _facts = new KeyFacts(create, mod, version, (long)lease);
-        Require(IsKey(key) && (_lastKey < 0 || key.SequenceCompareTo(Store.Keys.KeyOf(_lastKey)) > 0), "the keys are UTF-8 and ascend");
+        Require(IsKey(key) && (_lastKey < 0 || key.SequenceCompareTo(Store.Keys.KeyOf(_lastKey)) > 0),
+            "the keys are UTF-8 and ascend");
         Require(AreUpTo(_facts, Store.Revision), "the revisions of a key are in order");
         Require(lease == 0 || Store.Leases.Find(_facts.Lease) >= 0, "the lease of a key is there");
         _key.Raw(key);
@@ -160,8 +164,10 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
 
         var change = new Change(bytes);
         var (revision, after, before) = (change.Revision, change.After.Facts, change.Before.Facts);
-        Require(IsKey(change.Key) && revision >= _lastRevision && revision <= Store.Revision, "the changes are of keys, and in order");
-        Require((after.Version == 0 ? before.Version > 0 : AreUpTo(after, revision)) && (before.Version == 0 || AreUpTo(before, revision)),
+        Require(IsKey(change.Key) && revision >= _lastRevision && revision <= Store.Revision,
+            "the changes are of keys, and in order");
+        Require((after.Version == 0 ? before.Version > 0 : AreUpTo(after, revision))
+            && (before.Version == 0 || AreUpTo(before, revision)),
             "the revisions of a change are in order");
         Store.Restore(change);
         Require(Store.History.Changes.Bytes <= Store.History.MostBytes, "the history is within its bound");

@@ -1,6 +1,8 @@
 namespace Paxi.Actors.Revisions;
 
-/// <summary>An array without an end, in segments that are made when they are first written: nothing is copied for it to grow.</summary>
+/// <summary>
+/// An array without an end, in segments that are made when they are first written: nothing is copied for it to grow.
+/// </summary>
 internal sealed class Segments<T>
     where T : unmanaged
 {
@@ -26,5 +28,6 @@ internal sealed class Segments<T>
     }
 
     /// <summary>The default where nothing was written.</summary>
-    public T Read(int index) => index >> Bits < _segments.Length && _segments[index >> Bits] is { } segment ? segment[index & Mask] : default;
+    public T Read(int index) =>
+        index >> Bits < _segments.Length && _segments[index >> Bits] is { } segment ? segment[index & Mask] : default;
 }

@@ -44,7 +44,9 @@ internal static class StoreBodies
         return Mark(writer.WrittenSpan);
     }
 
-    /// <summary>A marked copy, as long as the body, which is of <see cref="BeginRevisions"/> or a <see cref="Conditional"/>.</summary>
+    /// <summary>
+    /// A marked copy, as long as the body, which is of <see cref="BeginRevisions"/> or a <see cref="Conditional"/>.
+    /// </summary>
     public static byte[] Mark(ReadOnlySpan<byte> body)
     {
         var marked = body.ToArray();
@@ -78,7 +80,8 @@ internal static class StoreBodies
     };
 
     private static bool OnlyReads(Conditional conditional, int depth) => depth <= StoreLimits.Depth
-        && conditional.Then.Concat(conditional.Else).All(part => part is Scan || (part is Conditional inner && OnlyReads(inner, depth + 1)));
+        && conditional.Then.Concat(conditional.Else).All(part =>
+            part is Scan || (part is Conditional inner && OnlyReads(inner, depth + 1)));
 
     private static Conditional? TryConditional(ReadOnlySpan<byte> body)
     {

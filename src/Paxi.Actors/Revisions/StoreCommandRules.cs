@@ -5,7 +5,9 @@ using static System.FormattableString;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>What a <see cref="StoreCommand"/> must be, whatever the store holds; the same on the client's side and in the store.</summary>
+/// <summary>
+/// What a <see cref="StoreCommand"/> must be, whatever the store holds; the same on the client's side and in the store.
+/// </summary>
 internal static class StoreCommandRules
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -21,7 +23,8 @@ internal static class StoreCommandRules
                 break;
             case ReadChanges read:
                 AtMost(read.Ranges.Count, StoreLimits.WatchedRanges, "ranges in a read of changes");
-                Require(read is { FromRevision: >= 0, FromIndex: >= 0 }, "changes are read from a revision and an index of 0 or more");
+                Require(read is { FromRevision: >= 0, FromIndex: >= 0 },
+                    "changes are read from a revision and an index of 0 or more");
                 foreach (var range in read.Ranges)
                 {
                     Check(range);
@@ -67,7 +70,8 @@ internal static class StoreCommandRules
                 break;
             case Scan scan:
                 Check(scan.Range);
-                Require(scan.SortBy <= EntryField.Value, "a scan is sorted by key, version, create revision, mod revision or value");
+                Require(scan.SortBy <= EntryField.Value,
+                    "a scan is sorted by key, version, create revision, mod revision or value");
                 Require((scan.Revision | scan.Limit | scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision
                     | scan.MaxCreateRevision) >= 0, "the limit and the revisions of a scan are 0 or more");
                 pastScans += scan is { Revision: > 0, Range.IsSingle: false } ? 1 : 0;
@@ -107,7 +111,9 @@ internal static class StoreCommandRules
 
         if (bytes is 0 or > KeyValueStore.MaxKeyBytes)
         {
-            throw bytes == 0 ? new InvalidCommandException(KeyValueLimits.Key(0)) : StoreRefusals.Of(StoreFault.TooLarge, KeyValueLimits.Key(bytes));
+            throw bytes == 0
+                ? new InvalidCommandException(KeyValueLimits.Key(0))
+                : StoreRefusals.Of(StoreFault.TooLarge, KeyValueLimits.Key(bytes));
         }
 
         Check(put.Value);

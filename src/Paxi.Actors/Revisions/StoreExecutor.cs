@@ -128,7 +128,8 @@ internal sealed class StoreExecutor
         var before = _store.StateOf(number);
         if (number < 0 && (put.KeepsValue || put.KeepsLease))
         {
-            throw _store.Refusal(StoreFault.NoSuchKey, $"the key {Conditions.Shown(key)} is absent, so it has no value or lease to keep");
+            throw _store.Refusal(StoreFault.NoSuchKey,
+                $"the key {Conditions.Shown(key)} is absent, so it has no value or lease to keep");
         }
 
         if (put.Lease != 0)
@@ -198,7 +199,8 @@ internal sealed class StoreExecutor
 
         if (revision < oldest || (revision == oldest && oldest > 1))
         {
-            throw _store.Refusal(StoreFault.Compacted, $"what is before revision {revision} is compacted; the history begins at {oldest}");
+            throw _store.Refusal(StoreFault.Compacted,
+                $"what is before revision {revision} is compacted; the history begins at {oldest}");
         }
 
         _store.History.Compact(revision);

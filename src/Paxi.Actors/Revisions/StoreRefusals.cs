@@ -12,7 +12,8 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal static partial class StoreRefusals
 {
-    public const string NotBegun = "revisions have not begun: every voter must be of a version that has them, and must have said so";
+    public const string NotBegun =
+        "revisions have not begun: every voter must be of a version that has them, and must have said so";
 
     /// <summary>To be thrown by the store.</summary>
     public static InvalidCommandException Of(StoreFault fault, string line, long oldest = 0, long revision = 0) =>
@@ -28,7 +29,9 @@ internal static partial class StoreRefusals
     public static InvalidCommandException Unknown(StoreCode code) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} is not a command of the key-value store"));
 
-    /// <summary>The refusal that the reason of a <see cref="StoreCommand"/> stands for, and its line; else null and the reason.</summary>
+    /// <summary>
+    /// The refusal that the reason of a <see cref="StoreCommand"/> stands for, and its line; else null and the reason.
+    /// </summary>
     public static StoreRefusal? Read(string reason, out string line)
     {
         if (UnknownCommand().IsMatch(reason))

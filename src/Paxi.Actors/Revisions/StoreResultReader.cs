@@ -45,7 +45,8 @@ internal ref struct StoreResultReader
         Conditional conditional => Branch(conditional, _reader.Bool()),
         ReadChanges => new ChangesResult(Changes(), Number(), (int)Number()) { Revision = _revision },
         GrantLease or GetLease => new LeaseResult(Number(), Time(), Time(), Keys()) { Revision = _revision },
-        RenewLeases renew => new RenewResult(Array.ConvertAll(Numbers(renew.Ids.Count), TimeSpan.FromTicks)) { Revision = _revision },
+        RenewLeases renew =>
+            new RenewResult(Array.ConvertAll(Numbers(renew.Ids.Count), TimeSpan.FromTicks)) { Revision = _revision },
         ListLeases => new LeasesResult(Numbers(_reader.Count()), _reader.Bool()) { Revision = _revision },
         GetStoreStatus => new StoreStatus(Number(), Number(), Number(), Number()) { Revision = _revision },
         Tick => new TickResult(Number(), Number(), _reader.Bool()) { Counted = _reader.Bool(), Revision = _revision },

@@ -24,7 +24,8 @@ public sealed partial class KeyValueStore
     /// </summary>
     internal Action<StorePulse>? Pulsed { get; set; }
 
-    private StoreExecutor Executor => _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
+    private StoreExecutor Executor =>
+        _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
 
     private void ExecuteRevised(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

@@ -12,7 +12,13 @@ internal sealed class RandomCommands(Random random, RevisionsModel model, int ke
         < 18 => Plain(),
         < 72 => Operation(0),
         < 73 => new Compact(Revision()),
-        < 80 => new ReadChanges(Some(5, Range), Rarely() ? 0 : Revision()) { FromIndex = Rarely() ? random.Next(3) : 0, WantsPrevious = Coin() },
+        < 80 => new ReadChanges(Some(5, Range), Rarely() ? 0 : Revision())
+        {
+            FromIndex = Rarely()
+            ? random.Next(3)
+            : 0,
+            WantsPrevious = Coin()
+        },
         < 85 => new GrantLease(TimeSpan.FromSeconds(random.Next(-1, 4))) { Id = Coin() ? 0 : random.Next(-3, 4) },
         < 88 => new RenewLeases(Some(4, Lease)),
         < 89 => new RevokeLease(Lease()),
@@ -56,7 +62,8 @@ internal sealed class RandomCommands(Random random, RevisionsModel model, int ke
             MinCreateRevision = Rarely() ? Revision() : 0,
             MaxCreateRevision = Rarely() ? Revision() : 0,
         },
-        _ => new Conditional(Some(3, Condition), Some(5 - depth, () => Operation(depth + 1)), Some(4 - depth, () => Operation(depth + 1))),
+        _ => new Conditional(Some(3, Condition), Some(5 - depth, () => Operation(depth + 1)),
+            Some(4 - depth, () => Operation(depth + 1))),
     };
 
     private Condition Condition() => new(Range(), (EntryField)random.Next(1, 6), (Relation)random.Next(4))
@@ -80,11 +87,13 @@ internal sealed class RandomCommands(Random random, RevisionsModel model, int ke
     private string Key() => $"k{random.Next(keys)}";
 
     /// <summary>Some are too long to be packed.</summary>
-    private byte[] Value() => [.. Enumerable.Repeat((byte)random.Next(3), random.Next(40) == 0 ? random.Next(9000) : random.Next(3))];
+    private byte[] Value() =>
+        [.. Enumerable.Repeat((byte)random.Next(3), random.Next(40) == 0 ? random.Next(9000) : random.Next(3))];
 
     private long Revision() => random.NextInt64(Math.Max(0, Coin() ? model.Oldest - 1 : model.Revision - 6), model.Revision + 3);
 
-    private long Lease() => model.Leases.Count == 0 || Rarely() ? random.Next(1, 4) : model.Leases.ElementAt(random.Next(model.Leases.Count));
+    private long Lease() =>
+        model.Leases.Count == 0 || Rarely() ? random.Next(1, 4) : model.Leases.ElementAt(random.Next(model.Leases.Count));
 
     private T[] Some<T>(int below, Func<T> make) => [.. Enumerable.Range(0, random.Next(below)).Select(_ => make())];
 

@@ -9,7 +9,9 @@ using Xunit.Abstractions;
 
 namespace Paxi.Actors.Tests.Revisions;
 
-/// <summary>Memory and times of a store with 1,000,000 keys and 100,000 leases; prints, and runs only when PAXI_MEASURE is set.</summary>
+/// <summary>
+/// Memory and times of a store with 1,000,000 keys and 100,000 leases; prints, and runs only when PAXI_MEASURE is set.
+/// </summary>
 public sealed class RevisionsMeasurement(ITestOutputHelper output)
 {
     private const int Keys = 1_000_000;
@@ -44,7 +46,8 @@ public sealed class RevisionsMeasurement(ITestOutputHelper output)
         foreach (var (name, times) in _times)
         {
             times.Sort();
-            output.WriteLine($"{name}: {times.Count} calls, {times.Sum():F0} ms, median {times[times.Count / 2]:F3}, longest {times[^1]:F1}");
+            output.WriteLine(
+                $"{name}: {times.Count} calls, {times.Sum():F0} ms, median {times[times.Count / 2]:F3}, longest {times[^1]:F1}");
         }
     }
 

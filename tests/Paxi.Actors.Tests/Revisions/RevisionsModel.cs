@@ -6,7 +6,9 @@ using Keys = System.Collections.Immutable.ImmutableSortedDictionary<string, Paxi
 
 namespace Paxi.Actors.Tests.Revisions;
 
-/// <summary>The store as naively as it can be written: a whole copy for each revision. Keys are ASCII, and results fit a page.</summary>
+/// <summary>
+/// The store as naively as it can be written: a whole copy for each revision. Keys are ASCII, and results fit a page.
+/// </summary>
 internal sealed class RevisionsModel(int maxVersions, long mostBytes)
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
@@ -81,15 +83,20 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
     private static IEnumerable<StoreOperation[]> Ways(StoreOperation operation) => operation switch
     {
         Conditional conditional => new[] { conditional.Then, conditional.Else }.SelectMany(branch => branch.Aggregate(
-            (IEnumerable<StoreOperation[]>)[[]], (ways, part) => ways.SelectMany(way => Ways(part).Select(more => way.Concat(more).ToArray())))),
+            (IEnumerable<StoreOperation[]>)[[]], (ways, part) =>
+                ways.SelectMany(way => Ways(part).Select(more => way.Concat(more).ToArray())))),
         _ => [[operation]],
     };
 
     private static bool WritesTwice(StoreOperation[] way) => way.OfType<Put>().Any(put =>
-        way.Count(other => (other as Put)?.Key == put.Key || (other as DeleteRange)?.Range.Contains(Stores.Bytes(put.Key)) == true) > 1);
+        way.Count(other =>
+            (other as Put)?.Key == put.Key || (other as DeleteRange)?.Range.Contains(Stores.Bytes(put.Key)) == true) > 1);
 
     private StoreResult Stamped(StoreResult result) =>
-        (result is ConditionalResult nested ? nested with { Results = [.. nested.Results.Select(Stamped)] } : result) with { Revision = Revision };
+        (result is ConditionalResult nested
+            ? nested with { Results = [.. nested.Results.Select(Stamped)] }
+            : result) with
+        { Revision = Revision };
 
     private void Commit()
     {
@@ -122,7 +129,9 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
             case Delete when held is not null:
                 Remove(held.Entry);
                 break;
-            case CompareAndSet swap when swap.Expected?.Span.SequenceEqual(held is null ? [255] : held.Entry.Value.Span) ?? held is null:
+            case CompareAndSet swap when swap.Expected?.Span.SequenceEqual(held is null
+                ? [255]
+                : held.Entry.Value.Span) ?? held is null:
                 Write(key, swap.Value, 0);
                 return found with { Swapped = true };
         }
@@ -232,7 +241,8 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
                 return new DeleteResult(deleted.Count, delete.WantsPrevious ? deleted : []);
             case Conditional conditional:
                 var holds = conditional.When.All(condition => Holds(condition, start));
-                return new ConditionalResult(holds, [.. (holds ? conditional.Then : conditional.Else).Select(part => Operate(part, start))]);
+                return new ConditionalResult(holds,
+                    [.. (holds ? conditional.Then : conditional.Else).Select(part => Operate(part, start))]);
             default:
                 return Scan((Scan)operation);
         }
@@ -242,7 +252,8 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
     {
         var named = new StoreEntry("", condition.Value, condition.Number, condition.Number, condition.Number, condition.Number);
         var entries = In(keys, condition.Range).ToList();
-        return (entries.Count > 0 || condition.Field != EntryField.Value) && entries.DefaultIfEmpty(new("", default, 0, 0, 0, 0)).All(
+        return (entries.Count > 0 || condition.Field != EntryField.Value)
+            && entries.DefaultIfEmpty(new("", default, 0, 0, 0, 0)).All(
             entry => (Math.Sign(Compare(entry, condition.Field, named)), condition.Relation)
                 is (0, Relation.Equal) or (1, Relation.Greater) or (-1, Relation.Less) or (not 0, Relation.NotEqual));
     }
@@ -253,7 +264,8 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
         Refuse(scan.Revision > 0 && scan.Revision < Math.Min(Oldest, Revision), StoreFault.Compacted);
         var all = In(scan.Revision == 0 ? _keys : _past[(int)scan.Revision], scan.Range).ToList();
         var passed = all
-            .Where(entry => !scan.CountOnly && entry.ModRevision >= scan.MinModRevision && entry.CreateRevision >= scan.MinCreateRevision)
+            .Where(entry =>
+                !scan.CountOnly && entry.ModRevision >= scan.MinModRevision && entry.CreateRevision >= scan.MinCreateRevision)
             .Where(entry => scan.MaxModRevision == 0 || entry.ModRevision <= scan.MaxModRevision)
             .Where(entry => scan.MaxCreateRevision == 0 || entry.CreateRevision <= scan.MaxCreateRevision)
             .Order(Comparer<StoreEntry>.Create((left, right) => Compare(left, scan.SortBy, right) * (scan.Descending ? -1 : 1)))
@@ -268,7 +280,8 @@ internal sealed class RevisionsModel(int maxVersions, long mostBytes)
         var (added, room) = (Size(value.Length) + (held is null ? Size(key.Length) : 0), mostBytes - Bytes);
         Refuse(added > Size(held) && added - Size(held) > room, StoreFault.Full);
         var older = held is null || added > room ? [] : held.Versions.TakeLast(maxVersions - 1);
-        var entry = new StoreEntry(key, value, held?.Entry.CreateRevision ?? Revision + 1, Revision + 1, (held?.Entry.Version ?? 0) + 1, lease);
+        var entry = new StoreEntry(key, value, held?.Entry.CreateRevision ?? Revision + 1, Revision + 1,
+            (held?.Entry.Version ?? 0) + 1, lease);
         _keys = _keys.SetItem(key, new Held(entry, [.. older, value]));
         _open.Add(new KeyChange(key, Revision + 1, entry, held?.Entry));
     }

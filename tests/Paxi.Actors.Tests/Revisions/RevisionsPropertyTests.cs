@@ -13,7 +13,9 @@ public sealed class RevisionsPropertyTests
 {
     private const int MaxVersions = 3;
 
-    private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("PAXI_STORE_SEEDS"), out var seeds) ? seeds : 24;
+    private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("PAXI_STORE_SEEDS"), out var seeds)
+        ? seeds
+        : 24;
 
     [Fact]
     public void A_store_and_its_restored_twin_do_what_the_model_does()
@@ -24,7 +26,8 @@ public sealed class RevisionsPropertyTests
             Run(seed, faults);
         }
 
-        Assert.Equal(Enum.GetValues<StoreFault>().Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge]), faults.Order());
+        Assert.Equal(Enum.GetValues<StoreFault>().Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge]),
+            faults.Order());
     }
 
     [Fact]
@@ -45,7 +48,8 @@ public sealed class RevisionsPropertyTests
                 Succeeds<InvalidCommandException>(() => target.ListObjects(body, []));
                 var isDone = Succeeds<InvalidCommandException>(() => target.Execute(body, new WireWriter()));
                 refused += isDone ? 0 : 1;
-                Assert.True((isDone && !target.IsReadOnly(body)) || before.AsSpan().SequenceEqual(target.Snapshot()), $"seed {seed}");
+                Assert.True((isDone && !target.IsReadOnly(body)) || before.AsSpan().SequenceEqual(target.Snapshot()),
+                    $"seed {seed}");
             }
 
             new KeyValueStore().ReadSnapshot(target.Snapshot());
@@ -123,12 +127,14 @@ public sealed class RevisionsPropertyTests
             {
                 parts.Dispose();
                 frozen = null;
-                Assert.True(whole.AsSpan().SequenceEqual(read.WrittenSpan), $"seed {seed}, step {step}: the parts are not the snapshot");
+                Assert.True(whole.AsSpan().SequenceEqual(read.WrittenSpan),
+                    $"seed {seed}, step {step}: the parts are not the snapshot");
             }
             else if (frozen is null && random.Next(8) == 0)
             {
                 frozen = (store.BeginSnapshot(), store.Snapshot(), new WireWriter());
-                Assert.True(frozen.Value.Whole.AsSpan().SequenceEqual(twin.Snapshot()), $"seed {seed}, step {step}: the twin differs");
+                Assert.True(frozen.Value.Whole.AsSpan().SequenceEqual(twin.Snapshot()),
+                    $"seed {seed}, step {step}: the twin differs");
                 twin = NewStore();
                 twin.BeginRestore().Restore(frozen.Value.Whole.Cut(random, random.Next(2) == 0 ? 9 : 3000));
             }
@@ -142,7 +148,9 @@ public sealed class RevisionsPropertyTests
     {
         var status = store.Do<StoreStatus>(new GetStoreStatus());
         Assert.InRange(status.Bytes - model.Bytes, 0, historyBytes);
-        Assert.InRange(status.OldestRevision, model.Oldest, historyBytes < StoreLimits.DefaultHistoryBytes ? model.Revision + 1 : model.Oldest);
+        Assert.InRange(status.OldestRevision, model.Oldest, historyBytes < StoreLimits.DefaultHistoryBytes
+            ? model.Revision + 1
+            : model.Oldest);
         model.Oldest = status.OldestRevision;
     }
 

@@ -56,7 +56,8 @@ public sealed class RevisionsTests
         Assert.Equal(["a", "old"], store.Do<ScanResult>(new Scan(KeyRange.All)).Entries.Select(entry => entry.Key));
         Command[] commands =
         [
-            new ReadChanges([KeyRange.All], 3) { WantsPrevious = true }, new Scan(KeyRange.All) { Revision = 4 }, new GetHistory("a"),
+            new ReadChanges([KeyRange.All], 3) { WantsPrevious = true }, new Scan(KeyRange.All) { Revision = 4 },
+            new GetHistory("a"),
             new GetLease(-7) { WantsKeys = true }, new GrantLease(Second), new ListLeases(), new GetStoreStatus(),
         ];
         Assert.All(commands, command => Assert.Equal(Show(expected.Send(command)), Show(store.Send(command))));
@@ -64,14 +65,16 @@ public sealed class RevisionsTests
 
     [Fact]
     public void A_later_form_is_named() => Assert.Contains(
-        "form 3", Assert.Throws<WireFormatException>(() => new KeyValueStore().ReadSnapshot(new byte[] { 1, 0, 3 })).Message, StringComparison.Ordinal);
+        "form 3", Assert.Throws<WireFormatException>(() => new KeyValueStore().ReadSnapshot(new byte[] { 1, 0, 3 })).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void Without_an_order_a_marked_conditional_on_single_keys_works_and_nothing_else()
     {
         var store = new KeyValueStore();
         store.OrderEachObject();
-        var claim = new Conditional([Condition.Absent("a")], [new Put("b", Bytes("1")), new Put("a", Bytes("2"))], [new Scan(KeyRange.Of("b"))]);
+        var claim = new Conditional([Condition.Absent("a")], [new Put("b", Bytes("1")), new Put("a", Bytes("2"))],
+            [new Scan(KeyRange.Of("b"))]);
         Assert.True(Assert.IsType<ConditionalResult>(store.Send(claim, isMarked: true).Store).Succeeded);
         var second = Assert.IsType<ConditionalResult>(store.Send(claim, isMarked: true).Store);
         Assert.Equal(Show(new[] { new ScanResult([new StoreEntry("b", Bytes("1"), 0, 0, 1, 0)], 1, false) }), Show(second.Results));
@@ -82,9 +85,11 @@ public sealed class RevisionsTests
         Conditional[] others =
         [
             new([], [], []), claim with { When = [Condition.ModifiedAt("a", 1)] }, claim with { Else = [new Scan(KeyRange.All)] },
-            claim with { Then = [new Put("a", default) { Lease = 1 }] }, claim with { Then = [new DeleteRange(KeyRange.Prefix("a"))] },
+            claim with { Then = [new Put("a", default) { Lease = 1 }] },
+            claim with { Then = [new DeleteRange(KeyRange.Prefix("a"))] },
         ];
-        Assert.All(others, other => Assert.Equal(StoreFault.NoOrder, (store.Send(other, isMarked: true).Store as StoreRefusal)?.Fault));
+        Assert.All(others, other =>
+            Assert.Equal(StoreFault.NoOrder, (store.Send(other, isMarked: true).Store as StoreRefusal)?.Fault));
     }
 
     [Fact]
@@ -93,7 +98,8 @@ public sealed class RevisionsTests
         var store = new KeyValueStore();
         store.Send(new Set("a", Bytes("1")));
         var before = store.Snapshot();
-        var failing = new Conditional([], [new DeleteRange(KeyRange.Of("a")), new Put("b", default), new Put("c", default) { KeepsValue = true }], []);
+        var failing = new Conditional([],
+            [new DeleteRange(KeyRange.Of("a")), new Put("b", default), new Put("c", default) { KeepsValue = true }], []);
         Assert.Equal(StoreFault.NoSuchKey, (store.Send(failing, isMarked: true).Store as StoreRefusal)?.Fault);
         Assert.Equal(before, store.Snapshot());
     }
@@ -102,7 +108,8 @@ public sealed class RevisionsTests
     public void A_marked_conditional_names_its_keys_and_conflicts_by_them()
     {
         var store = new KeyValueStore();
-        var body = StoreBodies.Mark(Body(new Conditional([Condition.Present("r")], [new Scan(KeyRange.Of("r"))], [new Put("e", default)])));
+        var body = StoreBodies.Mark(
+            Body(new Conditional([Condition.Present("r")], [new Scan(KeyRange.Of("r"))], [new Put("e", default)])));
         var objects = new List<ObjectKey>();
         store.ListObjects(body, objects);
         Assert.Equal([new ObjectKey("e"u8), new ObjectKey("r"u8)], objects);
@@ -120,13 +127,15 @@ public sealed class RevisionsTests
         var (store, random) = (Begun(), new Random(1));
         var keys = Enumerable.Range(0, 3000).Select(_ => $"{random.Next(9000):D4}").Distinct().ToList();
         keys.ForEach(key => store.Put(key));
-        var (scan, read) = (new Scan(KeyRange.All) { Limit = 70, Descending = descends, Revision = store.Pulse.Revision }, new List<string>());
+        var (scan, read) =
+            (new Scan(KeyRange.All) { Limit = 70, Descending = descends, Revision = store.Pulse.Revision }, new List<string>());
         for (var hasMore = true; hasMore;)
         {
             var page = store.Do<ScanResult>(scan);
             Assert.Equal(keys.Count - read.Count, page.Count);
             read.AddRange(page.Entries.Select(entry => entry.Key));
-            (hasMore, scan) = (page.HasMore, scan with { Range = descends ? scan.Range with { End = Bytes(read[^1]) } : scan.Range.After(read[^1]) });
+            (hasMore, scan) = (page.HasMore,
+                scan with { Range = descends ? scan.Range with { End = Bytes(read[^1]) } : scan.Range.After(read[^1]) });
             store.Do<DeleteResult>(new DeleteRange(KeyRange.Prefix($"{random.Next(90):D2}")));
             Enumerable.Range(0, 50).ToList().ForEach(_ => store.Put($"{random.Next(9000):D4}"));
         }
@@ -146,7 +155,8 @@ public sealed class RevisionsTests
         var page = store.Do<ScanResult>(new Scan(KeyRange.All));
         Assert.Equal((2, 5, true), (page.Entries.Count, page.Count, page.HasMore));
         store.Refuses(StoreFault.TooLarge, new DeleteRange(KeyRange.All) { WantsPrevious = true });
-        store.Refuses(StoreFault.TooLarge, new Conditional([], [new Put("f", default), new Scan(KeyRange.All), new Scan(KeyRange.Of("e"))], []));
+        store.Refuses(StoreFault.TooLarge,
+            new Conditional([], [new Put("f", default), new Scan(KeyRange.All), new Scan(KeyRange.Of("e"))], []));
 
         store.Do<DeleteResult>(new DeleteRange(KeyRange.All));
         var (read, pages) = (new ReadChanges([KeyRange.All], 1) { WantsPrevious = true }, new List<string>());
@@ -164,15 +174,18 @@ public sealed class RevisionsTests
     public void Commands_over_a_limit_are_refused()
     {
         var (store, scan) = (Begun(), new Scan(KeyRange.All));
-        var deep = Enumerable.Range(0, StoreLimits.Depth).Aggregate((StoreOperation)scan, (inner, _) => new Conditional([], [inner], []));
+        var deep = Enumerable.Range(0, StoreLimits.Depth).Aggregate((StoreOperation)scan, (inner, _) =>
+            new Conditional([], [inner], []));
         store.Do<ConditionalResult>(deep);
         StoreCommand[] commands =
         [
             new Conditional([], [deep], []), new Conditional([], [.. Enumerable.Repeat(scan, 1025)], []),
             new Conditional([], [.. Enumerable.Repeat(scan with { Revision = 1 }, 17)], []),
             new Conditional([], [new Put("a", new byte[1 << 20])], [new Put("a", new byte[1 << 20])]),
-            new Put(new string('k', 1025), default), new Put("k", new byte[(1 << 20) + 1]), new Scan(KeyRange.Of(new string('k', 4097))),
-            new ReadChanges([.. Enumerable.Repeat(KeyRange.All, 1025)], 0), new RenewLeases(new long[1025]), new GrantLease(TimeSpan.MaxValue),
+            new Put(new string('k', 1025), default), new Put("k", new byte[(1 << 20) + 1]),
+            new Scan(KeyRange.Of(new string('k', 4097))),
+            new ReadChanges([.. Enumerable.Repeat(KeyRange.All, 1025)], 0), new RenewLeases(new long[1025]),
+            new GrantLease(TimeSpan.MaxValue),
         ];
         Assert.All(commands, command => store.Refuses(StoreFault.TooLarge, command));
     }
@@ -191,11 +204,13 @@ public sealed class RevisionsTests
 
         StoreCommand[] commands =
         [
-            new DeleteRange(KeyRange.All), new Scan(KeyRange.All) { SortBy = EntryField.Version }, new Scan(KeyRange.All) { MaxModRevision = 1 },
+            new DeleteRange(KeyRange.All), new Scan(KeyRange.All) { SortBy = EntryField.Version },
+            new Scan(KeyRange.All) { MaxModRevision = 1 },
             new Conditional([Condition.Present("") with { Range = KeyRange.All }], [], []), new Put("more", default) { Lease = 1 },
         ];
         Assert.All(commands, command => Assert.Equal(StoreFault.TooLarge, store.Do<StoreRefusal>(command).Fault));
-        Assert.Equal(2 + StoreLimits.VisitedChanges, store.Do<ChangesResult>(new ReadChanges([KeyRange.Of("none")], 1)).NextRevision);
+        Assert.Equal(2 + StoreLimits.VisitedChanges,
+            store.Do<ChangesResult>(new ReadChanges([KeyRange.Of("none")], 1)).NextRevision);
         Assert.Equal(StoreLimits.VisitedKeys, store.Do<DeleteResult>(new DeleteRange(KeyRange.All.After("000000"))).Deleted);
         Assert.Equal(["000000"], store.Do<LeaseResult>(new GetLease(1) { WantsKeys = true }).Keys);
     }

@@ -13,7 +13,8 @@ namespace Paxi.Actors.Tests.Revisions;
 /// <summary>Commands for a store as a client and a gateway would bring them, and their ends.</summary>
 internal static class Stores
 {
-    public static KeyValueStore Begun(long historyBytes = StoreLimits.DefaultHistoryBytes) => new KeyValueStore().Begin(historyBytes);
+    public static KeyValueStore Begun(long historyBytes = StoreLimits.DefaultHistoryBytes) =>
+        new KeyValueStore().Begin(historyBytes);
 
     public static KeyValueStore Begin(this KeyValueStore store, long historyBytes = StoreLimits.DefaultHistoryBytes)
     {
@@ -80,6 +81,7 @@ internal static class Stores
         ReadOnlyMemory<byte> bytes => $"{bytes.Length}:{Convert.ToHexString(bytes.Span[..Math.Min(bytes.Length, 8)])}",
         Reply reply => Show(new object?[] { reply.Outcome, reply.Value, reply.Swapped, reply.Versions, reply.Parts, reply.Store }),
         IEnumerable items => $"[{string.Join(", ", items.Cast<object>().Select(Show))}]",
-        _ => $"{value.GetType().Name}({string.Join(' ', value.GetType().GetProperties().Select(p => $"{p.Name}={Show(p.GetValue(value))}"))})",
+        _ => $"{value.GetType().Name}({string.Join(' ', value.GetType().GetProperties().Select(p => $"{p.Name}={Show(
+            p.GetValue(value))}"))})",
     };
 }
