@@ -113,9 +113,14 @@ public sealed class HandoutTests : ConfigurationFiles
 
         Assert.Equal("1.1 1.2 2.1 2.2", string.Join(' ', roster.Now.Replicas.Select(static replica => replica.Id)));
         Assert.Equal(new Uri("http://127.0.0.1:81"), roster.Now.Replicas[2].Rest);
+        Assert.Equal(new Uri("https://127.0.0.1:91"), Handout.Parse(roster.Now.ToJson())!.Replicas[2].Etcd);
 
         static MemberView Member(string id, int port, bool isReachable) =>
-            new(ReplicaId.Parse(id), new UniqueAddress(At(port), 1), "Up", isReachable) { Rest = $"http://0.0.0.0:8{port}" };
+            new(ReplicaId.Parse(id), new UniqueAddress(At(port), 1), "Up", isReachable)
+            {
+                Rest = $"http://0.0.0.0:8{port}",
+                Etcd = $"https://0.0.0.0:9{port}",
+            };
     }
 
     [Fact]

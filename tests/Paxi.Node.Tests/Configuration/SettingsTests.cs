@@ -57,6 +57,18 @@ public sealed class SettingsTests : ConfigurationFiles
     }
 
     [Fact]
+    public void Clients_of_etcd_are_served_where_the_file_or_the_command_line_says()
+    {
+        var text = $"paxi {{ {Three}\n etcd-address.\"1.2\" = \"http://b:2379\" }}";
+
+        Assert.Equal([null, new Uri("http://b:2379"), null], Load(text).Replicas.Select(static replica => replica.Etcd));
+        Assert.Equal([null, null], Load(text, new SettingsOverrides { Zones = 1, Nodes = 2 }).Replicas.Select(static replica => replica.Etcd));
+        Assert.Equal([79, 80, 81], Load(text, new SettingsOverrides { EtcdPort = 79 }).Replicas.Select(static replica => replica.Etcd!.Port));
+        Assert.Contains(
+            "h:1 is taken by paxi.http-address", RefusedPaxi("http-address.\"1.1\" = \"http://h:1\"\n etcd-address.\"1.1\" = \"http://h:1\""));
+    }
+
+    [Fact]
     public void Zones_and_nodes_replace_the_addresses_of_the_file()
     {
         var settings = Load($"paxi {{ {Three}\n http-address {{ \"1.3\" = \"http://127.0.0.1:99\" }}, admin = on }}", new SettingsOverrides { Zones = 2, Nodes = 2 });
