@@ -103,7 +103,7 @@ internal sealed class Backend(IPaxiClient client, IPaxiClient local, ReplicaAcce
         {
             await serve(end.Token);
         }
-        catch (Exception fault) when (end.IsCancellationRequested
+        catch (Exception fault) when ((end.IsCancellationRequested || call.CancellationToken.IsCancellationRequested)
             && fault is OperationCanceledException or IOException or InvalidOperationException or PaxiException)
         {
             // A caller that has gone hears neither.

@@ -44,7 +44,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         var (backend, guard) = (node(), new CallGuard(security));
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         // While its hosting has any level, ASP.NET makes an activity and a scope for each call.
-        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Microsoft.AspNetCore.Hosting", LogLevel.None).AddProvider(log);
+        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Microsoft.AspNetCore.Hosting", LogLevel.None).AddProvider(new CallLog(log));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(backend).AddSingleton(guard)
             .AddSingleton<KvService>().AddSingleton<WatchService>().AddSingleton<LeaseService>().AddSingleton<LockService>()
             .AddSingleton<ElectionService>().AddSingleton<ClusterService>().AddSingleton<MaintenanceService>().AddSingleton<AuthService>()
@@ -84,6 +84,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
     private void Configure(KestrelServerOptions kestrel)
     {
         kestrel.AddServerHeader = false;
+        (kestrel.RequestHeaderEncodingSelector, kestrel.AllowAlternateSchemes) = (AnyAuthority.For, true);
         // Each message has its bound, and a stream has none.
         kestrel.Limits.MaxRequestBodySize = null;
         // One watch that is not read must not end the other calls of its connection; the pings find a peer that is gone.

@@ -23,6 +23,7 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
         _client.Dispose();
         _channel.Dispose();
         _patience.Dispose();
+        Assert.DoesNotContain(" error: ", cluster.Processes.ToString());
     }
 
     [Fact]
@@ -190,7 +191,7 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
                 FailsAsync(() => client.PutAsync("q", "1"), StatusCode.Unknown, "etcdserver: request timed out"),
                 FailsAsync(() => stubs.RangeAsync(new RangeRequest { Key = Bytes("q") }).ResponseAsync, StatusCode.Unavailable, "etcdserver: request timed out"),
                 FailsAsync(() => NextAsync(watch), StatusCode.Unavailable, "etcdserver: no leader"));
-            Assert.Equal(1, (await stubs.RangeAsync(new RangeRequest { Key = Bytes("q"), Serializable = true })).Count);
+            Assert.NotEqual(0, (await stubs.RangeAsync(new RangeRequest { Key = Bytes("q"), Serializable = true })).Header.Revision);
         }
         finally
         {

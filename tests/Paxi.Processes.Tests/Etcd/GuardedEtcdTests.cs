@@ -76,7 +76,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         {
             Assert.Equal((0, "k 2"), await EtcdctlAsync("--user", "reader:reads"));
             Assert.Equal((0, "k 2"), await EtcdctlAsync("--cert", Certificate, "--key", Certificate));
-            Assert.NotEqual(0, (await EtcdctlAsync("--user", "app:reads")).Status);
+            Assert.Contains("Error: etcdserver: authentication failed", (await EtcdctlAsync("--user", "app:reads")).Output);
         }
 
         using var stream = new Lease.LeaseClient(channel).LeaseKeepAlive(As("both"));
@@ -151,8 +151,8 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
     private async Task<(int Status, string Output)> EtcdctlAsync(params string[] credentials)
     {
         using var etcdctl = new Etcdctl(Endpoint, ["--cacert", Certificate, .. credentials, "get", "k"]);
-        var (status, output, _) = await etcdctl.EndAsync();
-        return (status, output);
+        var (status, output, errors) = await etcdctl.EndAsync();
+        return (status, status == 0 ? output : errors);
     }
 
     private SocketsHttpHandler Trusting()
