@@ -29,8 +29,12 @@ internal static class Responses
     public static DeleteRangeResponse Of(DeleteResult result, Header header) =>
         new() { Header = header, Deleted = result.Deleted, PrevKvs = { result.Previous.Select(Of) } };
 
-    public static TxnResponse Of(ConditionalResult result, Header header) =>
-        new() { Header = header, Succeeded = result.Succeeded, Responses = { result.Results.Select(Part) } };
+    public static TxnResponse Of(ConditionalResult result, Header header)
+    {
+        // Each part names the revision that it has seen, which is the transaction's from the first write on.
+        var seen = HasWritten(result) ? Math.Max(0, result.Revision - 1) : result.Revision;
+        return Of(result, header, ref seen);
+    }
 
     public static WatchEvent Of(KeyChange change) => new()
     {
@@ -42,15 +46,25 @@ internal static class Responses
     /// <summary>About what an entry takes in a response.</summary>
     public static long Size(StoreEntry? entry) => entry is null ? 0 : entry.Key.Length + entry.Value.Length + 32;
 
-    private static ResponseOp Part(StoreResult part)
+    private static bool HasWritten(StoreResult result) =>
+        result is ConditionalResult nested ? nested.Results.Any(HasWritten) : result is PutResult or DeleteResult { Deleted: > 0 };
+
+    private static TxnResponse Of(ConditionalResult result, Header header, ref long seen)
     {
-        var header = new Header { Revision = part.Revision };
-        return part switch
+        var response = new TxnResponse { Header = header, Succeeded = result.Succeeded };
+        foreach (var part in result.Results)
         {
-            ScanResult scan => new ResponseOp { Range = Of(scan, header) },
-            PutResult put => new ResponseOp { Put = Of(put, header) },
-            DeleteResult delete => new ResponseOp { DeleteRange = Of(delete, header) },
-            _ => new ResponseOp { Txn = Of((ConditionalResult)part, header) },
-        };
+            seen = part is not ConditionalResult && HasWritten(part) ? part.Revision : seen;
+            var own = new Header { Revision = seen };
+            response.Responses.Add(part switch
+            {
+                ScanResult scan => new ResponseOp { Range = Of(scan, own) },
+                PutResult put => new ResponseOp { Put = Of(put, own) },
+                DeleteResult delete => new ResponseOp { DeleteRange = Of(delete, own) },
+                _ => new ResponseOp { Txn = Of((ConditionalResult)part, own, ref seen) },
+            });
+        }
+
+        return response;
     }
 }

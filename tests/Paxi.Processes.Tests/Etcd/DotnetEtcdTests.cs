@@ -37,10 +37,16 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
         var swap = await _client.TransactionAsync(new TxnRequest
         {
             Compare = { new Compare { Key = Bytes("n/a"), Target = Compare.Types.CompareTarget.Mod, ModRevision = first } },
-            Success = { new RequestOp { RequestTxn = new TxnRequest { Success = { new RequestOp { RequestPut = Put("n/b", Bytes("2")) } } } } },
+            Success =
+            {
+                new RequestOp { RequestRange = new RangeRequest { Key = Bytes("n/a") } },
+                new RequestOp { RequestTxn = new TxnRequest { Success = { new RequestOp { RequestPut = Put("n/b", Bytes("2")) } } } },
+            },
         });
 
-        Assert.True(swap.Succeeded && swap.Responses[0].ResponseTxn.Responses[0].ResponsePut is not null);
+        Assert.Equal(
+            (swap.Header.Revision - 1, swap.Header.Revision),
+            (swap.Responses[0].ResponseRange.Header.Revision, swap.Responses[1].ResponseTxn.Responses[0].ResponsePut.Header.Revision));
         Assert.Equal(new Dictionary<string, string> { ["n/a"] = "1", ["n/b"] = "2" }, await _client.GetRangeValAsync("n/"));
         var counted = await _client.GetAsync(new RangeRequest { Key = Bytes("n/"), RangeEnd = Bytes("n0"), CountOnly = true });
         Assert.Equal((2, 0), (counted.Count, counted.Kvs.Count));

@@ -18,13 +18,15 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-etcd-").FullName;
-    private readonly IReadOnlyList<int> _ports = FreePorts.Take(2);
+    private readonly int[] _ports = FreePorts.Take(2);
     private PaxiProcess _replica = null!;
 
     private string Endpoint => $"https://127.0.0.1:{_ports[1]}";
 
-    /// <summary>With its key; it is the authority, the replica's and the operator's at once.</summary>
+    /// <summary>It is the authority, the replica's and the operator's at once.</summary>
     private string Certificate => Path.Combine(_directory, "all.pem");
+
+    private string Key => Path.Combine(_directory, "all.key");
 
     public async Task InitializeAsync()
     {
@@ -34,13 +36,14 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
         using var own = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        await File.WriteAllTextAsync(Certificate, $"{own.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n");
+        await File.WriteAllTextAsync(Certificate, own.ExportCertificatePem());
+        await File.WriteAllTextAsync(Key, key.ExportPkcs8PrivateKeyPem());
         var file = Path.Combine(_directory, "cluster.hocon");
         await File.WriteAllTextAsync(file, $$"""
             paxi {
               algorithm = wpaxos, journal = memory
               address."1.1" = "akka.ssl.tcp://paxi@127.0.0.1:{{_ports[0]}}"
-              tls { certificate = "{{Certificate}}", authority = "{{Certificate}}" }
+              tls { certificate = "{{Certificate}}", key = "{{Key}}", authority = "{{Certificate}}" }
               access.users {
                 operator { certificate = operator, may = [replicate] }
                 app { token = both, may = [read, write] }
@@ -75,7 +78,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         if (Etcdctl.Program is not null)
         {
             Assert.Equal((0, "k 2"), await EtcdctlAsync("--user", "reader:reads"));
-            Assert.Equal((0, "k 2"), await EtcdctlAsync("--cert", Certificate, "--key", Certificate));
+            Assert.Equal((0, "k 2"), await EtcdctlAsync("--cert", Certificate, "--key", Key));
             Assert.Contains("Error: etcdserver: authentication failed", (await EtcdctlAsync("--user", "app:reads")).Output);
         }
 
