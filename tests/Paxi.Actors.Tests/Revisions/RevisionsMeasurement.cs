@@ -161,12 +161,17 @@ public sealed class RevisionsMeasurement(ITestOutputHelper output)
 
     private T Timed<T>(string? name, Func<T> call)
     {
-        var start = Stopwatch.GetTimestamp();
+        var (start, paused) = (Stopwatch.GetTimestamp(), GC.GetTotalPauseDuration());
         var result = call();
         if (name is not null)
         {
             _times.TryAdd(name, []);
             _times[name].Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);
+            if (_times[name][^1] > 25)
+            {
+                var collecting = (GC.GetTotalPauseDuration() - paused).TotalMilliseconds;
+                output.WriteLine($"{name}, call {_times[name].Count}: {_times[name][^1]:F0} ms, {collecting:F0} of them collecting");
+            }
         }
 
         return result;
