@@ -39,7 +39,7 @@ internal sealed class LeaseClock
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
     private readonly ReplicaContext _context;
-    private readonly IWithTimers _gateway;
+    private readonly Action<TimeSpan> _wake;
     private readonly ITimeProvider _time;
     private readonly GatewaySession _session;
     private readonly TimeSpan _startedAt;
@@ -57,10 +57,11 @@ internal sealed class LeaseClock
     private bool _isTicker;
     private Proposal? _proposal;
 
+    /// <param name="wake">Has <see cref="Propose"/> called after that time, and not at the time that it was given before.</param>
     /// <param name="startedAt">When the gateway did.</param>
-    public LeaseClock(ReplicaContext context, IWithTimers gateway, ITimeProvider time, GatewaySession session, TimeSpan startedAt)
+    public LeaseClock(ReplicaContext context, Action<TimeSpan> wake, ITimeProvider time, GatewaySession session, TimeSpan startedAt)
     {
-        (_context, _gateway, _time, _session, _startedAt) = (context, gateway, time, session, startedAt);
+        (_context, _wake, _time, _session, _startedAt) = (context, wake, time, session, startedAt);
         _rate = 1 / (1 + (context.Settings.GetInt("lease.max-drift") / 1e6));
         session.Done = OnDone;
     }
@@ -76,7 +77,6 @@ internal sealed class LeaseClock
         if (pulse.Leases == 0)
         {
             (_last, _proposal) = (null, null);
-            _gateway.Timers.Cancel(StoreSignal.TickDue);
             return;
         }
 
@@ -122,7 +122,7 @@ internal sealed class LeaseClock
         // While a tick does not get through, renewals hardly do: the next try counts no more than the first.
         var now = _time.MonotonicClock;
         var tick = _proposal?.Tick.After == last ? _proposal.Tick : Next(last, now);
-        _gateway.Timers.StartSingleTimer(StoreSignal.TickDue, StoreSignal.TickDue, RetryInterval);
+        _wake(RetryInterval);
         var body = new WireWriter(32);
         StoreCommandWriter.Write(tick, body);
         _proposal = new Proposal(tick, _session.Propose(body.ToArray()), now);
@@ -154,7 +154,7 @@ internal sealed class LeaseClock
 
         var place = Math.Min(_context.Quorums.IndexOf(_context.Self), 4);
         var pause = !_isTicker ? Min(Max(2 * _gap, LeastPatience), MostPatience) + (place * Step) : _isBehind ? Hurry : Interval;
-        _gateway.Timers.StartSingleTimer(StoreSignal.TickDue, StoreSignal.TickDue, Max(Hurry, _from + pause - _time.MonotonicClock));
+        _wake(Max(Hurry, _from + pause - _time.MonotonicClock));
     }
 
     /// <summary>It comes before or behind <see cref="Follow"/> for that tick.</summary>

@@ -143,9 +143,11 @@ internal sealed class StoreGate(
         }
 
         var pulse = watch.Read(_self);
-        _clock ??= pulse.Leases > 0 ? new LeaseClock(context, gateway, _time, Session, _startedAt) : null;
+        _clock ??= pulse.Leases > 0 ? new LeaseClock(context, WakeClock, _time, Session, _startedAt) : null;
         _clock?.Follow(pulse, isFirst: (_leader ?? context.Members[0]) == context.Self);
     }
+
+    private void WakeClock(TimeSpan after) => gateway.Timers.StartSingleTimer(StoreSignal.TickDue, StoreSignal.TickDue, after);
 
     private void Begin()
     {

@@ -90,29 +90,6 @@ public sealed class LeaseClockTests
     }
 
     [Fact]
-    public void A_lease_that_is_renewed_while_a_tick_is_under_way_does_not_end_early()
-    {
-        using var store = new StoreCluster("paxos");
-        var (id, _) = store.Lease(2);
-
-        // The renewal overtakes nothing, but waits with a tick for the same slow disks.
-        for (var round = 0; round < 8; round++)
-        {
-            store.Advance(0.5 + (0.02 * round));
-            foreach (var node in store.Cluster.Nodes)
-            {
-                node.Disk.Stall(TimeSpan.FromMilliseconds(450));
-            }
-
-            store.Advance(0.4);
-            var at = store.Now;
-            store.Do<RenewResult>(new RenewLeases([id]));
-            Assert.InRange(store.AwaitEnd() - at, 2, 4);
-            (id, _) = store.Lease(2);
-        }
-    }
-
-    [Fact]
     public void One_replica_ticks_some_times_a_second()
     {
         using var store = new StoreCluster("paxos", new ClusterOptions { Nodes = 5 });

@@ -1,0 +1,130 @@
+using System.Buffers;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
+using Paxi.Actors.Wire;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.StoreGates;
+
+/// <summary>
+/// The worst for a lease: its grant is executed the moment it is sent, while the ticks of three clocks take any time to the log
+/// and back. No protocol does that often.
+/// </summary>
+public sealed class LeaseClockPropertyTests : ITimeProvider
+{
+    private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(2);
+    private static readonly ReplicaId[] Voters = [new(1, 1), new(1, 2), new(1, 3)];
+
+    private readonly PriorityQueue<Action, (TimeSpan At, long Number)> _events = new();
+    private readonly KeyValueStore _store = new();
+    private readonly List<TimeSpan> _granted = [];
+    private long _number;
+    private int _ended;
+
+    public TimeSpan MonotonicClock { get; private set; }
+
+    public TimeSpan HighResMonotonicClock => MonotonicClock;
+
+    public DateTimeOffset Now => DateTimeOffset.UnixEpoch + MonotonicClock;
+
+    /// <param name="most">Milliseconds of each way.</param>
+    /// <param name="late">Seconds by which a lease may outlive its time.</param>
+    [Theory]
+    [InlineData(5, 0.4)]
+    [InlineData(100, 1.5)]
+    [InlineData(400, 5)]
+    [InlineData(1500, 60)]
+    public void No_lease_ends_early(int most, double late)
+    {
+        var random = new SeededRandom((ulong)most);
+        var state = new ReplicatedState(_store, new SessionLimits());
+        _store.Execute(StoreBodies.MarkedBegin(1 << 20), new ArrayBufferWriter<byte>());
+        foreach (var voter in Voters)
+        {
+            AddClock(voter, state, random, () => TimeSpan.FromMilliseconds(most * random.NextDouble()));
+        }
+
+        _store.Pulsed += pulse =>
+        {
+            // All have one time to live, so they end in their order.
+            for (; _ended < _granted.Count - pulse.Leases; _ended++)
+            {
+                Assert.InRange(MonotonicClock - _granted[_ended], TimeToLive, TimeToLive + TimeSpan.FromSeconds(late));
+            }
+        };
+        for (var lease = 0; lease < 10_000; lease++)
+        {
+            After(TimeSpan.FromMilliseconds(23 * lease), Grant);
+        }
+
+        while (_events.TryDequeue(out var next, out var due))
+        {
+            MonotonicClock = due.At;
+            next();
+        }
+
+        Assert.Equal(10_000, _ended);
+    }
+
+    private void After(TimeSpan delay, Action action) => _events.Enqueue(action, (MonotonicClock + delay, _number++));
+
+    private void Grant()
+    {
+        var body = new WireWriter();
+        KeyValueCodec.Write(new GrantLease(TimeToLive), body);
+        _granted.Add(MonotonicClock);
+        _store.Execute(body.WrittenSpan, new ArrayBufferWriter<byte>());
+    }
+
+    private void AddClock(ReplicaId self, ReplicatedState state, Random random, Func<TimeSpan> delay)
+    {
+        GatewaySession? session = null;
+        session = new GatewaySession(ActorRefs.Nobody, this, random, block => After(delay(), () =>
+        {
+            var results = Assert.Single(state.Execute(block, wantsResults: true));
+            After(delay(), () => session!.Take(new ClientReplies(block.Session, self, 0, default, 0, results.Count, results.Results)));
+        }));
+        var context = new ReplicaContext
+        {
+            Self = self,
+            Quorums = QuorumSystem.Majority([.. Voters]),
+            Settings = Reference.Section(),
+            Links = null!,
+            Store = null!,
+            Journal = null!,
+            StateMachine = null!,
+            Random = null!,
+        };
+        var (timer, seenAt, told) = (0, TimeSpan.Zero, default(StorePulse));
+        LeaseClock? clock = null;
+        clock = new LeaseClock(context, Wake, this, session, TimeSpan.Zero);
+        _store.Pulsed += pulse =>
+        {
+            if (pulse.LastTick != told.LastTick || pulse.Leases > 0 != told.Leases > 0)
+            {
+                (told, seenAt) = (pulse, new[] { seenAt, MonotonicClock + (delay() / 4) }.Max());
+                After(seenAt - MonotonicClock, () => clock.Follow(pulse, self == Voters[0]));
+            }
+        };
+
+        void Wake(TimeSpan after)
+        {
+            var mine = ++timer;
+            After(after, () =>
+            {
+                if (timer == mine)
+                {
+                    clock!.Propose();
+                }
+            });
+        }
+    }
+}
