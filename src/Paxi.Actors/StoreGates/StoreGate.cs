@@ -23,7 +23,7 @@ internal sealed class StoreGate(
 {
     private const int MaxWaitingBytes = 16 << 20;
 
-    /// <summary>With the interval, less than a client waits before it sends a second copy, which would make a refusal uncertain.</summary>
+    /// <summary>Less than a client waits before it sends a second copy, which would make a refusal uncertain.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan AskInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan BeginInterval = TimeSpan.FromSeconds(1);
@@ -133,7 +133,8 @@ internal sealed class StoreGate(
     /// <summary>The gateway stops: what waits is answered.</summary>
     public void Interrupt() => Release(TimeSpan.MaxValue);
 
-    private bool IsGated(ReadOnlySpan<byte> body) => StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && IsStore);
+    private bool IsGated(ReadOnlySpan<byte> body) =>
+        StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && IsStore);
 
     private void FollowStore()
     {
@@ -280,15 +281,16 @@ internal sealed class StoreGate(
         var isRequest = StoreRequest.IsOne(body.Span);
         var command = (isRequest ? StoreRequest.CommandOf(body) : body).Span;
         var code = StoreBodies.CodeOf(command);
-        if (isRequest ? code is StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick : batch.Hops == 0)
+        var isOfClients = code is not (StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick);
+        if (isRequest ? !isOfClients : batch.Hops == 0)
         {
             return Encoding.UTF8.GetBytes(StoreRefusals.Unknown((StoreCode)command[0]).Message);
         }
 
         var hasTransactions = protocol.Promises.Transactions;
         return _hasOneLog || (hasTransactions && StoreBodies.IsOnSingleKeys(command)) ? null : StoreRefusals.Body(StoreFault.NoOrder,
-            $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; it offers "
-            + (hasTransactions ? "get, set, delete, compare-and-set, and transactions with conditions on single keys" : "get, set and delete")
+            $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; it offers get, set"
+            + (hasTransactions ? ", delete, compare-and-set, and transactions with conditions on single keys" : " and delete")
             + "; docs/store.md lists the protocols that offer all");
     }
 
@@ -301,6 +303,7 @@ internal sealed class StoreGate(
         }
 
         var command = StoreRequest.CommandOf(body);
-        return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? MarkedBegin() : _hasOneLog ? command : StoreBodies.Mark(command.Span);
+        return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? MarkedBegin()
+            : _hasOneLog ? command : StoreBodies.Mark(command.Span);
     }
 }

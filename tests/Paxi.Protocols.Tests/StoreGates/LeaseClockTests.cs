@@ -47,7 +47,8 @@ public sealed class LeaseClockTests
     [MemberData(nameof(OneLog))]
     public void A_lease_outlasts_an_outage_and_then_ends(string algorithm)
     {
-        using var store = new StoreCluster(algorithm, new ClusterOptions { Settings = "snapshot { every-slots = 4, retain-slots = 0 }" });
+        var options = new ClusterOptions { Settings = "snapshot { every-slots = 4, retain-slots = 0 }" };
+        using var store = new StoreCluster(algorithm, options);
         store.Lease(4);
         store.Advance(2);
         foreach (var node in store.Cluster.Nodes)
