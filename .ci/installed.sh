@@ -76,6 +76,10 @@ samples() { # samples package|reference
     sample "$1" Bank Microsoft.NET.Sdk Paxi.Protocols Paxi.TestKit
     sample "$1" Replica Microsoft.NET.Sdk Paxi.Protocols \
       Akka.Remote.Hosting "$(pinned AkkaVersion)" Microsoft.Extensions.Hosting "$(pinned Microsoft.Extensions.Hosting)"
+    [ "$1" = reference ] ||
+      sample "$1" Integrations Microsoft.NET.Sdk Paxi.Caching Paxi.Configuration Paxi.Coordination Paxi.DistributedLock \
+        Akka.Cluster.Hosting "$(pinned AkkaVersion)" \
+        $(for name in Microsoft.Extensions.Hosting LightningDB; do echo "$name $(pinned $name)"; done)
     echo "</Solution>"
   } >"$1/Samples.slnx"
   # The analyzers have seen these sources in the checkout.
@@ -88,6 +92,9 @@ run_samples() { # run_samples FOLDER WEB-PORT
   local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
   [ "$(program "$1" Client "$folder/cluster.hocon" | tee -a "$log" | grep -cxE 'True world|Done')" = 2 ] || return 1
   [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 7 ] || return 1
+  if [ -d "$1/Integrations" ]; then
+    program "$1" Integrations "--Paxi:File=$folder/cluster.hocon" | tee -a "$log" | grep -E '^sent by mail-.* under fence' || return 1
+  fi
 
   start "$1/web.log" env -C "$1/Web" "${brief[@]}" dotnet bin/Debug/net10.0/Web.dll --urls "$web" \
     $(for node in 1 2 3; do echo "--Paxi:Replicas:1.$node=127.0.0.1:${ports[$node]}"; done)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Akka.Configuration;
+using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
@@ -42,13 +43,26 @@ public sealed class PaxiConnectionOptions
     /// <summary>Turns TLS on, and goes in front of the file's <c>paxi.tls</c>.</summary>
     public PaxiTlsOptions? Tls { get; set; }
 
-    /// <summary>What this client shows to replicas with rules of access; it goes in front of the file and <c>PAXI_TOKEN</c>.</summary>
+    /// <summary>
+    /// What this client shows to replicas with rules of access; it goes in front of the file and <c>PAXI_TOKEN</c>.
+    /// </summary>
     public string? Token { get; set; }
 
     /// <summary>The file that holds the token, instead of <see cref="Token"/>.</summary>
     public string? TokenFile { get; set; }
 
     private IEnumerable<KeyValuePair<string, string>> Listed => Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
+
+    /// <summary>
+    /// A client with an actor system of its own, where there are no services to take one from. The caller disposes of it.
+    /// </summary>
+    /// <param name="loggers">For what the actor system logs; null for the console.</param>
+    /// <exception cref="ConfigurationException">One line that names the option.</exception>
+    public PaxiClient Connect(ILoggerFactory? loggers = null)
+    {
+        var (settings, first) = Resolve();
+        return PaxiClient.Connect(settings, first, Host, loggers);
+    }
 
     /// <exception cref="ConfigurationException">One line that names the option.</exception>
     internal (PaxiSettings Settings, ReplicaId First) Resolve()

@@ -35,8 +35,7 @@ public static class PaxiServiceCollectionExtensions
         services.TryAddSingleton<IPaxiClient>(static provider =>
         {
             var options = provider.GetRequiredService<IOptions<PaxiConnectionOptions>>().Value;
-            var (settings, first) = options.Resolve();
-            return PaxiClient.Connect(settings, first, options.Host, provider.GetService<ILoggerFactory>());
+            return options.Connect(provider.GetService<ILoggerFactory>());
         });
         return services;
     }

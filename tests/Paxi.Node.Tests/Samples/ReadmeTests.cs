@@ -9,6 +9,7 @@ public sealed partial class ReadmeTests
     [Theory]
     [InlineData("README.md")]
     [InlineData("docs/dotnet.md")]
+    [InlineData("docs/integrations.md")]
     [InlineData("docs/state-machines.md")]
     public void EveryBlockOfCodeIsInTheSamples(string page)
     {

@@ -1,0 +1,206 @@
+using Microsoft.Extensions.Caching.Distributed;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Shared;
+
+namespace Paxi.Caching;
+
+/// <summary>
+/// A cache in the store, for keys of any text and values of up to 1 MiB. Thread-safe; it does not dispose of the client. When
+/// the store refuses or does not answer, its methods throw a <see cref="PaxiException"/>.
+/// </summary>
+/// <remarks>
+/// An entry is the key <c>NAME/value</c> and, if it expires, <c>NAME/expiry</c>, both on a lease of their own. The lease takes
+/// them out of the store, but may be late, so readers go by the time in the second key. That is apart from the value so that
+/// sliding writes only a few bytes.
+/// </remarks>
+public sealed class PaxiCache : IDistributedCache
+{
+    private readonly IPaxiClient _client;
+    private readonly string _prefix;
+    private readonly TimeProvider _clock;
+
+    /// <exception cref="ArgumentException">The prefix is too long.</exception>
+    public PaxiCache(IPaxiClient client, PaxiCacheOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        options ??= new PaxiCacheOptions();
+        ArgumentNullException.ThrowIfNull(options.Clock);
+        (_client, _prefix, _clock) = (client, SafeName.CheckPrefix(options.Prefix, nameof(options)), options.Clock);
+    }
+
+    /// <inheritdoc/>
+    public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
+
+    /// <inheritdoc/>
+    public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
+        SetAsync(key, value, options).GetAwaiter().GetResult();
+
+    /// <inheritdoc/>
+    public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
+
+    /// <inheritdoc/>
+    public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
+
+    /// <inheritdoc/>
+    public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
+    {
+        var keys = KeysOf(key);
+        var found = (await _client.ScanPageAsync(new Scan(KeyRange.Prefix(keys.Folder)), token).ConfigureAwait(false)).Entries;
+        var expiry = found.FirstOrDefault(entry => entry.Key == keys.Expiry);
+        return expiry is null || await UseAsync(keys, expiry, token).ConfigureAwait(false)
+            ? found.FirstOrDefault(entry => entry.Key == keys.Value)?.Value.ToArray()
+            : null;
+    }
+
+    /// <inheritdoc/>
+    public async Task RefreshAsync(string key, CancellationToken token = default)
+    {
+        var keys = KeysOf(key);
+        if (await _client.GetEntryAsync(keys.Expiry, token).ConfigureAwait(false) is { } expiry)
+        {
+            await UseAsync(keys, expiry, token).ConfigureAwait(false);
+        }
+    }
+
+    /// <inheritdoc/>
+    /// <exception cref="ArgumentOutOfRangeException">The absolute expiration is not in the future.</exception>
+    public async Task SetAsync(string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        ArgumentNullException.ThrowIfNull(options);
+        var (keys, now) = (KeysOf(key), _clock.GetUtcNow());
+        if (Expiry.Of(options, now) is not { } expiry)
+        {
+            await ReplaceAsync(DeleteExpiry(keys), new Put(keys.Value, value), token).ConfigureAwait(false);
+            return;
+        }
+
+        var lease = await GrantAsync(expiry.LeftAt(now), token).ConfigureAwait(false);
+        try
+        {
+            var put = new Put(keys.Expiry, expiry.ToBytes()) { Lease = lease, WantsPrevious = true };
+            await ReplaceAsync(put, new Put(keys.Value, value) { Lease = lease }, token).ConfigureAwait(false);
+        }
+        catch (PaxiFailedException fault) when (HasEnded(fault))
+        {
+            // It expired on its way; what it was to replace must go all the same.
+            await RemoveAsync(key, token).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is PaxiFailedException or OperationCanceledException)
+        {
+            await RevokeAsync(lease, token).ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task RemoveAsync(string key, CancellationToken token = default)
+    {
+        var keys = KeysOf(key);
+        await ReplaceAsync(DeleteExpiry(keys), new DeleteRange(KeyRange.Of(keys.Value)), token).ConfigureAwait(false);
+    }
+
+    private static DeleteRange DeleteExpiry(Keys keys) => new(KeyRange.Of(keys.Expiry)) { WantsPrevious = true };
+
+    private static bool HasEnded(PaxiFailedException fault) => fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease };
+
+    private Keys KeysOf(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        var folder = $"{_prefix}{SafeName.Of(key)}/";
+        return new Keys(folder, folder + "expiry", folder + "value");
+    }
+
+    /// <summary>Both keys leave their lease at once, which is then empty for good.</summary>
+    private async Task ReplaceAsync(StoreOperation expiry, StoreOperation value, CancellationToken token)
+    {
+        var result = await _client.TransactIfAsync([], [expiry, value], null, token).ConfigureAwait(false);
+        var previous = result.Results[0] switch
+        {
+            PutResult put => put.Previous,
+            DeleteResult { Previous: [var deleted] } => deleted,
+            _ => null,
+        };
+        await RevokeAsync(previous?.Lease ?? 0, token).ConfigureAwait(false);
+    }
+
+    /// <summary>Slides the expiry; false when it has passed.</summary>
+    private async Task<bool> UseAsync(Keys keys, StoreEntry stored, CancellationToken token)
+    {
+        var (now, expiry) = (_clock.GetUtcNow(), Expiry.Read(stored.Value.Span));
+        if (now.UtcTicks >= expiry.At)
+        {
+            return false;
+        }
+
+        var later = expiry.UsedAt(now);
+        if (later == expiry)
+        {
+            return true;
+        }
+
+        // The lease tells this entry from one that has replaced it; of two readers the one with the later time wins.
+        var bytes = later.ToBytes();
+        Condition[] when =
+        [
+            new(KeyRange.Of(keys.Expiry), EntryField.Lease, Relation.Equal) { Number = stored.Lease },
+            new(KeyRange.Of(keys.Expiry), EntryField.Value, Relation.Less) { Value = bytes },
+        ];
+        var put = new Put(keys.Expiry, bytes);
+        if (later.At < later.Limit)
+        {
+            await Task.WhenAll(
+                SendAsync<RenewResult>(new RenewLeases([stored.Lease]), token),
+                _client.TransactIfAsync(when, [put with { KeepsLease = true }], null, token)).ConfigureAwait(false);
+            return true;
+        }
+
+        // A renewal would keep the keys past the limit, for up to the sliding time.
+        var last = await GrantAsync(later.LeftAt(now), token).ConfigureAwait(false);
+        try
+        {
+            StoreOperation[] move = [put with { Lease = last }, new Put(keys.Value, default) { KeepsValue = true, Lease = last }];
+            var moved = await _client.TransactIfAsync([.. when, Condition.Present(keys.Value)], move, null, token)
+                .ConfigureAwait(false);
+            await RevokeAsync(moved.Succeeded ? stored.Lease : last, token).ConfigureAwait(false);
+            return true;
+        }
+        catch (PaxiFailedException fault) when (HasEnded(fault))
+        {
+            return false;
+        }
+    }
+
+    private async Task<long> GrantAsync(TimeSpan timeToLive, CancellationToken token) =>
+        (await SendAsync<LeaseResult>(new GrantLease(timeToLive), token).ConfigureAwait(false)).Id;
+
+    /// <summary>
+    /// Of a lease without keys, whatever comes of it: it ends by itself too. It is sent also for a caller that no longer waits,
+    /// or cancelled requests would leave leases behind.
+    /// </summary>
+    private async Task RevokeAsync(long lease, CancellationToken token)
+    {
+        if (lease != 0)
+        {
+            Task revoked = _client.SendAsync(new RevokeLease(lease), CancellationToken.None);
+            await revoked.WaitAsync(token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<T> SendAsync<T>(StoreCommand command, CancellationToken token)
+        where T : StoreResult
+    {
+        var reply = await _client.SendAsync(command, token).ConfigureAwait(false);
+        if (reply.Outcome == Outcome.Done)
+        {
+            return (T)reply.Store!;
+        }
+
+        // Neither a grant nor a renewal changes what the cache answers.
+        token.ThrowIfCancellationRequested();
+        throw reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply) : new PaxiUnknownOutcomeException(reply);
+    }
+
+    private readonly record struct Keys(string Folder, string Expiry, string Value);
+}

@@ -1,0 +1,22 @@
+using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Caching;
+
+/// <summary>Paxi as the application's <see cref="IDistributedCache"/>.</summary>
+public static class PaxiCacheServiceCollectionExtensions
+{
+    /// <summary>
+    /// On the <see cref="IPaxiClient"/> of the services, as <c>AddPaxiClient</c> adds it. It takes the place of a cache that was
+    /// added before.
+    /// </summary>
+    public static IServiceCollection AddPaxiCache(this IServiceCollection services, Action<PaxiCacheOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        services.AddOptions<PaxiCacheOptions>().Configure(options => configure?.Invoke(options));
+        return services.AddSingleton<IDistributedCache>(static provider => new PaxiCache(
+            provider.GetRequiredService<IPaxiClient>(), provider.GetRequiredService<IOptions<PaxiCacheOptions>>().Value));
+    }
+}

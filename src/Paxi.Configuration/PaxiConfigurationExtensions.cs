@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Configuration;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
+
+namespace Paxi.Configuration;
+
+/// <summary>
+/// Adds a <see cref="PaxiConfigurationSource"/>. Unless it is optional, loading throws an <see cref="InvalidOperationException"/>
+/// when the store cannot be read.
+/// </summary>
+public static class PaxiConfigurationExtensions
+{
+    /// <summary>With a client of its own, since configuration is read before there are services.</summary>
+    /// <param name="connection">The properties of <see cref="PaxiConnectionOptions"/>, as for <c>AddPaxiClient</c>.</param>
+    public static IConfigurationBuilder AddPaxi(
+        this IConfigurationBuilder builder, IConfiguration connection, string prefix, bool optional = false)
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        var options = new PaxiConnectionOptions();
+        connection.Bind(options, static binder => binder.ErrorOnUnknownConfiguration = true);
+        return builder.AddPaxi(source => (source.Connection, source.Prefix, source.Optional) = (options, prefix, optional));
+    }
+
+    /// <summary>With a client that the application has and disposes of.</summary>
+    public static IConfigurationBuilder AddPaxi(
+        this IConfigurationBuilder builder, IPaxiClient client, string prefix, bool optional = false)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        return builder.AddPaxi(source => (source.Client, source.Prefix, source.Optional) = (client, prefix, optional));
+    }
+
+    /// <summary>With all that can be said of the source.</summary>
+    public static IConfigurationBuilder AddPaxi(this IConfigurationBuilder builder, Action<PaxiConfigurationSource> configure)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(configure);
+        return builder.Add(configure);
+    }
+}

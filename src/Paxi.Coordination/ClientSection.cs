@@ -1,0 +1,59 @@
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Paxi.Actors.Hosting;
+
+namespace Paxi.Coordination;
+
+/// <summary>Reads the section <c>client</c> of a lease.</summary>
+internal static class ClientSection
+{
+    /// <exception cref="ConfigurationException">A key is unknown, or its value is no text.</exception>
+    public static PaxiConnectionOptions Read(Config client)
+    {
+        var options = new PaxiConnectionOptions();
+        foreach (var (key, value) in client.AsEnumerable())
+        {
+            _ = key switch
+            {
+                "file" => options.File = Text(key, value),
+                "first" => options.First = Text(key, value),
+                "host" => options.Host = Text(key, value),
+                "token" => options.Token = Text(key, value),
+                "token-file" => options.TokenFile = Text(key, value),
+                "replicas" or "tls" when value.IsObject() => null,
+                "replicas" or "tls" => throw Wrong($"{key} must be a section"),
+                _ => throw Wrong($"{key} is not known; it may be replicas, file, first, host, token, token-file, tls"),
+            };
+        }
+
+        foreach (var (id, address) in Entries(client, "replicas"))
+        {
+            options.Replicas[id] = address.IsObject()
+                ? throw Wrong($"replicas.{id}: an id needs quotes, as \"1.1\" = \"HOST:PORT\"")
+                : Text($"replicas.{id}", address);
+        }
+
+        foreach (var (key, value) in Entries(client, "tls"))
+        {
+            var (tls, text) = (options.Tls ??= new PaxiTlsOptions(), Text($"tls.{key}", value));
+            _ = key switch
+            {
+                "certificate" => tls.Certificate = text,
+                "key" => tls.Key = text,
+                "password" => tls.Password = text,
+                "authority" => tls.Authority = text,
+                _ => throw Wrong($"tls.{key} is not known; it may be certificate, key, password, authority"),
+            };
+        }
+
+        return options;
+    }
+
+    private static IEnumerable<KeyValuePair<string, HoconValue>> Entries(Config client, string section) =>
+        client.HasPath(section) ? client.GetConfig(section).AsEnumerable() : [];
+
+    private static string Text(string key, HoconValue value) =>
+        value.IsString() ? value.GetString() : throw Wrong($"{key} must be a text");
+
+    private static ConfigurationException Wrong(string what) => new($"client.{what} (the section of PaxiLease)");
+}

@@ -1,0 +1,127 @@
+using System.Text.Json;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Coordination;
+using Akka.Event;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Store;
+
+namespace Paxi.Coordination;
+
+/// <summary>
+/// The clients of one actor system's leases. Each has an actor system of its own, so that neither a quarantine, nor being downed,
+/// nor the shutdown of the host cuts it off. They end after the host's actors, whose last act may be a release.
+/// </summary>
+internal sealed class LeaseClients : IExtension, IDisposable
+{
+    private readonly ExtendedActorSystem _system;
+    private readonly CancellationTokenSource _terminated = new();
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, IPaxiClient> _clients = [];
+    private readonly List<PaxiClient> _own = [];
+    private readonly List<PaxiLease> _leases = [];
+
+    private LeaseClients(ExtendedActorSystem system)
+    {
+        _system = system;
+        system.RegisterOnTermination(Dispose);
+    }
+
+    public static LeaseClients Of(ExtendedActorSystem system) => system.WithExtension<LeaseClients, Provider>();
+
+    /// <exception cref="ConfigurationException">The way to the store is not said, or wrongly.</exception>
+    public IPaxiClient For(LeaseSettings settings)
+    {
+        var config = settings.LeaseConfig;
+        var section = config.HasPath("client") ? ClientSection.Read(config.GetConfig("client")) : null;
+        var name = section is null ? "" : JsonSerializer.Serialize(section);
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_terminated.IsCancellationRequested, _system);
+            if (!_clients.TryGetValue(name, out var client))
+            {
+                var setup = section is not null
+                    ? new PaxiLeaseSetup(section)
+                    : _system.Settings.Setup.Get<PaxiLeaseSetup>().GetOrElse(null!) ?? throw new ConfigurationException(
+                        $"the lease {settings.LeaseName} has no way to Paxi: its section needs client.replicas or client.file, "
+                        + "or PaxiLeaseOption a Connection");
+                _clients[name] = client = setup.Client ?? Connect(setup.Connection!);
+                _ = Task.Run(() => GreetAsync(client, settings.TimeoutSettings.HeartbeatInterval));
+            }
+
+            return client;
+        }
+    }
+
+    public void Add(PaxiLease lease)
+    {
+        lock (_gate)
+        {
+            _leases.Add(lease);
+        }
+    }
+
+    /// <summary>
+    /// Blocks, for one operation's timeout at most: the process may exit as soon as its actor system has terminated.
+    /// </summary>
+    public void Dispose()
+    {
+        Task[] closing;
+        lock (_gate)
+        {
+            _terminated.Cancel();
+            closing = [.. _leases.Select(static lease => lease.CloseAsync())];
+        }
+
+        Task.WaitAll(closing);
+        _own.ForEach(static client => client.Dispose());
+    }
+
+    private PaxiClient Connect(PaxiConnectionOptions options)
+    {
+        try
+        {
+            // Leases are made inside of actors, whose context must not become that of another system.
+            var client = Task.Factory
+                .StartNew(() => options.Connect(), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+                .GetAwaiter().GetResult();
+            _own.Add(client);
+            return client;
+        }
+        catch (Actors.Configuration.ConfigurationException fault)
+        {
+            throw new ConfigurationException($"the client of PaxiLease: {fault.Message}", fault);
+        }
+    }
+
+    /// <summary>
+    /// The split-brain resolver first asks for its lease in a partition. That is too late to learn of a wrong address or protocol,
+    /// and too late for the store to begin its revisions, for which it needs all of its voters.
+    /// </summary>
+    private async Task GreetAsync(IPaxiClient client, TimeSpan pause)
+    {
+        var (log, terminated) = (Logging.GetLogger(_system, typeof(PaxiLease)), _terminated.Token);
+        for (var isFirst = true; !terminated.IsCancellationRequested; isFirst = false)
+        {
+            var reply = await client.SendAsync(new ListLeases(long.MaxValue), terminated).ConfigureAwait(false);
+            if (reply.Outcome == Outcome.Done)
+            {
+                log.Info("Paxi is ready to grant leases");
+                return;
+            }
+
+            if (isFirst && !terminated.IsCancellationRequested)
+            {
+                log.Warning("Paxi cannot grant leases now: {0}", reply.Error);
+            }
+
+            await Task.Delay(pause, terminated).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<LeaseClients>
+    {
+        public override LeaseClients CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

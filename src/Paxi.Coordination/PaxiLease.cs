@@ -1,0 +1,246 @@
+using System.Diagnostics;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Coordination;
+using Akka.Event;
+
+namespace Paxi.Coordination;
+
+/// <summary>
+/// Akka's lease as one key in Paxi, which holds the owner's name and ends <c>heartbeat-timeout</c> after its last renewal. Take it
+/// from <see cref="LeaseProvider"/>. Thread-safe: calls take effect in their order, and each ends within
+/// <c>lease-operation-timeout</c>.
+/// </summary>
+/// <remarks>
+/// A lease that is held when the actor system terminates is not released but runs out: the split-brain resolver relies on that.
+/// </remarks>
+public sealed class PaxiLease : Lease
+{
+    /// <summary>Where <see cref="PaxiLeaseOption"/> puts its section; in HOCON any path will do.</summary>
+    public const string ConfigPath = "akka.coordination.lease.paxi";
+
+    private readonly LeaseKey _key;
+    private readonly ILoggingAdapter _log;
+    private readonly Lock _gate = new();
+    private Task _queue = Task.CompletedTask;
+
+    // These change only in the queue.
+    private volatile Tenure? _tenure;
+    private bool _hasAskedForKey;
+    private bool _isClosed;
+
+    /// <summary>The grant that the key is on, or may be on or come on by a write of unknown outcome; 0 for none.</summary>
+    private long _grant;
+
+    /// <summary>For <see cref="LeaseProvider"/>.</summary>
+    /// <exception cref="ConfigurationException">One line that says what is wrong with the lease's section.</exception>
+    public PaxiLease(LeaseSettings settings, ExtendedActorSystem system)
+        : base(settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        ArgumentNullException.ThrowIfNull(system);
+        Check("heartbeat-timeout", settings.TimeoutSettings.HeartbeatTimeout);
+        Check("heartbeat-interval", settings.TimeoutSettings.HeartbeatInterval);
+        Check("lease-operation-timeout", settings.TimeoutSettings.OperationTimeout);
+        var (clients, prefix) = (LeaseClients.Of(system), settings.LeaseConfig.GetString("prefix", "akka/leases/"));
+        _log = Logging.GetLogger(system, typeof(PaxiLease));
+        _key = new LeaseKey(clients.For(settings), prefix + settings.LeaseName, settings);
+        clients.Add(this);
+    }
+
+    /// <summary>
+    /// True when this owner holds the lease, also if it did before, or an earlier process of its name; false when another does.
+    /// Fails with a <see cref="LeaseException"/> when that cannot be told, a <see cref="LeaseTimeoutException"/> if for lack of an
+    /// answer.
+    /// </summary>
+    public override Task<bool> Acquire() => Enqueue(timeout => AcquireAsync(null, timeout));
+
+    /// <inheritdoc cref="Acquire()"/>
+    /// <param name="leaseLostCallback">
+    /// Called once if the lease is lost, but not for a release. It takes the place of the callback of an earlier call.
+    /// </param>
+    public override Task<bool> Acquire(Action<Exception> leaseLostCallback) =>
+        Enqueue(timeout => AcquireAsync(leaseLostCallback, timeout));
+
+    /// <summary>
+    /// True when this owner does not hold the lease afterwards, also if it did not before, or by an <see cref="Acquire()"/> that
+    /// failed. Fails with a <see cref="LeaseException"/> when that cannot be told; the lease is no longer renewed then.
+    /// </summary>
+    public override Task<bool> Release() => Enqueue(ReleaseAsync);
+
+    /// <summary>
+    /// False from four fifths of <c>heartbeat-timeout</c> after the last renewal was sent: before another can acquire it.
+    /// </summary>
+    public override bool CheckLease() => _tenure is { IsValid: true };
+
+    /// <summary>After what was asked before.</summary>
+    internal Task CloseAsync() => Enqueue(_ =>
+    {
+        _isClosed = true;
+        return LoseAsync(_tenure, new LeaseException($"lease {Settings.LeaseName} is lost: its actor system has terminated"));
+    });
+
+    private static void Check(string key, TimeSpan time)
+    {
+        if (time < TimeSpan.FromMilliseconds(1) || time > TimeSpan.FromDays(1))
+        {
+            throw new ConfigurationException($"{key} = {time}: it may be from 1ms to 1 day (the section of PaxiLease)");
+        }
+    }
+
+    private Task<bool> Enqueue(Func<CancellationToken, Task<bool>> operation)
+    {
+        lock (_gate)
+        {
+            var task = RunAsync(_queue, operation);
+            _queue = task;
+            return task;
+        }
+    }
+
+    /// <summary>The time of each operation begins when it is asked for, so those before it have ended by its end.</summary>
+    private async Task<bool> RunAsync(Task before, Func<CancellationToken, Task<bool>> operation)
+    {
+        using var timeout = new CancellationTokenSource(Settings.TimeoutSettings.OperationTimeout);
+        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            return await operation(timeout.Token).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is not LeaseTimeoutException && timeout.IsCancellationRequested)
+        {
+            throw new LeaseTimeoutException(
+                $"lease {Settings.LeaseName}: no answer from Paxi within {Settings.TimeoutSettings.OperationTimeout}", fault);
+        }
+        catch (Exception fault) when (fault is not LeaseException)
+        {
+            throw new LeaseException($"lease {Settings.LeaseName}: {fault.Message}", fault);
+        }
+    }
+
+    private async Task<bool> AcquireAsync(Action<Exception>? onLost, CancellationToken timeout)
+    {
+        if (_isClosed)
+        {
+            throw new LeaseException($"lease {Settings.LeaseName}: its actor system has terminated");
+        }
+
+        if (_tenure is { } held)
+        {
+            if (held.IsValid)
+            {
+                held.OnLost = onLost ?? held.OnLost;
+                return true;
+            }
+
+            await LoseAsync(held, held.Overdue()).ConfigureAwait(false);
+        }
+
+        await RevokeAsync(timeout).ConfigureAwait(false);
+        try
+        {
+            var sent = Stopwatch.GetTimestamp();
+            if (!await TakeAsync(timeout).ConfigureAwait(false))
+            {
+                return false;
+            }
+
+            var tenure = new Tenure(_key, Settings, _grant, sent) { OnLost = onLost };
+            _tenure = tenure.IsValid ? tenure : throw tenure.Overdue();
+            _ = KeepAsync(tenure);
+            return true;
+        }
+        finally
+        {
+            // A resolver that is not told true downs its side, and releases nothing: the other side must not find the key taken.
+            if (_tenure is null && _grant != 0)
+            {
+                _key.Abandon(_grant);
+            }
+        }
+    }
+
+    /// <summary>Goes round only while the key changes under it, and until the timeout.</summary>
+    private async Task<bool> TakeAsync(CancellationToken timeout)
+    {
+        while (true)
+        {
+            timeout.ThrowIfCancellationRequested();
+            var seen = await _key.ReadAsync(timeout).ConfigureAwait(false);
+            if (seen is not null && !_key.IsOwn(seen))
+            {
+                return false;
+            }
+
+            _hasAskedForKey = true;
+            _grant = _grant != 0 ? _grant : await _key.GrantAsync(timeout).ConfigureAwait(false);
+            if (await _key.TakeAsync(seen, _grant, timeout).ConfigureAwait(false))
+            {
+                return true;
+            }
+        }
+    }
+
+    private async Task<bool> ReleaseAsync(CancellationToken timeout)
+    {
+        EndTenure();
+        await RevokeAsync(timeout).ConfigureAwait(false);
+
+        // What an earlier process of this name has left. Once this one has written, a key of its name is a later process's.
+        if (!_hasAskedForKey && await _key.ReadAsync(timeout).ConfigureAwait(false) is { } left && _key.IsOwn(left))
+        {
+            await _key.DeleteAsync(left, timeout).ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    private async Task RevokeAsync(CancellationToken timeout)
+    {
+        if (_grant != 0)
+        {
+            await _key.RevokeAsync(_grant, timeout).ConfigureAwait(false);
+            _grant = 0;
+        }
+    }
+
+    private async Task KeepAsync(Tenure tenure)
+    {
+        var reason = await tenure.KeepAsync().ConfigureAwait(false);
+
+        // By the queue, since no callback may come before the task of its Acquire has ended.
+        await Enqueue(_ => LoseAsync(tenure, reason)).ConfigureAwait(false);
+    }
+
+    /// <summary>The grant is left to run out: that is the time in which the owner stops.</summary>
+    private Task<bool> LoseAsync(Tenure? tenure, LeaseException reason)
+    {
+        var isCurrent = tenure is not null && tenure == _tenure;
+        if (isCurrent)
+        {
+            EndTenure();
+            _ = Task.Run(() => Tell(tenure!.OnLost, reason));
+        }
+
+        return Task.FromResult(isCurrent);
+    }
+
+    private void EndTenure()
+    {
+        var tenure = _tenure;
+        _tenure = null;
+        tenure?.Dispose();
+    }
+
+    private void Tell(Action<Exception>? onLost, LeaseException reason)
+    {
+        try
+        {
+            onLost?.Invoke(reason);
+        }
+        catch (Exception fault)
+        {
+            _log.Error(fault, "The callback for the loss of lease {0} has thrown", Settings.LeaseName);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using System.Globalization;
+using System.Text;
+using Akka.Actor.Setup;
+using Akka.Hosting;
+using Akka.Hosting.Coordination;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
+
+namespace Paxi.Coordination;
+
+/// <summary>
+/// <see cref="PaxiLease"/> for Akka.Hosting: give it to <see cref="PaxiLeaseHostingExtensions.WithPaxiLease"/>, and name it as the
+/// <c>LeaseImplementation</c> of a split-brain resolver, singleton or shard region. What is null is left to HOCON.
+/// </summary>
+public sealed class PaxiLeaseOption : LeaseOptionBase
+{
+    /// <inheritdoc cref="PaxiLeaseSetup(PaxiConnectionOptions)" path="/summary"/>
+    public PaxiConnectionOptions? Connection { get; set; }
+
+    /// <inheritdoc cref="PaxiLeaseSetup(IPaxiClient)" path="/summary"/>
+    public IPaxiClient? Client { get; set; }
+
+    /// <summary>What stands before the name of each lease in the store; <c>akka/leases/</c> by default.</summary>
+    public string? Prefix { get; set; }
+
+    /// <summary>How long a lease outlasts an owner that has died or is cut off; 120 s by Akka's default.</summary>
+    public TimeSpan? HeartbeatTimeout { get; set; }
+
+    /// <summary>
+    /// How often it is renewed, less than half of the timeout; a tenth of <see cref="HeartbeatTimeout"/> where that is set.
+    /// </summary>
+    public TimeSpan? HeartbeatInterval { get; set; }
+
+    /// <summary>After this time acquiring or releasing has failed; 5 s by Akka's default.</summary>
+    public TimeSpan? OperationTimeout { get; set; }
+
+    /// <inheritdoc/>
+    public override string ConfigPath => PaxiLease.ConfigPath;
+
+    /// <inheritdoc/>
+    public override Type Class => typeof(PaxiLease);
+
+    /// <inheritdoc/>
+    /// <exception cref="ArgumentException">Both a connection and a client are given.</exception>
+    public override void Apply(AkkaConfigurationBuilder builder, Setup? setup = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (Connection is not null && Client is not null)
+        {
+            throw new ArgumentException("PaxiLeaseOption takes either Connection or Client");
+        }
+
+        var text = new StringBuilder("lease-class = \"Paxi.Coordination.PaxiLease, Paxi.Coordination\"\n");
+        if (Prefix is not null)
+        {
+            text.Append(CultureInfo.InvariantCulture, $"prefix = \"{string.Concat(Prefix.Select(static c => $"\\u{(int)c:x4}"))}\"\n");
+        }
+
+        Add("heartbeat-timeout", HeartbeatTimeout);
+        Add("heartbeat-interval", HeartbeatInterval ?? HeartbeatTimeout / 10);
+        Add("lease-operation-timeout", OperationTimeout);
+        builder.AddHocon($"{ConfigPath} {{\n{text}}}", HoconAddMode.Prepend);
+        if (Connection is not null || Client is not null)
+        {
+            builder.AddSetup(Client is null ? new PaxiLeaseSetup(Connection!) : new PaxiLeaseSetup(Client));
+        }
+
+        void Add(string key, TimeSpan? time)
+        {
+            if (time is { } value)
+            {
+                text.Append(CultureInfo.InvariantCulture, $"{key} = {(long)value.TotalMilliseconds}ms\n");
+            }
+        }
+    }
+}

@@ -1,0 +1,96 @@
+using Medallion.Threading;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+
+namespace Paxi.DistributedLock;
+
+/// <summary>
+/// A lock that is granted in order of arrival and is not reentrant. A timeout bounds the wait for other holders: however short it
+/// is, the store is asked once, within the client's own timeout. When the store refuses or does not answer, a
+/// <see cref="PaxiException"/> is thrown, and the lock is not held.
+/// </summary>
+public sealed class PaxiDistributedLock : IDistributedLock
+{
+    private readonly IPaxiClient _client;
+    private readonly LockOptions _options;
+
+    internal PaxiDistributedLock(IPaxiClient client, string name, LockOptions options) =>
+        (_client, Name, _options) = (client, name, options);
+
+    /// <summary>As the store has it, with the prefix: the name for <c>AcquireLockAsync</c> and <c>etcdctl lock</c>.</summary>
+    public string Name { get; }
+
+    /// <inheritdoc cref="IDistributedLock.TryAcquire"/>
+    public PaxiDistributedLockHandle? TryAcquire(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
+        TakeAsync(Checked(timeout), cancellationToken).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="IDistributedLock.Acquire"/>
+    public PaxiDistributedLockHandle Acquire(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        DemandAsync(Checked(timeout), cancellationToken).GetAwaiter().GetResult();
+
+    /// <inheritdoc cref="IDistributedLock.TryAcquireAsync"/>
+    public ValueTask<PaxiDistributedLockHandle?> TryAcquireAsync(
+        TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
+        new(TakeAsync(Checked(timeout), cancellationToken));
+
+    /// <inheritdoc cref="IDistributedLock.AcquireAsync"/>
+    public ValueTask<PaxiDistributedLockHandle> AcquireAsync(
+        TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        new(DemandAsync(Checked(timeout), cancellationToken));
+
+    IDistributedSynchronizationHandle? IDistributedLock.TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+        TryAcquire(timeout, cancellationToken);
+
+    IDistributedSynchronizationHandle IDistributedLock.Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        Acquire(timeout, cancellationToken);
+
+    async ValueTask<IDistributedSynchronizationHandle?> IDistributedLock.TryAcquireAsync(
+        TimeSpan timeout, CancellationToken cancellationToken) =>
+        await TryAcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
+
+    async ValueTask<IDistributedSynchronizationHandle> IDistributedLock.AcquireAsync(
+        TimeSpan? timeout, CancellationToken cancellationToken) =>
+        await AcquireAsync(timeout, cancellationToken).ConfigureAwait(false);
+
+    private static TimeSpan Checked(TimeSpan? timeout) => timeout switch
+    {
+        null => Timeout.InfiniteTimeSpan,
+        { TotalMilliseconds: -1 or (>= 0 and <= int.MaxValue) } time => time,
+        _ => throw new ArgumentOutOfRangeException(nameof(timeout), timeout, $"it may be infinite, or from 0 to {int.MaxValue} ms"),
+    };
+
+    private async Task<PaxiDistributedLockHandle> DemandAsync(TimeSpan timeout, CancellationToken cancellation) =>
+        await TakeAsync(timeout, cancellation).ConfigureAwait(false)
+        ?? throw new TimeoutException($"the lock {Name} was not free within {timeout}");
+
+    private async Task<PaxiDistributedLockHandle?> TakeAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        patience.CancelAfter(timeout);
+        var isWaiting = false;
+        try
+        {
+            // A free lock is taken also where the timeout is shorter than the way to the store.
+            if (timeout != Timeout.InfiniteTimeSpan)
+            {
+                var free = await _client.TryAcquireLockAsync(Name, _options, cancellation).ConfigureAwait(false);
+                if (free is not null || timeout == TimeSpan.Zero)
+                {
+                    return free is null ? null : new PaxiDistributedLockHandle(free);
+                }
+            }
+
+            isWaiting = true;
+            return new PaxiDistributedLockHandle(
+                await _client.AcquireLockAsync(Name, _options, patience.Token).ConfigureAwait(false));
+        }
+        catch (Exception fault) when (fault is OperationCanceledException or PaxiUnknownOutcomeException
+            && (isWaiting ? patience.Token : cancellation).IsCancellationRequested)
+        {
+            // A place in the queue that was written all the same is renewed by nobody.
+            cancellation.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using System.Buffers;
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Paxi.Shared;
+
+/// <summary>
+/// Makes one part of a key of any text: never empty, without a slash, valid UTF-8, short, and different for different texts.
+/// Processes of all versions must come to the same key, so the form is fixed.
+/// </summary>
+internal static class SafeName
+{
+    /// <summary>With the longest name it leaves room, in a key of 1,024 bytes, for what is put behind that.</summary>
+    public const int MaxPrefixBytes = 256;
+
+    private const int MaxBytes = 700;
+
+    public static string Of(string text)
+    {
+        var safe = new StringBuilder(text.Length);
+        for (var rest = text.AsSpan(); !rest.IsEmpty;)
+        {
+            var isValid = Rune.DecodeFromUtf16(rest, out var rune, out var length) == OperationStatus.Done;
+            if (!isValid)
+            {
+                safe.Append(CultureInfo.InvariantCulture, $"%u{(int)rest[0]:X4}");
+            }
+            else if (rune.Value is '%' or '/' or < ' ')
+            {
+                safe.Append(CultureInfo.InvariantCulture, $"%{rune.Value:X2}");
+            }
+            else
+            {
+                safe.Append(rest[..length]);
+            }
+
+            rest = rest[length..];
+        }
+
+        var name = safe.ToString();
+        return name.Length > 0 && Encoding.UTF8.GetByteCount(name) <= MaxBytes
+            ? name
+            : $"%%{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}";
+    }
+
+    /// <exception cref="ArgumentException">It is null or too long.</exception>
+    public static string CheckPrefix(string prefix, string parameter) =>
+        prefix is not null && Encoding.UTF8.GetByteCount(prefix) <= MaxPrefixBytes
+            ? prefix
+            : throw new ArgumentException($"Prefix must be a text of at most {MaxPrefixBytes} bytes of UTF-8", parameter);
+}

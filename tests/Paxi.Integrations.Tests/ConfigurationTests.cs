@@ -1,0 +1,170 @@
+using System.Collections.Concurrent;
+using System.Text;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Primitives;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Configuration;
+using Xunit;
+
+namespace Paxi.Integrations.Tests;
+
+public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<ReplicaFixture>
+{
+    private readonly string _prefix = $"{Guid.NewGuid():N}";
+    private readonly Line _line = new(replica.Client);
+    private readonly ConcurrentQueue<Exception> _errors = new();
+
+    [Fact]
+    public async Task KeysBelowThePrefixAreReadAndFollowedByAClientOfItsOwn()
+    {
+        await WriteAsync(("Mail/Host", "a"), ("Mail/Port", "25"), ("", "nameless"));
+        await replica.Client.SetAsync(_prefix + "s/Other", "not below it");
+        using var configuration = new ConfigurationManager();
+        configuration.AddInMemoryCollection([new("Paxi:Replicas:1.1", replica.Address), new("Mail:Port", "1")]);
+        configuration.AddPaxi(configuration.GetSection("Paxi"), _prefix);
+        Assert.Equal(["Mail", "Paxi"], configuration.GetChildren().Select(section => section.Key));
+        Assert.Equal(("a", "25"), (configuration["mail:host"], configuration["Mail:Port"]));
+
+        await replica.Client.DeleteAsync($"{_prefix}/Mail/Port");
+        await Eventually.TrueAsync(() => configuration["Mail:Port"] == "1");
+    }
+
+    [Fact]
+    public async Task AChangeBetweenScanAndWatchIsNotMissed()
+    {
+        var written = new TaskCompletionSource();
+        _line.Intercept = command => command is ReadChanges ? AfterAsync(written.Task, command) : null;
+        using var configuration = Build();
+        await WriteAsync(("a", "1"));
+        written.SetResult();
+        await Eventually.TrueAsync(() => configuration["a"] == "1");
+    }
+
+    [Fact]
+    public async Task ATransactionIsSeenWhole()
+    {
+        using var configuration = Build();
+        var seen = new ConcurrentQueue<(string? A, string? B)>();
+        using var listening = ChangeToken.OnChange(configuration.GetReloadToken, () => seen.Enqueue((configuration["a"], configuration["b"])));
+        for (var value = 1; value <= 30; value++)
+        {
+            await WriteAsync(("a", $"{value}"), ("b", $"{value}"));
+        }
+
+        await Eventually.TrueAsync(() => seen.Contains(("30", "30")));
+        Assert.All(seen, pair => Assert.Equal(pair.A, pair.B));
+    }
+
+    [Fact]
+    public async Task ARevisionOfSeveralPagesIsSeenWhole()
+    {
+        foreach (var keys in Enumerable.Range(0, 3000).Chunk(1000))
+        {
+            await WriteAsync([.. keys.Select(key => ($"{key}".PadRight(950, 'x'), ""))]);
+        }
+
+        using var configuration = Build();
+        Assert.Equal(3000, configuration.GetChildren().Count());
+        Assert.Contains(_line.Replies, reply => reply.Store is ScanResult { HasMore: true });
+
+        var counts = new ConcurrentQueue<int>();
+        using var listening = ChangeToken.OnChange(configuration.GetReloadToken, () => counts.Enqueue(configuration.GetChildren().Count()));
+        await replica.Client.DeleteRangeAsync(KeyRange.Prefix(_prefix));
+        await Eventually.TrueAsync(() => counts.Contains(0));
+        Assert.Equal([0], counts);
+        Assert.Contains(_line.Replies, reply => reply.Store is ChangesResult { NextIndex: > 0 });
+    }
+
+    [Fact]
+    public async Task BehindTheHistoryItScansAgain()
+    {
+        await WriteAsync(("gone", "1"));
+        _line.Intercept = command => command is ReadChanges ? Task.FromResult(Line.Lost) : null;
+        using var configuration = Build();
+        await replica.Client.DeleteAsync($"{_prefix}/gone");
+        await WriteAsync(("a", "0"));
+        await replica.Client.CompactAsync((await WriteAsync(("a", "1"))).Revision);
+        _line.Intercept = null;
+        await Eventually.TrueAsync(() => configuration["a"] == "1");
+        Assert.Null(configuration["gone"]);
+        Assert.Contains(_line.Replies, reply => reply.Store is StoreRefusal { Fault: StoreFault.Compacted });
+
+        await WriteAsync(("a", "2"));
+        await Eventually.TrueAsync(() => configuration["a"] == "2");
+        Assert.Empty(_errors);
+    }
+
+    [Fact]
+    public async Task OfKeysThatAreOneTheLastWrittenCounts()
+    {
+        await WriteAsync(("mail/host", "first"));
+        await WriteAsync(("Mail:Host", "second"));
+        using var configuration = Build();
+        Assert.Equal("second", configuration["mail:host"]);
+        await WriteAsync(("mail/host", "third"));
+        await Eventually.TrueAsync(() => configuration["mail:host"] == "third");
+        await replica.Client.DeleteAsync($"{_prefix}/mail/host");
+        await Eventually.TrueAsync(() => configuration["mail:host"] == "second");
+    }
+
+    [Fact]
+    public async Task WithoutTheStoreOnlyAnOptionalSourceStartsAndItCatchesUp()
+    {
+        await WriteAsync(("a", "1"));
+        _line.IsCut = true;
+        Assert.Contains(_prefix, Assert.Throws<InvalidOperationException>(() => Build()).Message);
+        using var configuration = Build(source => source.Optional = true);
+        Assert.Null(configuration["a"]);
+        Assert.NotEmpty(_errors);
+        _line.IsCut = false;
+        await Eventually.TrueAsync(() => configuration["a"] == "1");
+    }
+
+    [Fact]
+    public async Task AListenerThatThrowsDoesNotEndReloading()
+    {
+        using var configuration = Build();
+        using var listening = ChangeToken.OnChange(configuration.GetReloadToken, () => throw new FormatException("not valid"));
+        await WriteAsync(("a", "1"));
+        await Eventually.TrueAsync(() => !_errors.IsEmpty);
+        await WriteAsync(("a", "2"));
+        await Eventually.TrueAsync(() => configuration["a"] == "2");
+    }
+
+    [Fact]
+    public async Task WithoutReloadOnChangeItReadsWhenItIsTold()
+    {
+        using var configuration = Build(source => source.ReloadOnChange = false);
+        await WriteAsync(("a", "1"));
+        Assert.Null(configuration["a"]);
+        ((IConfigurationRoot)configuration).Reload();
+        Assert.Equal("1", configuration["a"]);
+        Assert.DoesNotContain(_line.Replies, reply => reply.Store is ChangesResult);
+    }
+
+    [Fact]
+    public void AWrongSourceIsRefusedEvenIfOptional()
+    {
+        Assert.Contains("either Client", Assert.Throws<InvalidOperationException>(() => Build(source => source.Client = null)).Message);
+        Assert.Contains("LoadTimeout", Assert.Throws<InvalidOperationException>(
+            () => Build(source => (source.LoadTimeout, source.Optional) = (TimeSpan.Zero, true))).Message);
+    }
+
+    private ConfigurationRoot Build(Action<PaxiConfigurationSource>? adjust = null) => (ConfigurationRoot)new ConfigurationBuilder()
+        .AddPaxi(source =>
+        {
+            (source.Client, source.Prefix, source.OnError, source.LoadTimeout) = (_line, _prefix, _errors.Enqueue, Eventually.Patience);
+            adjust?.Invoke(source);
+        })
+        .Build();
+
+    private Task<ConditionalResult> WriteAsync(params (string Key, string Value)[] pairs) =>
+        replica.Client.TransactIfAsync([], [.. pairs.Select(pair => new Put($"{_prefix}/{pair.Key}", Encoding.UTF8.GetBytes(pair.Value)))]);
+
+    private async Task<Reply> AfterAsync(Task first, Command command)
+    {
+        await first;
+        return await replica.Client.SendAsync(command);
+    }
+}
