@@ -16,6 +16,10 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <summary>Never throws for an outcome.</summary>
     /// <param name="first">Whom to ask first; null for the first replica listed.</param>
     Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation);
+
+    /// <summary>The client itself, for a verb that sends many commands. It lives as long as this.</summary>
+    /// <exception cref="PaxiFailedException">Nobody listens at the addresses of the cluster.</exception>
+    Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation);
 }
 
 /// <summary>Opens what is asked for, when it is asked for, and keeps it until the end: a <c>status</c> starts no actor system.</summary>
@@ -34,10 +38,22 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {
+        try
+        {
+            return await (await ConnectAsync(first, cancellation)).SendAsync(command, cancellation);
+        }
+        catch (PaxiFailedException nobody)
+        {
+            return nobody.Reply;
+        }
+    }
+
+    public async Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation)
+    {
         var id = first ?? nearest ?? Settings.Ids[0];
         if (await Listeners.FindNobodyAsync(Settings, id, cancellation) is { } nobody)
         {
-            return new Reply { Outcome = Outcome.Failed, Error = nobody };
+            throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = nobody });
         }
 
         if (!_clients.TryGetValue(id, out var client))
@@ -46,7 +62,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
             _clients.Add(id, client);
         }
 
-        return await client.SendAsync(command, cancellation);
+        return client;
     }
 
     public async ValueTask DisposeAsync()

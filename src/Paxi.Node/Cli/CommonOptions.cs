@@ -6,7 +6,8 @@ using Paxi.Node.Rest;
 namespace Paxi.Node.Cli;
 
 /// <summary>What the verbs of the store have in common: <c>--id --config --timeout --json</c>, and how an outcome is told.</summary>
-internal sealed class CommonOptions
+/// <param name="timeoutHelp">Where <c>--timeout</c> is not that of a command.</param>
+internal sealed class CommonOptions(string? timeoutHelp = null)
 {
     /// <summary>Of the deployment that was asked last.</summary>
     private bool _hasSlots = true;
@@ -15,7 +16,7 @@ internal sealed class CommonOptions
 
     private Option<ReplicaId?> Id { get; } = Inputs.Id("the replica to ask first (default: that of --at, or the first listed)");
 
-    private Option<TimeSpan?> Timeout { get; } = Inputs.Timeout();
+    private Option<TimeSpan?> Timeout { get; } = Inputs.Timeout(timeoutHelp);
 
     private Option<bool> Json { get; } = Inputs.Json();
 
@@ -30,14 +31,14 @@ internal sealed class CommonOptions
 
     public bool IsJson(ParseResult parsed) => parsed.GetValue(Json);
 
+    public TimeSpan? TimeoutOf(ParseResult parsed) => parsed.GetValue(Timeout);
+
+    /// <summary>The replica to ask first, which must be one of the cluster.</summary>
+    public ReplicaId? FirstOf(ParseResult parsed, IClusterAccess cluster) => parsed.GetValue(Id) is { } id ? cluster.Settings.Find(id).Id : null;
+
     public Task<Reply> SendAsync(ParseResult parsed, IClusterAccess cluster, Paxi.Actors.Clients.Command command, CancellationToken cancellation)
     {
-        var first = parsed.GetValue(Id);
-        if (first is { } id)
-        {
-            cluster.Settings.Find(id);
-        }
-
+        var first = FirstOf(parsed, cluster);
         _hasSlots = ClusterOrder.HasSlots(cluster.Settings.Algorithm);
         return cluster.SendAsync(command with { Timeout = parsed.GetValue(Timeout) }, first, cancellation);
     }

@@ -84,12 +84,12 @@ internal static class Files
             : place;
     }
 
-    private static bool IsOfThePath(Exception problem) => problem is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException;
+    public static bool IsOfThePath(Exception problem) => problem is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException;
 
     private static UsageException NotWritable(string argument, string path, Exception problem) =>
         new($"{argument} must be a file that can be written; {path}: {Reason(problem)}");
 
-    private static string Reason(Exception problem) => problem switch
+    public static string Reason(Exception problem) => problem switch
     {
         FileNotFoundException => "no such file",
         DirectoryNotFoundException => "no such directory",

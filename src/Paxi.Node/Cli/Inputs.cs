@@ -17,7 +17,7 @@ internal static class Inputs
     public const int MaxMilliseconds = 3_600_000;
     public const double MaxSeconds = 1e6;
 
-    private delegate bool Reader<T>(string text, out T value);
+    public delegate bool Reader<T>(string text, out T value);
 
     public static Argument<string> Key() => new("KEY")
     {
@@ -26,7 +26,8 @@ internal static class Inputs
         {
             var key = result.Tokens[0].Value;
             var bytes = Encoding.UTF8.GetByteCount(key);
-            if (bytes is 0 or > KeyValueStore.MaxKeyBytes)
+            var isPrefix = result.Parent is CommandResult verb && verb.Children.Any(static given => given is OptionResult { Option.Name: "--prefix", Implicit: false });
+            if (bytes > KeyValueStore.MaxKeyBytes || (bytes == 0 && !isPrefix))
             {
                 result.AddError($"KEY must be 1 to {KeyValueStore.MaxKeyBytes} bytes of UTF-8; this one has {bytes}");
             }
@@ -96,8 +97,8 @@ internal static class Inputs
         return option;
     }
 
-    public static Option<TimeSpan?> Timeout() => Optional<TimeSpan>(
-        "--timeout", "S", "when to give up, in seconds (default: client.timeout of the configuration)", "a number of seconds, 0.001 to 3600", TryTimeout);
+    public static Option<TimeSpan?> Timeout(string? help = null) => Optional<TimeSpan>(
+        "--timeout", "S", help ?? "when to give up, in seconds (default: client.timeout of the configuration)", "a number of seconds, 0.001 to 3600", TryTimeout);
 
     public static Option<ReadMode?> ReadMode()
     {
@@ -152,14 +153,14 @@ internal static class Inputs
         return $"'{ValueText.Escape(text.Length <= most ? text : string.Concat(text.AsSpan(0, most), "…"))}'";
     }
 
-    private static Argument<T> Read<T>(string name, string help, string mayBe, Reader<T> reader)
+    public static Argument<T> Read<T>(string name, string help, string mayBe, Reader<T> reader)
         where T : struct => new(name)
         {
             Description = help,
             CustomParser = result => Convert(result, name, mayBe, reader),
         };
 
-    private static Option<T?> Optional<T>(string name, string placeholder, string help, string mayBe, Reader<T> reader)
+    public static Option<T?> Optional<T>(string name, string placeholder, string help, string mayBe, Reader<T> reader)
         where T : struct => new(name)
         {
             Description = help,

@@ -8,7 +8,7 @@ namespace Paxi.Node.Cli;
 /// <summary>The one JSON object that <c>--json</c> prints as the last line.</summary>
 internal static class JsonLine
 {
-    private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Prints the object whose properties <paramref name="write"/> writes.</summary>
     public static void Print(TextWriter output, Action<Utf8JsonWriter> write)

@@ -4,39 +4,57 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Node.Cli.Coordination;
 
 namespace Paxi.Node.Cli;
 
 /// <summary><c>get put delete cas</c>: commands through the client actor, so with its session, its retries and its three outcomes.</summary>
 internal static class StoreVerbs
 {
-    private const string Outcomes = "Exit status: 0 done, 1 failed without effect, 3 unknown whether it took effect (it may yet).";
+    public const string Outcomes = "Exit status: 0 done, 1 failed without effect, 3 unknown whether it took effect (it may yet).";
 
-    public static IEnumerable<Verb> Create(CliContext context) => [Get(context), Put(context), Delete(context), Cas(context)];
+    public static IEnumerable<Verb> Create(CliContext context) =>
+    [
+        Get(context), Put(context), Delete(context), Cas(context), RevisionVerbs.Watch(context), LeaseVerb.Create(context),
+        LockVerb.Create(context), RevisionVerbs.Compact(context), ExportVerbs.Export(context), ExportVerbs.Import(context),
+    ];
 
     private static Verb Get(CliContext context)
     {
         var key = Inputs.Key();
         var mode = Inputs.ReadMode();
         var file = Inputs.Word("--file", "F", "write the value's bytes to this file, as they are; - is standard output");
+        var scans = new ScanOptions();
         var common = new CommonOptions();
-        var verb = new Verb("get", VerbGroup.Store, "Read a key", "paxi get 42")
+        var verb = new Verb("get", VerbGroup.Store, "Read a key, or all with a prefix", "paxi get 42")
         {
             Notes =
             [
                 "A key that is absent: nothing on standard output, `absent` on standard error, exit status 0; with --json the value is null.",
                 "On a terminal, what would drive it is shown escaped (\\x1b); into a pipe or file go the bytes and a newline, with --file - the bytes alone.",
+                "With --prefix a line for each key, all of one revision: the key, a tab and the value, always escaped. For the bytes take --json.",
                 "Exit status: 0 answered, 1 failed, 3 not answered in time.",
             ],
         };
         verb.Add(key);
-        common.AddTo(verb, mode, file);
+        common.AddTo(verb, [mode, file, .. scans.All]);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
             if (parsed.GetValue(file) is { } path and not "-")
             {
                 Files.CheckPlace(path);
+            }
+
+            if (scans.Read(parsed, name, parsed.GetValue(mode), file) is { } scan)
+            {
+                return await StoreCall.RunAsync(
+                    context, common, parsed, cluster,
+                    call => scan.Range.IsSingle
+                        ? GetEarlierAsync(context, call, scan, parsed.GetValue(file), cancellation)
+                        : ScanOptions.PrintAsync(context, call, scan),
+                    cancellation);
             }
 
             var reply = await common.SendAsync(parsed, cluster, new Get(name) { Mode = parsed.GetValue(mode) }, cancellation);
@@ -50,20 +68,45 @@ internal static class StoreVerbs
         return verb;
     }
 
+    private static async Task<int> GetEarlierAsync(CliContext context, StoreCall call, Scan scan, string? file, CancellationToken cancellation)
+    {
+        var entry = (await call.DoAsync<ScanResult>(scan)).Entries is [var found] ? found : null;
+        await PrintValueAsync(context, entry?.Value, file, call.IsJson, cancellation);
+        return call.Done(null, json =>
+        {
+            json.WriteString("key", scan.Range.ToString());
+            json.WriteNumber("revision", scan.Revision);
+            JsonLine.WriteValue(json, "value", entry?.Value);
+            if (entry is not null)
+            {
+                StoreCall.WriteEntry(json, entry, hasValue: false);
+            }
+        });
+    }
+
     private static Verb Put(CliContext context)
     {
         var key = Inputs.Key();
         var value = Inputs.OptionalText("VALUE", "the value as text; - reads it from standard input");
         var file = Inputs.Word("--file", "F", "take the value's bytes from this file instead");
+        var lease = StoreInputs.Lease("the key ends with this lease");
+        var timeToLive = StoreInputs.TimeToLive("the key ends after so many seconds, with a new lease");
         var common = new CommonOptions();
         var verb = new Verb("put", VerbGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
         verb.Add(key);
         verb.Add(value);
-        common.AddTo(verb, file);
+        common.AddTo(verb, file, lease, timeToLive);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
+            StoreInputs.CheckApart(parsed, lease, timeToLive);
             var bytes = await ReadValueAsync(context, parsed.GetValue(value), parsed.GetValue(file), cancellation);
+            if ((parsed.GetValue(lease), parsed.GetValue(timeToLive)) is var (id, time) and not (null, null))
+            {
+                var put = new Put(name, bytes) { Lease = id ?? 0 };
+                return await StoreCall.RunAsync(context, common, parsed, cluster, call => LeaseVerb.PutAsync(call, put, time), cancellation);
+            }
+
             var reply = await common.SendAsync(parsed, cluster, new Set(name, bytes), cancellation);
             if (reply.Outcome == Outcome.Done && !common.IsJson(parsed))
             {
@@ -78,13 +121,24 @@ internal static class StoreVerbs
     private static Verb Delete(CliContext context)
     {
         var key = Inputs.Key();
+        var prefix = StoreInputs.Flag("--prefix", "all keys that begin with KEY, in one revision");
+        var all = StoreInputs.Flag("--all", "with --prefix: KEY may be '', for every key");
         var common = new CommonOptions();
         var verb = new Verb("delete", VerbGroup.Store, "Make a key absent", "paxi delete 42") { Notes = [Outcomes] };
         verb.Add(key);
-        common.AddTo(verb);
+        common.AddTo(verb, prefix, all);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
+            StoreInputs.CheckNeeded(parsed, prefix, all);
+            if (parsed.GetValue(prefix))
+            {
+                // An empty one is what a script passes whose variable is not set.
+                return name.Length == 0 && !parsed.GetValue(all)
+                    ? throw new UsageException("an empty prefix deletes every key; add --all if that is meant")
+                    : await StoreCall.RunAsync(context, common, parsed, cluster, call => RevisionVerbs.DeleteAsync(call, name), cancellation);
+            }
+
             var reply = await common.SendAsync(parsed, cluster, new Delete(name), cancellation);
             if (reply.Outcome == Outcome.Done && !common.IsJson(parsed))
             {

@@ -3,7 +3,6 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Export;
@@ -13,7 +12,7 @@ namespace Paxi.Node.Export;
 /// <code>
 /// {"paxi_export":1,"revision":7}
 /// {"key":"a","value":"text"}
-/// {"key":"b","value_base64":"/w==","lease":12}
+/// {"key":"b","value_base64":"/w==","lease":"1f"}
 /// {"end":true,"count":2}
 /// </code>
 /// </summary>
@@ -25,9 +24,12 @@ internal static class ExportFile
 
     /// <summary>Writes page by page, and only by the stream's asynchronous methods.</summary>
     /// <exception cref="PaxiException">A page was not read; what was written has no last line.</exception>
-    public static async Task<ExportSummary> WriteAsync(IPaxiClient client, KeyRange range, Stream to, CancellationToken cancellation)
+    public static Task<ExportSummary> WriteAsync(IPaxiClient client, KeyRange range, Stream to, CancellationToken cancellation) =>
+        WriteAsync(client, new Scan(range), to, cancellation);
+
+    /// <summary>The same, with the timeout of a scan for each page.</summary>
+    public static async Task<ExportSummary> WriteAsync(IPaxiClient client, Scan scan, Stream to, CancellationToken cancellation)
     {
-        var scan = new Scan(range) { Mode = ReadMode.Log };
         var lines = new ArrayBufferWriter<byte>();
         var (count, leased) = (0L, 0L);
         while (true)
@@ -83,7 +85,7 @@ internal static class ExportFile
 
         if (entry.Lease != 0)
         {
-            json.WriteNumber("lease", entry.Lease);
+            json.WriteString("lease", $"{entry.Lease:x}");
         }
     }
 

@@ -25,6 +25,9 @@ internal sealed class FakeCluster : IClusterAccess
     /// <summary>Answers a command of the client.</summary>
     public Func<Command, Reply> Client { get; set; } = static _ => throw new InvalidOperationException("no command was expected");
 
+    /// <summary>For the verbs that take the client itself.</summary>
+    public IPaxiClient? Store { get; set; }
+
     public List<(Command Command, ReplicaId? First)> Sent { get; } = [];
 
     /// <summary>Answers a request by its port and its path with query; null refuses the connection.</summary>
@@ -44,6 +47,9 @@ internal sealed class FakeCluster : IClusterAccess
         Sent.Add((command, first));
         return Task.FromResult(Client(command));
     }
+
+    public Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation) =>
+        Task.FromResult(Store ?? throw new InvalidOperationException("no connection was expected"));
 
     public ValueTask DisposeAsync()
     {

@@ -39,7 +39,7 @@ internal sealed class StoreClient
     /// <param name="time">Counts at the first call alone; null for the system's.</param>
     public static StoreClient Of(IPaxiClient client, TimeProvider? time = null) => client is PaxiClient own
         ? own.Store
-        : OfClients.GetOrAdd(client, static (client, time) => new StoreClient(client, time), time ?? TimeProvider.System);
+        : OfClients.GetOrAdd(client, static (client, time) => new StoreClient(client, time), time ?? MachineTime.Instance);
 
     /// <summary>Runs a loop that serves many callers, outside the trace of the one that happens to start it.</summary>
     public static void Detach(Func<Task> loop) =>

@@ -8,8 +8,10 @@ namespace Paxi.Actors.Store;
 /// </summary>
 internal sealed class LeaseRenewer(StoreClient store)
 {
-    private static readonly long LongestWait = TimeSpan.TicksPerMinute;
-    private static readonly long RetryPause = 100 * TimeSpan.TicksPerMillisecond;
+    /// <summary>Timers stand still while the machine is suspended.</summary>
+    private const long LongestWait = TimeSpan.TicksPerSecond;
+
+    private const long RetryPause = 100 * TimeSpan.TicksPerMillisecond;
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, HashSet<HeldLease>> _due = [];

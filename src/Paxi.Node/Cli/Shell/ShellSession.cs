@@ -138,6 +138,8 @@ internal sealed class ShellSession
         public Task<Reply> SendAsync(Actors.Clients.Command command, ReplicaId? first, CancellationToken cancellation) =>
             cluster.SendAsync(command, first, cancellation);
 
+        public Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation) => cluster.ConnectAsync(first, cancellation);
+
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
     }
 

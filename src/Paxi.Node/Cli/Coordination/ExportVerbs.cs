@@ -1,0 +1,181 @@
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Node.Export;
+
+namespace Paxi.Node.Cli.Coordination;
+
+/// <summary><c>export</c> and <c>import</c>.</summary>
+internal static class ExportVerbs
+{
+    private const int KeysOfBatch = 128;
+    private const int BytesOfBatch = 512 << 10;
+
+    public static Verb Export(CliContext context)
+    {
+        var file = Inputs.OptionalText("FILE", "where to write (default: standard output)");
+        var prefix = Inputs.Word("--prefix", "P", "only the keys that begin so");
+        var common = new CommonOptions();
+        var verb = new Verb("export", VerbGroup.Store, "Save the keys of one revision to a file", "paxi export keys.jsonl")
+        {
+            Notes =
+            [
+                "JSON Lines: a header, a line for each key, and a last line with their number. Writers go on meanwhile.",
+                "An earlier FILE is replaced only by a whole one. Exit status: 0 done, 1 failed, 3 not answered in time.",
+            ],
+        };
+        verb.Add(file);
+        common.AddTo(verb, prefix);
+        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+        {
+            var path = parsed.GetValue(file) is { } given and not "-" ? given : null;
+            if (path is "" || (path is null && common.IsJson(parsed)))
+            {
+                throw new UsageException(path is null ? "--json needs FILE, since the export takes standard output" : "FILE must not be empty");
+            }
+
+            if (path is not null)
+            {
+                Files.CheckPlace(path, "FILE");
+            }
+
+            var range = KeyRange.Prefix(parsed.GetValue(prefix) ?? "");
+            return StoreCall.RunAsync(context, common, parsed, cluster, call => ExportAsync(context, call, range, path, cancellation), cancellation);
+        });
+        return verb;
+    }
+
+    public static Verb Import(CliContext context)
+    {
+        var file = Inputs.Text("FILE", "of paxi export or etcdctl snapshot save; - is standard input");
+        var common = new CommonOptions();
+        var verb = new Verb("import", VerbGroup.Store, "Write the keys of such a file", "paxi import keys.jsonl")
+        {
+            Notes =
+            [
+                "The whole file is checked before anything is written. Its keys replace those of the same names; other keys stay.",
+                "Keys that had a lease are left out: nobody would renew it. It is not one transaction; after a failure import the file again.",
+                "Exit status: 0 done, 1 failed, 2 the file is cut or damaged, 3 unknown whether the last keys were written.",
+            ],
+        };
+        verb.Add(file);
+        common.AddTo(verb);
+        verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
+        {
+            var path = parsed.GetRequiredValue(file);
+            try
+            {
+                await using var source = await Files.LoadAsync(() => Open(context, path), cancellation);
+                var summary = await Files.LoadAsync(() => new ExportReader(source).Check(), cancellation);
+                return await StoreCall.RunAsync(context, common, parsed, cluster, call => ImportAsync(call, source, summary), cancellation);
+            }
+            catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
+            {
+                throw new UsageException($"FILE must be a whole export; {ValueText.Escape(path)}: {Files.Reason(problem)}");
+            }
+        });
+        return verb;
+    }
+
+    private static async Task<int> ExportAsync(CliContext context, StoreCall call, KeyRange range, string? path, CancellationToken cancellation)
+    {
+        var scan = new Scan(range) { Timeout = call.Timeout };
+        if (path is null)
+        {
+            await ExportFile.WriteAsync(call.Client, scan, context.Bytes, cancellation);
+            return ExitStatus.Good;
+        }
+
+        try
+        {
+            using var target = await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
+            var summary = await ExportFile.WriteAsync(call.Client, scan, target.Stream, cancellation);
+            target.Commit();
+            var leased = summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which an import leaves out";
+            return call.Done($"exported {summary.Keys} at revision {summary.Revision}{leased}", json =>
+            {
+                json.WriteNumber("revision", summary.Revision);
+                json.WriteNumber("keys", summary.Keys);
+                json.WriteNumber("leased", summary.Leased);
+            });
+        }
+        catch (Exception problem) when (Files.IsOfThePath(problem))
+        {
+            return call.NotDone(Outcome.Failed, "not written", $"{path}: {Files.Reason(problem)}");
+        }
+    }
+
+    /// <summary>It is read twice, so a pipe is copied first.</summary>
+    private static Stream Open(CliContext context, string path)
+    {
+        var file = path == "-" ? null : File.OpenRead(path);
+        if (file is { CanSeek: true })
+        {
+            return file;
+        }
+
+        using (file)
+        {
+            var copy = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
+            File.Delete(copy.Name);
+            (file ?? context.Input).CopyTo(copy);
+            return copy;
+        }
+    }
+
+    private static async Task<int> ImportAsync(StoreCall call, Stream source, ExportSummary summary)
+    {
+        var written = 0L;
+        try
+        {
+            foreach (var batch in Batches(new ExportReader(source).Entries().Where(static entry => !entry.IsLeased)))
+            {
+                await call.DoAsync<ConditionalResult>(new Conditional([], batch, []));
+                written += batch.Length;
+            }
+        }
+        catch (PaxiException fault)
+        {
+            return Stopped(fault.Reply.Outcome, fault.Reply.Error);
+        }
+        catch (Exception problem) when (problem is InvalidDataException or IOException)
+        {
+            return Stopped(Outcome.Failed, $"the file cannot be read as it was checked: {problem.Message}");
+        }
+
+        return call.Done($"imported {written}{(summary.Leased == 0 ? "" : $"; left out {summary.Leased} with a lease")}", Write);
+
+        int Stopped(Outcome outcome, string? error) => call.NotDone(
+            outcome, $"stopped after {(outcome == Outcome.Failed ? "" : "at least ")}{written} of {summary.Keys - summary.Leased} keys", error, Write);
+
+        void Write(Utf8JsonWriter json)
+        {
+            json.WriteNumber("imported", written);
+            json.WriteNumber("leased", summary.Leased);
+        }
+    }
+
+    /// <summary>By key, since a transaction writes none twice; in a file that was edited the later line wins.</summary>
+    private static IEnumerable<StoreOperation[]> Batches(IEnumerable<ExportedKey> entries)
+    {
+        var batch = new OrderedDictionary<string, StoreOperation>(StringComparer.Ordinal);
+        var bytes = 0;
+        foreach (var entry in entries)
+        {
+            if (batch.Count == KeysOfBatch || (batch.Count > 0 && bytes + entry.Value.Length > BytesOfBatch))
+            {
+                yield return [.. batch.Values];
+                batch.Clear();
+                bytes = 0;
+            }
+
+            batch[entry.Key] = new Put(entry.Key, entry.Value);
+            bytes += entry.Value.Length;
+        }
+
+        if (batch.Count > 0)
+        {
+            yield return [.. batch.Values];
+        }
+    }
+}

@@ -1,0 +1,148 @@
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Cli.Coordination;
+
+/// <summary><c>lease</c>, and <c>put</c> with <c>--lease</c> or <c>--ttl</c>.</summary>
+internal static class LeaseVerb
+{
+    private static readonly string[] Actions = ["grant", "renew", "revoke", "show", "list"];
+
+    public static Verb Create(CliContext context)
+    {
+        var action = Inputs.Text("ACTION", Inputs.OneOf(Actions));
+        action.CompletionSources.Add(Actions);
+        var what = Inputs.OptionalText("WHAT", "for grant the time to live in seconds; for renew, revoke and show the id");
+        var common = new CommonOptions();
+        var verb = new Verb("lease", VerbGroup.Store, "Leases, with which keys end", "paxi lease grant 60")
+        {
+            Notes =
+            [
+                "grant prints the id, for put --lease. renew begins the time to live anew, once. revoke deletes the keys now.",
+                "show prints the time that is left and the keys, list all ids.",
+                StoreVerbs.Outcomes,
+            ],
+        };
+        verb.Add(action);
+        verb.Add(what);
+        common.AddTo(verb);
+        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+            StoreCall.RunAsync(context, common, parsed, cluster, Choose(parsed.GetRequiredValue(action), parsed.GetValue(what)), cancellation));
+        return verb;
+    }
+
+    /// <param name="timeToLive">Of a new lease, instead of the one of <paramref name="put"/>.</param>
+    public static async Task<int> PutAsync(StoreCall call, Put put, TimeSpan? timeToLive)
+    {
+        if (timeToLive is { } time)
+        {
+            try
+            {
+                put = put with { Lease = (await call.DoAsync<LeaseResult>(new GrantLease(time))).Id };
+            }
+            catch (PaxiUnknownOutcomeException fault)
+            {
+                // The key was not written, and a lease without keys ends unnoticed.
+                return call.NotDone(fault.Reply with { Outcome = Outcome.Failed });
+            }
+        }
+
+        var result = await call.DoAsync<PutResult>(put);
+        return call.Done(timeToLive is null ? "ok" : $"ok, lease {LeaseText.Show(put.Lease)}", json =>
+        {
+            json.WriteString("key", put.Key);
+            json.WriteNumber("revision", result.Revision);
+            json.WriteString("lease", LeaseText.Show(put.Lease));
+        });
+    }
+
+    private static Func<StoreCall, Task<int>> Choose(string action, string? what)
+    {
+        if (!Actions.Contains(action))
+        {
+            throw new UsageException($"ACTION must be {Inputs.OneOf(Actions)}; got {Inputs.Quote(action)}");
+        }
+
+        if (action == "list")
+        {
+            return what is null ? ListAsync : throw new UsageException($"{Inputs.Quote(what)} is too much: list takes nothing");
+        }
+
+        if (action == "grant")
+        {
+            return LeaseText.TryTimeToLive(what ?? "", out var time) ? call => GrantAsync(call, time) : throw Wrong(LeaseText.TimeToLive);
+        }
+
+        var id = LeaseText.TryId(what ?? "", out var given) ? given : throw Wrong(LeaseText.Id);
+        return call => action switch { "renew" => RenewAsync(call, id), "revoke" => RevokeAsync(call, id), _ => ShowAsync(call, id) };
+
+        UsageException Wrong(string mayBe) => new($"{action} needs {mayBe}{(what is null ? "" : $"; got {Inputs.Quote(what)}")}");
+    }
+
+    private static async Task<int> GrantAsync(StoreCall call, TimeSpan time)
+    {
+        var lease = await call.DoAsync<LeaseResult>(new GrantLease(time));
+        return call.Done(LeaseText.Show(lease.Id), json => WriteLease(json, lease.Id, lease.TimeToLive));
+    }
+
+    private static async Task<int> RenewAsync(StoreCall call, long id)
+    {
+        var time = (await call.DoAsync<RenewResult>(new RenewLeases([id]))).TimesToLive[0];
+        return time > TimeSpan.Zero
+            ? call.Done("ok", json => WriteLease(json, id, time))
+            : call.NotDone(new Reply { Outcome = Outcome.Failed, Error = $"the lease {LeaseText.Show(id)} has ended, or never was" });
+    }
+
+    private static async Task<int> RevokeAsync(StoreCall call, long id)
+    {
+        var result = await call.DoAsync<StoreResult>(new RevokeLease(id));
+        return call.Done("ok", json =>
+        {
+            json.WriteString("lease", LeaseText.Show(id));
+            json.WriteNumber("revision", result.Revision);
+        });
+    }
+
+    private static async Task<int> ShowAsync(StoreCall call, long id)
+    {
+        var lease = await call.DoAsync<LeaseResult>(new GetLease(id) { WantsKeys = true });
+        var head = $"{lease.Remaining.TotalSeconds:0.###} of {lease.TimeToLive.TotalSeconds:0.###} s left, keys: {lease.Keys.Count}";
+        return call.Done(string.Join('\n', [head, .. lease.Keys.Select(ValueText.Escape)]), json =>
+        {
+            WriteLease(json, id, lease.TimeToLive);
+            json.WriteNumber("remaining_seconds", lease.Remaining.TotalSeconds);
+            WriteAll(json, "keys", lease.Keys);
+        });
+    }
+
+    private static async Task<int> ListAsync(StoreCall call)
+    {
+        var page = await call.DoAsync<LeasesResult>(new ListLeases());
+        var ids = page.Ids.Select(LeaseText.Show).ToList();
+        while (page.HasMore)
+        {
+            page = await call.DoAsync<LeasesResult>(new ListLeases(page.Ids[^1] + 1));
+            ids.AddRange(page.Ids.Select(LeaseText.Show));
+        }
+
+        return call.Done(ids.Count == 0 ? null : string.Join('\n', ids), json => WriteAll(json, "leases", ids));
+    }
+
+    private static void WriteLease(Utf8JsonWriter json, long id, TimeSpan timeToLive)
+    {
+        json.WriteString("lease", LeaseText.Show(id));
+        json.WriteNumber("ttl_seconds", timeToLive.TotalSeconds);
+    }
+
+    private static void WriteAll(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    {
+        json.WriteStartArray(name);
+        foreach (var text in texts)
+        {
+            json.WriteStringValue(text);
+        }
+
+        json.WriteEndArray();
+    }
+}

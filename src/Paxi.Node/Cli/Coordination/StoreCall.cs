@@ -1,0 +1,118 @@
+using System.CommandLine;
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Cli.Coordination;
+
+/// <summary>One run of a verb that needs revisions or leases: its client, and how its outcome is told.</summary>
+internal sealed class StoreCall
+{
+    private readonly CliContext _context;
+    private readonly string _verb;
+    private readonly CancellationToken _cancellation;
+    private IPaxiClient? _client;
+
+    private StoreCall(CliContext context, string verb, bool isJson, TimeSpan? timeout, CancellationToken cancellation) =>
+        (_context, _verb, IsJson, Timeout, _cancellation) = (context, verb, isJson, timeout, cancellation);
+
+    public IPaxiClient Client => _client!;
+
+    public bool IsJson { get; }
+
+    public TimeSpan? Timeout { get; }
+
+    /// <summary>Whether a command that changes something was sent: only then is there an effect to be unsure of.</summary>
+    private bool Writes { get; set; }
+
+    /// <summary>Connects and runs <paramref name="action"/>; a command that is not done ends it with a line and its exit status.</summary>
+    public static async Task<int> RunAsync(
+        CliContext context, CommonOptions common, ParseResult parsed, IClusterAccess cluster, Func<StoreCall, Task<int>> action,
+        CancellationToken cancellation)
+    {
+        var call = new StoreCall(context, parsed.CommandResult.Command.Name, common.IsJson(parsed), common.TimeoutOf(parsed), cancellation);
+        try
+        {
+            call._client = await cluster.ConnectAsync(common.FirstOf(parsed, cluster), cancellation);
+            return await action(call);
+        }
+        catch (PaxiException fault)
+        {
+            return call.NotDone(fault.Reply);
+        }
+    }
+
+    public static void WriteOutcome(Utf8JsonWriter json, Outcome outcome, string? error)
+    {
+        json.WriteString("outcome", outcome switch { Outcome.Done => "done", Outcome.Failed => "failed", _ => "unknown" });
+        json.WriteString("error", error);
+    }
+
+    /// <summary>All but its key.</summary>
+    public static void WriteEntry(Utf8JsonWriter json, StoreEntry entry, bool hasValue = true)
+    {
+        if (hasValue)
+        {
+            JsonLine.WriteValue(json, "value", entry.Value);
+        }
+
+        json.WriteNumber("create_revision", entry.CreateRevision);
+        json.WriteNumber("mod_revision", entry.ModRevision);
+        json.WriteNumber("version", entry.Version);
+        json.WriteString("lease", entry.Lease == 0 ? null : LeaseText.Show(entry.Lease));
+    }
+
+    /// <exception cref="PaxiException">It is not done.</exception>
+    public async Task<T> DoAsync<T>(StoreCommand command)
+        where T : StoreResult
+    {
+        Writes = command is not (Scan or GetLease or ListLeases);
+        var reply = await Client.SendAsync(command with { Timeout = Timeout, Mode = command.Mode ?? ReadMode.Log }, _cancellation);
+        return reply.Outcome switch
+        {
+            Outcome.Done => (T)reply.Store!,
+            Outcome.Failed => throw new PaxiFailedException(reply),
+            _ => throw new PaxiUnknownOutcomeException(reply),
+        };
+    }
+
+    /// <summary>Prints the text, or with <c>--json</c> the object.</summary>
+    /// <param name="text">Null for none.</param>
+    public int Done(string? text, Action<Utf8JsonWriter> members)
+    {
+        if (IsJson)
+        {
+            PrintJson(Outcome.Done, null, members);
+        }
+        else if (text is not null)
+        {
+            _context.Out.WriteLine(text);
+        }
+
+        return ExitStatus.Good;
+    }
+
+    public int NotDone(Reply reply) => NotDone(
+        reply.Outcome, reply.Outcome == Outcome.Failed ? "failed, without effect" : Writes ? "unknown whether it took effect" : "not answered",
+        reply.Error);
+
+    /// <param name="what">What that means, in a few words.</param>
+    /// <param name="error">Why; it may hold a key.</param>
+    public int NotDone(Outcome outcome, string what, string? error, Action<Utf8JsonWriter>? members = null)
+    {
+        _context.Error.WriteLine($"{_context.NameOf(_verb)}: {what}: {ValueText.Escape(error ?? "")}");
+        if (IsJson)
+        {
+            PrintJson(outcome, error, members);
+        }
+
+        return outcome == Outcome.Failed ? ExitStatus.Failed : ExitStatus.Undecided;
+    }
+
+    private void PrintJson(Outcome outcome, string? error, Action<Utf8JsonWriter>? members) => JsonLine.Print(_context.Out, json =>
+    {
+        WriteOutcome(json, outcome, error);
+        members?.Invoke(json);
+    });
+}

@@ -1,0 +1,59 @@
+namespace Paxi.Node.Export;
+
+/// <summary>
+/// A file that takes the place of an earlier one only when it is whole and on the disk, and that only its owner may read. What has
+/// no content to lose, as a pipe or a device, is written directly.
+/// </summary>
+internal sealed class ReplacedFile : IDisposable
+{
+    private readonly string _path;
+    private readonly string? _draft;
+    private readonly FileStream _stream;
+
+    public ReplacedFile(string path)
+    {
+        _path = path;
+        var options = new FileStreamOptions { Mode = FileMode.Open, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 };
+        if (File.Exists(path))
+        {
+            _stream = new FileStream(path, options);
+            if (!_stream.CanSeek || _stream.Length == 0)
+            {
+                return;
+            }
+
+            _stream.Dispose();
+            _path = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)?.FullName ?? path;
+        }
+
+        options.Mode = FileMode.CreateNew;
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        }
+
+        _draft = $"{_path}.{Path.GetRandomFileName()[..8]}.part";
+        _stream = new FileStream(_draft, options);
+    }
+
+    public Stream Stream => _stream;
+
+    public void Commit()
+    {
+        _stream.Flush(flushToDisk: true);
+        _stream.Dispose();
+        if (_draft is not null)
+        {
+            File.Move(_draft, _path, overwrite: true);
+        }
+    }
+
+    public void Dispose()
+    {
+        _stream.Dispose();
+        if (_draft is not null)
+        {
+            File.Delete(_draft);
+        }
+    }
+}
