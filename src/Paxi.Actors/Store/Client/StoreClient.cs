@@ -106,7 +106,8 @@ internal sealed class StoreClient
     }
 
     /// <summary>Sends a command that may be done twice until it is done or refused, however long that takes.</summary>
-    public async Task<T> InsistAsync<T>(StoreCommand command, CancellationToken cancellation)
+    /// <param name="doubted">Is told of each attempt whose outcome is unknown: a refusal says nothing of those.</param>
+    public async Task<T> InsistAsync<T>(StoreCommand command, CancellationToken cancellation, Action<Reply>? doubted = null)
         where T : StoreResult
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Closed);
@@ -119,7 +120,12 @@ internal sealed class StoreClient
                 return (T)reply.Store!;
             }
 
-            unknown = reply.Outcome == Outcome.Unknown ? reply : unknown;
+            if (reply.Outcome == Outcome.Unknown)
+            {
+                unknown = reply;
+                doubted?.Invoke(reply);
+            }
+
             if (!ended.IsCancellationRequested && !IsPassing(reply))
             {
                 throw Fault(reply);

@@ -53,13 +53,15 @@ internal sealed class HeldLock : ILeadership
     {
         var put = new Put(Key, Encoding.UTF8.GetBytes(value)) { Lease = _lease.Id };
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Lost);
+        Reply? doubt = null;
         try
         {
             while (true)
             {
                 // On the last write and not on the fence, so that a late copy cannot undo a later proclamation.
                 var write = new Conditional([Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
-                var result = await _store.InsistAsync<ConditionalResult>(write, ended.Token).ConfigureAwait(false);
+                var result = await _store.InsistAsync<ConditionalResult>(write, ended.Token, reply => doubt = reply)
+                    .ConfigureAwait(false);
                 if (result.Succeeded)
                 {
                     Volatile.Write(ref _written, result.Revision);
@@ -79,7 +81,12 @@ internal sealed class HeldLock : ILeadership
                 }
             }
         }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        catch (Exception fault) when (doubt is not null && fault is OperationCanceledException or PaxiFailedException)
+        {
+            throw new PaxiUnknownOutcomeException(doubt);
+        }
+        catch (Exception fault) when (fault is StoreRefusedException { Fault: StoreFault.NoSuchLease }
+            || (fault is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
             throw Deposed();
         }

@@ -142,15 +142,7 @@ internal sealed class Watch
     private async Task<WatchBatch> BeginAsync(CancellationToken cancellation)
     {
         var from = _options.FromRevision;
-        ChangesResult page;
-        try
-        {
-            page = await ReadAsync(new WatchCursor(from, 0), cancellation).ConfigureAwait(false);
-        }
-        catch (StoreRefusedException refusal) when (refusal.Fault == StoreFault.FutureRevision)
-        {
-            page = await ReadAsync(default, cancellation).ConfigureAwait(false);
-        }
+        var page = await ReadAsync(new WatchCursor(from, 0), cancellation).ConfigureAwait(false);
 
         // One that begins in the future goes along with the others, and drops what comes before its time.
         var isAhead = from == 0 || from > page.Revision;

@@ -1,3 +1,4 @@
+using System.CommandLine.Completions;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
@@ -12,7 +13,7 @@ internal static class LeaseVerb
     public static Verb Create(CliContext context)
     {
         var action = Inputs.Text("ACTION", Inputs.OneOf(Actions));
-        action.CompletionSources.Add(Actions);
+        action.CompletionSources.Add(static _ => Actions.Select(static word => new CompletionItem(word)));
         var what = Inputs.OptionalText("WHAT", "for grant the time to live in seconds; for renew, revoke and show the id");
         var common = new CommonOptions();
         var verb = new Verb("lease", VerbGroup.Store, "Leases, with which keys end", "paxi lease grant 60")

@@ -1,0 +1,194 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Coordination;
+
+/// <summary>Each change once and in order, whatever is lost and however slow the listener is.</summary>
+public sealed class WatchTests : IDisposable
+{
+    private readonly UnsteadyClient _store = new();
+    private readonly CancellationTokenSource _patience = new(UnsteadyClient.Patience);
+
+    public void Dispose()
+    {
+        _store.Dispose();
+        _patience.Dispose();
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Watches_that_begin_anywhere_see_every_change_once_while_half_of_the_reads_are_lost(int seed)
+    {
+        var random = new Random(seed);
+        string[] keys = ["a", "a/1", "a/2", "b", "b/1", "é", "\uffff", "😀"];
+        KeyRange[] ranges = [KeyRange.All, KeyRange.Of("a"), KeyRange.Prefix("a/"), KeyRange.Between("a/2", "é"), KeyRange.From("\uffff")];
+        var (log, large) = (new List<(long Revision, string Key)>(), new byte[800_000]);
+        var watches = new List<(KeyRange Range, long From, Task<List<(long, string)>> Seen)>();
+        _store.LoseHalf(seed);
+        for (var step = 0; step < 100; step++)
+        {
+            // Some revisions are larger than a page.
+            var isLarge = step % 40 == 0;
+            var some = keys.Where(_ => random.Next(3) == 0).Take(3).DefaultIfEmpty("a").ToArray();
+            var revision = Write(isLarge ? keys[..3] : some, isLarge ? large : []);
+            if (step % 4 == 1)
+            {
+                var (range, from) = (ranges[random.Next(ranges.Length)], random.NextInt64(1, revision + 3));
+                watches.Add((range, from, ListenAsync(range, from, wantsPrevious: step % 8 == 1)));
+                await Task.Delay(1);
+            }
+        }
+
+        Write(keys, "end"u8.ToArray());
+        foreach (var (range, from, seen) in watches)
+        {
+            Assert.Equal(log.Where(change => change.Revision >= from && range.Contains(KeyRange.Of(change.Key).Start.Span)), await seen);
+        }
+
+        Assert.All(_store.Sent, static command => Assert.Equal(ReadMode.Log, command.Mode));
+
+        long Write(string[] written, byte[] value)
+        {
+            var revision = _store.Do<StoreResult>(new Conditional([], [.. written.Select(key => new Put(key, value))], [])).Revision;
+            log.AddRange(written.Select(key => (revision, key)));
+            return revision;
+        }
+    }
+
+    [Fact]
+    public async Task Thousands_of_watches_share_a_few_commands()
+    {
+        var watches = await Task.WhenAll(Enumerable.Range(0, 2500).Select(number => BeginAsync(KeyRange.Of($"k{number}"))));
+        _store.Sent.Clear();
+        for (var number = 0; number < watches.Length; number++)
+        {
+            _store.Put($"k{number}");
+        }
+
+        for (var number = 0; number < watches.Length; number++)
+        {
+            Assert.Equal($"k{number}", Assert.Single((await NextAsync(watches[number])).Changes).Key);
+        }
+
+        await UnsteadyClient.UntilAsync(() => Sizes().Contains(2500 - 2048));
+        Assert.Equal(1024, Sizes().Max());
+
+        IEnumerable<int> Sizes() => _store.Sent.OfType<ReadChanges>().Select(static read => read.Ranges.Count);
+    }
+
+    [Fact]
+    public async Task A_listener_that_does_not_ask_keeps_little_delays_nobody_and_ends_when_it_is_behind_the_history()
+    {
+        await using var slow = await BeginAsync(KeyRange.All);
+        await using var quick = await BeginAsync(KeyRange.All);
+        await using var idle = await BeginAsync(KeyRange.Of("idle"));
+        var last = 0L;
+        for (var number = 0; number < 20; number++)
+        {
+            last = _store.Put("k", new string('x', Watch.BufferBytes / 4));
+            Assert.Equal(last, (await NextAsync(quick)).Revision);
+        }
+
+        _store.Do<StoreResult>(new Compact(last));
+        for (var buffered = 0; buffered < 4; buffered++)
+        {
+            Assert.Equal(2 + buffered, (await NextAsync(slow)).Revision);
+        }
+
+        var refusal = await Assert.ThrowsAsync<StoreRefusedException>(() => NextAsync(slow));
+        Assert.Equal((StoreFault.Compacted, last), (refusal.Fault, refusal.OldestRevision));
+        Assert.Equal(_store.Put("idle"), (await NextAsync(idle)).Revision);
+    }
+
+    [Fact]
+    public async Task A_watch_from_the_future_tells_of_its_progress_and_of_nothing_before_its_time()
+    {
+        await using var watch = await BeginAsync(KeyRange.All, new WatchOptions { FromRevision = 4, ProgressInterval = TimeSpan.FromSeconds(1) });
+        Assert.Equal(1, watch.Current.Revision);
+        _store.Put("early");
+        _store.Put("early");
+        while (watch.Current.Revision < 3)
+        {
+            var next = NextAsync(watch);
+            _store.Clock.Advance(1);
+            Assert.Empty((await next).Changes);
+        }
+
+        _store.Put("due");
+        Assert.Equal("due", Assert.Single((await NextAsync(watch)).Changes).Key);
+    }
+
+    [Fact]
+    public async Task A_denial_ends_only_the_watch_that_it_is_meant_for()
+    {
+        await using var open = await BeginAsync(KeyRange.Of("open"));
+        await using var secret = await BeginAsync(KeyRange.Of("secret"));
+        _store.Network = static (command, execute) => Task.FromResult(
+            ((ReadChanges)command).Ranges.Contains(KeyRange.Of("secret")) ? Replies.Failed("denied: no right") : execute());
+        Assert.Equal("denied: no right", (await Assert.ThrowsAsync<PaxiFailedException>(() => NextAsync(secret))).Reply.Error);
+        Assert.Equal(_store.Put("open"), (await NextAsync(open)).Revision);
+    }
+
+    [Fact]
+    public async Task Polling_ends_with_the_last_watch_and_watches_end_with_the_client()
+    {
+        await (await BeginAsync(KeyRange.All)).DisposeAsync();
+        await UnsteadyClient.UntilAsync(() => !StoreClient.Of(_store).Watches.IsRunning);
+
+        await using var watch = await BeginAsync(KeyRange.All);
+        var next = NextAsync(watch);
+        _store.Network = static (_, _) => Task.FromResult(Replies.Failed($"{Replies.Stopped} before it was sent"));
+        await Assert.ThrowsAsync<PaxiFailedException>(() => next);
+    }
+
+    [Fact]
+    public async Task A_scan_reads_all_pages_at_one_revision()
+    {
+        string[] keys = ["p/1", "p/2", "p/3", "p/4", "p/5"];
+        Array.ForEach(keys, key => _store.Put(key, new string('x', 900_000)));
+        var seen = new List<string>();
+        await foreach (var entry in _store.Client.ScanAsync("p/"))
+        {
+            seen.Add(entry.Key);
+            _store.Do<DeleteResult>(new DeleteRange(KeyRange.All));
+            _store.Put("p/6");
+        }
+
+        Assert.Equal(keys, seen);
+        Assert.Equal(3, _store.Sent.Count);
+    }
+
+    private static async Task<WatchBatch> NextAsync(IAsyncEnumerator<WatchBatch> watch)
+    {
+        Assert.True(await watch.MoveNextAsync());
+        return watch.Current;
+    }
+
+    private async Task<IAsyncEnumerator<WatchBatch>> BeginAsync(KeyRange range, WatchOptions? options = null)
+    {
+        var watch = _store.Client.WatchBatchesAsync(range, options ?? new WatchOptions()).GetAsyncEnumerator(_patience.Token);
+        Assert.Empty((await NextAsync(watch)).Changes);
+        return watch;
+    }
+
+    private async Task<List<(long, string)>> ListenAsync(KeyRange range, long from, bool wantsPrevious)
+    {
+        await using var watch = await BeginAsync(range, new WatchOptions { FromRevision = from, WantsPrevious = wantsPrevious });
+        var seen = new List<(long, string)>();
+        while (watch.Current.Changes is not [.., { Entry.Value.Length: 3 }])
+        {
+            var told = watch.Current.Revision;
+            foreach (var change in (await NextAsync(watch)).Changes)
+            {
+                Assert.True(change.Revision > told);
+                Assert.Equal(wantsPrevious && change.Entry!.Version > 1, change.Previous is not null);
+                seen.Add((change.Revision, change.Key));
+            }
+        }
+
+        return seen;
+    }
+}

@@ -1,0 +1,194 @@
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Protocols;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Cli;
+
+/// <summary>The verbs for ranges, watches, leases, locks and files, on a real replica.</summary>
+public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<CoordinationVerbTests.OneReplica>, IAsyncLifetime
+{
+    private const string Header = """{"paxi_export":1,"revision":2}""" + "\n";
+    private const string Entry = """{"key":"k","value":"v"}""" + "\n";
+    private const string End = """{"end":true,"count":1}""" + "\n";
+
+    public CoordinationVerbTests(OneReplica replica) => Cluster.Store = replica.Client;
+
+    private IPaxiClient Client => Cluster.Store!;
+
+    public Task InitializeAsync() => Client.DeleteRangeAsync(KeyRange.All);
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Fact]
+    public async Task Get_and_delete_take_a_prefix_and_nothing_stored_drives_a_terminal()
+    {
+        var first = await PutAsync("a/1", "one"u8.ToArray());
+        await PutAsync("a/2\e[2J", [0x1b, 0xff]);
+        await PutAsync("b", []);
+        Assert.Equal("a/1\tone\na/2\\x1b[2J\t\\x1b\\xff\n", await OutAsync("get a/ --prefix"));
+        Assert.Equal("a/1\n", await OutAsync("get a/ --prefix --keys-only --limit 1"));
+        Assert.Equal("3\n", (await RunAsync("get", "", "--prefix", "--count")).Out);
+        var entries = (await RunAsync("get a/ --prefix --json")).Json.GetProperty("entries");
+        Assert.Equal((first, "G/8="), (entries[0].GetProperty("mod_revision").GetInt64(), entries[1].GetProperty("value").GetString()));
+
+        Assert.Equal("deleted 2\n", await OutAsync("delete a/ --prefix"));
+        Assert.Equal("one\n", await OutAsync($"get a/1 --revision {first}"));
+        Assert.Equal("ok\n", await OutAsync($"compact {first + 1}"));
+        var refused = await RunAsync($"get a/ --prefix --revision {first} --json");
+        Assert.Equal((1, "failed"), (refused.Status, refused.Json.GetProperty("outcome").GetString()));
+        Assert.Equal(1, (await RunAsync($"watch a/1 --from {first}")).Status);
+    }
+
+    [Fact]
+    public async Task A_watch_prints_a_line_for_each_change()
+    {
+        var first = await PutAsync("a/1", "x\ny"u8.ToArray());
+        await Client.DeleteAsync("a/1");
+        var watching = OutAsync($"watch a/ --prefix --from {first} --limit 3");
+        await Client.SetAsync("a/2", "z");
+        Assert.Equal($"{first}\tput\ta/1\tx\\ny\n{first + 1}\tdelete\ta/1\n{first + 2}\tput\ta/2\tz\n", await watching);
+        var lines = (await OutAsync($"watch a/1 --from {first} --limit 2 --json")).TrimEnd().Split('\n');
+        Assert.Equal(["put", "delete"], lines.Select(static line => JsonDocument.Parse(line).RootElement.GetProperty("change").GetString()));
+    }
+
+    [Fact]
+    public async Task Keys_end_with_their_lease()
+    {
+        var id = (await OutAsync("lease grant 600")).TrimEnd();
+        Assert.Equal("ok\n", await OutAsync($"put k v --lease {id}"));
+        Assert.Equal("ok\n", await OutAsync($"lease renew {id}"));
+        Assert.EndsWith(" of 600 s left, keys: 1\nk\n", await OutAsync($"lease show {id}"), StringComparison.Ordinal);
+        var other = (await RunAsync("put t v --ttl 600 --json")).Json.GetProperty("lease").GetString();
+        Assert.Subset((await OutAsync("lease list")).Split('\n').ToHashSet(), new HashSet<string> { id, other! });
+        Assert.Equal("ok\n", await OutAsync($"lease revoke {id}"));
+        Assert.Equal("t\n", (await RunAsync("get", "", "--prefix", "--keys-only")).Out);
+        Assert.Equal((1, 1), ((await RunAsync($"lease renew {id}")).Status, (await RunAsync($"put k v --lease {id}")).Status));
+    }
+
+    [Fact]
+    public async Task Lock_runs_a_command_with_its_fence_and_returns_its_status()
+    {
+        var ran = await RunAsync("lock", "job", "--json", "--", "sh", "-c", "echo $PAXI_LOCK_FENCE > \"$0\"; exit 7", PathOf("fence"));
+        Assert.Equal((7, $"{ran.Json.GetProperty("fence")}\n"), (ran.Status, await File.ReadAllTextAsync(PathOf("fence"))));
+        Assert.Contains("COMMAND must be a program", await ErrorOfAsync("lock", "job", "--", PathOf("none")), StringComparison.Ordinal);
+
+        await using var held = await Client.TryAcquireLockAsync("job");
+        Assert.Equal("paxi lock: not acquired: another holds 'job'\n", (await RunAsync("lock job --try -- true")).Error);
+        Assert.Equal(1, (await RunAsync("lock job --timeout 0.05 -- true")).Status);
+        Assert.Equal(1, await Client.CountAsync(KeyRange.All));
+    }
+
+    [Fact]
+    public async Task The_command_and_its_children_are_ended_when_the_lock_is_lost()
+    {
+        var running = RunAsync("lock", "job", "--", "sh", "-c", "sleep 120 & echo $! > \"$0.new\"; mv \"$0.new\" \"$0\"; wait", PathOf("child"));
+        await UntilAsync(() => File.Exists(PathOf("child")));
+        await Client.DeleteRangeAsync(KeyRange.All);
+        Assert.Equal(3, (await running).Status);
+        var child = (await File.ReadAllTextAsync(PathOf("child"))).TrimEnd();
+        await UntilAsync(() => !File.Exists($"/proc/{child}/exe") || new FileInfo($"/proc/{child}/exe").LinkTarget is null);
+    }
+
+    [Fact]
+    public async Task What_is_exported_in_pages_is_imported_as_it_was_but_for_keys_with_leases()
+    {
+        (string Key, byte[] Value)[] stored =
+        [
+            ("big/1", RandomNumberGenerator.GetBytes(1 << 20)), ("big/2", new byte[1 << 20]), ("big/3", new byte[1 << 20]), ("empty", []),
+            ("é\n\"😀", "\ufeff\u2028"u8.ToArray()), .. Enumerable.Range(0, 200).Select(static number => ($"n/{number}", (byte[])[(byte)number])),
+        ];
+        await Task.WhenAll(stored.Select(entry => PutAsync(entry.Key, entry.Value)));
+        await OutAsync("put leased v --ttl 600");
+        var file = Write("keys.jsonl", "an earlier one");
+        Assert.Equal(206, (await RunAsync("export", file, "--json")).Json.GetProperty("keys").GetInt64());
+        Assert.Equal(3, (await OutAsync("get big/ --prefix --keys-only")).Count('\n'));
+        Assert.Equal(2, (await RunAsync("get big/ --prefix --limit 2 --json")).Json.GetProperty("entries").GetArrayLength());
+
+        await Client.DeleteRangeAsync(KeyRange.All);
+        Assert.Equal("imported 205; left out 1 with a lease\n", (await RunAsync("import", file)).Out);
+        var found = await Client.ScanAsync("").ToDictionaryAsync(static entry => entry.Key);
+        Assert.Equal(205, found.Count);
+        Assert.All(stored, entry => Assert.True(found[entry.Key].Value.Span.SequenceEqual(entry.Value), entry.Key));
+    }
+
+    [Fact]
+    public async Task A_snapshot_is_verified_and_a_file_that_is_cut_anywhere_writes_nothing()
+    {
+        var padded = Encoding.UTF8.GetBytes((Header + Entry + End).PadRight(512, '\n'));
+        byte[] snapshot = [.. padded, .. SHA256.HashData(padded)];
+        var damaged = snapshot.ToArray();
+        damaged[Header.Length + 20] ^= 1;
+        var cuts = Enumerable.Range(0, Header.Length + Entry.Length + End.Length - 1).Concat([300, 512, 543]);
+        foreach (var bytes in cuts.Select(length => snapshot[..length]).Append(damaged))
+        {
+            Input = bytes;
+            Assert.StartsWith("paxi import: FILE must be a whole export; -: ", await ErrorOfAsync("import", "-"), StringComparison.Ordinal);
+        }
+
+        Assert.Equal(0, await Client.CountAsync(KeyRange.All));
+        Input = snapshot;
+        Assert.Equal("imported 1\n", await OutAsync("import -"));
+        Assert.EndsWith(Entry + End, await OutAsync("export --prefix k"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("""{"paxi_export":2}""", "it has format 2, and this version reads 1")]
+    [InlineData("[]", "line 1 is no header")]
+    [InlineData(Header + End, "its last line counts 1 keys, and it has 0")]
+    [InlineData(Header + """{"key":"","value":""}""" + "\n" + End, "line 2: a key has 1 to 1024 bytes")]
+    [InlineData(Header + """{"key":"\ud800","value":""}""" + "\n" + End, "line 2 is cut or damaged")]
+    [InlineData(Header + """{"key":"k","value_base64":"!"}""" + "\n" + End, "line 2 is cut or damaged")]
+    [InlineData(Header + Entry + End + Header + Entry + End, "bytes follow its last line")]
+    public async Task A_wrong_file_is_told_in_one_line(string text, string error) =>
+        Assert.Contains(error, await ErrorOfAsync("import", Write("wrong", text)), StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("get k --count", "--count needs --prefix")]
+    [InlineData("get k --prefix --file -", "--prefix and --file are given")]
+    [InlineData("get k --revision 0", "--revision must be a whole number, 1 or more")]
+    [InlineData("delete  --prefix", "an empty prefix deletes every key")]
+    [InlineData("put k v --lease 1 --ttl 1", "--lease and --ttl are given")]
+    [InlineData("put k v --lease 0", "--lease must be the id of a lease")]
+    [InlineData("lease grant NaN", "grant needs a number of seconds")]
+    [InlineData("lease show", "show needs the id of a lease")]
+    [InlineData("lease keep 1", "ACTION must be grant, renew, revoke, show or list")]
+    [InlineData("lock ", "NAME must not be empty")]
+    [InlineData("export --json", "--json needs FILE")]
+    [InlineData("import ", "FILE must be a whole export")]
+    public async Task Wrong_usage_is_told_in_one_line(string line, string error) =>
+        Assert.Contains(error, await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);
+
+    private static async Task UntilAsync(Func<bool> isSo)
+    {
+        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        while (!isSo())
+        {
+            await Task.Delay(5, patience.Token);
+        }
+    }
+
+    private async Task<long> PutAsync(string key, byte[] value) => (await Client.PutAsync(new Put(key, value))).Revision;
+
+    private async Task<string> OutAsync(string line)
+    {
+        var ran = await RunAsync(line);
+        Assert.True(ran.Status == 0, ran.Error);
+        return ran.Out;
+    }
+
+    public sealed class OneReplica : IAsyncLifetime
+    {
+        private InMemoryReplica? _replica;
+
+        public IPaxiClient Client => _replica!.Client;
+
+        public async Task InitializeAsync() => _replica = await InMemoryReplica.StartAsync(ProtocolList.Find("paxos"));
+
+        public async Task DisposeAsync() => await _replica!.DisposeAsync();
+    }
+}
