@@ -35,6 +35,8 @@ internal sealed class Backend(IPaxiClient client, IPaxiClient local, ReplicaAcce
 
     public LeaderProbe Leader { get; } = new(access);
 
+    public LargeResponses Large { get; } = new();
+
     /// <summary>The deployment's way to read, unless that may be stale: clients of etcd rely on reads that are not.</summary>
     public ReadMode Linearizable { get; } = deployment.Settings.ReadMode != ReadMode.Any
         ? deployment.Settings.ReadMode

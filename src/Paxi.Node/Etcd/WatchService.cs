@@ -15,8 +15,8 @@ internal sealed class WatchService(Backend backend) : Watch.WatchBase
         IAsyncStreamReader<WatchRequest> requestStream, IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>
         {
-            using var stream = new WatchStream(backend, this, responseStream, cancellation);
-            await stream.ServeAsync(requestStream, context);
+            using var stream = new WatchStream(backend, this, responseStream, context, cancellation);
+            await stream.ServeAsync(requestStream);
         });
 
     /// <summary>Counts a watcher, unless there are too many.</summary>

@@ -12,7 +12,8 @@ namespace Paxi.Node.Etcd;
 /// queued for a listener: while it does not read, its watchers stand still at their revisions.
 /// </summary>
 internal sealed class WatchStream(
-    Backend backend, WatchService service, IServerStreamWriter<WatchResponse> responses, CancellationToken cancellation) : IDisposable
+    Backend backend, WatchService service, IServerStreamWriter<WatchResponse> responses, ServerCallContext call,
+    CancellationToken cancellation) : IDisposable
 {
     /// <summary>Of a response that is for no watcher, or for all.</summary>
     private const long NoId = -1;
@@ -28,7 +29,7 @@ internal sealed class WatchStream(
     /// <summary>The highest that a response has named.</summary>
     private long _revision;
 
-    public async Task ServeAsync(IAsyncStreamReader<WatchRequest> requests, ServerCallContext call)
+    public async Task ServeAsync(IAsyncStreamReader<WatchRequest> requests)
     {
         try
         {
@@ -36,9 +37,9 @@ internal sealed class WatchStream(
             {
                 await (requests.Current.RequestCase switch
                 {
-                    WatchRequest.RequestOneofCase.Create => CreateAsync(requests.Current.Create, call),
+                    WatchRequest.RequestOneofCase.Create => CreateAsync(requests.Current.Create),
                     WatchRequest.RequestOneofCase.Cancel => CancelAsync(requests.Current.Cancel.WatchId),
-                    WatchRequest.RequestOneofCase.Progress => TellProgressAsync(call),
+                    WatchRequest.RequestOneofCase.Progress => TellProgressAsync(),
                     _ => Task.CompletedTask,
                 });
             }
@@ -75,16 +76,19 @@ internal sealed class WatchStream(
         }
     }
 
+    /// <inheritdoc cref="LargeResponses.EnterAsync"/>
+    public Task<IDisposable> EnterLargeAsync(CancellationToken end) => backend.Large.EnterAsync(call, end);
+
     public void Dispose()
     {
         _end.Dispose();
         _writing.Dispose();
     }
 
-    private async Task CreateAsync(WatchCreateRequest request, ServerCallContext call)
+    private async Task CreateAsync(WatchCreateRequest request)
     {
         var range = Requests.Range(request.Key.IsEmpty ? LeastKey : request.Key, request.RangeEnd);
-        var now = await RevisionAsync(call);
+        var now = await RevisionAsync();
         var response = new WatchResponse { Header = backend.Header(now), Created = true };
         var refusal = range is { IsSingle: false, IsEndless: false } && request.Key.Span.SequenceCompareTo(request.RangeEnd.Span) >= 0
                 ? "mvcc: watcher range is empty"
@@ -159,9 +163,9 @@ internal sealed class WatchStream(
     /// Clients go on from the revision of such a response after a break, so it must be neither ahead of a watcher nor behind one.
     /// Where no revision is right for all, each answers for itself once it has come to the present.
     /// </summary>
-    private async Task TellProgressAsync(ServerCallContext call)
+    private async Task TellProgressAsync()
     {
-        var now = await RevisionAsync(call);
+        var now = await RevisionAsync();
         await _writing.WaitAsync(_end.Token);
         try
         {
@@ -183,6 +187,6 @@ internal sealed class WatchStream(
         }
     }
 
-    private async Task<long> RevisionAsync(ServerCallContext call) =>
+    private async Task<long> RevisionAsync() =>
         (await backend.ReadAsync<ChangesResult>(new ReadChanges([KeyRange.All], FromRevision: 0), call)).Revision;
 }

@@ -24,6 +24,9 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
     private long _owed = long.MaxValue;
     private int _quiet;
 
+    /// <summary>Held while it puts a revision together that is larger than a page.</summary>
+    private IDisposable? _place;
+
     public long Id => id;
 
     /// <summary>Whether it has told all up to that revision, and begins no later than behind it.</summary>
@@ -54,6 +57,10 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
             await stream.WriteAsync(
                 new WatchResponse { Header = backend.Header(0), WatchId = id, Canceled = true, CompactRevision = refusal.OldestRevision });
         }
+        finally
+        {
+            _place?.Dispose();
+        }
     }
 
     private async Task TellAsync(KeyRange range, CancellationToken cancellation)
@@ -62,6 +69,11 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
         var (response, bytes) = (new WatchResponse(), 0L);
         await foreach (var batch in backend.Client.WatchBatchesAsync(range, options, cancellation))
         {
+            if (batch.Changes is [.., var newest] && newest.Revision > batch.Revision)
+            {
+                _place ??= await stream.EnterLargeAsync(cancellation);
+            }
+
             foreach (var change in batch.Changes)
             {
                 if (change.Entry is null ? _wantsDeletes : _wantsPuts)
@@ -73,7 +85,7 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
 
             // After a break clients go on behind the last event's revision, so one that is larger than a page is sent when it is whole.
             var last = response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : 0;
-            if (last > batch.Revision && bytes <= WholeRanges.MaxBytes)
+            if (last > batch.Revision && bytes <= LargeResponses.MaxBytes)
             {
                 continue;
             }
@@ -85,6 +97,8 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
                 (response, bytes) = (new WatchResponse(), 0);
             }
 
+            _place?.Dispose();
+            _place = null;
             await AdvanceAsync(batch.Revision, isQuiet: batch.Changes.Count == 0);
         }
     }

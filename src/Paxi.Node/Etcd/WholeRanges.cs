@@ -1,5 +1,4 @@
 using System.Text;
-using System.Threading.Channels;
 using Grpc.Core;
 using Paxi.Actors.Store;
 
@@ -8,15 +7,10 @@ namespace Paxi.Node.Etcd;
 /// <summary>Clients of etcd expect a range in one response, and the store gives pages: this reads the others, at the first one's revision.</summary>
 internal sealed class WholeRanges(Backend backend)
 {
-    /// <summary>Of the keys and values that are put together for one call.</summary>
-    public const long MaxBytes = 64 << 20;
-
-    private const int MaxAtOnce = 4;
+    private const long MaxBytes = LargeResponses.MaxBytes;
 
     private static readonly Comparer<ReadOnlyMemory<byte>> ByBytes =
         Comparer<ReadOnlyMemory<byte>>.Create(static (left, right) => left.Span.SequenceCompareTo(right.Span));
-
-    private readonly Channel<bool> _places = Channel.CreateBounded<bool>(MaxAtOnce);
 
     /// <exception cref="RpcException">It is too large, or a page cannot be read.</exception>
     public ValueTask<ScanResult> CompleteAsync(Scan scan, ScanResult first, ServerCallContext call) =>
@@ -52,15 +46,8 @@ internal sealed class WholeRanges(Backend backend)
 
     private async ValueTask<T> InTurnAsync<T>(StoreOperation operation, T first, ServerCallContext call) where T : StoreResult
     {
-        await _places.Writer.WriteAsync(true, call.CancellationToken);
-        try
-        {
-            return (T)await new Reading(backend, call, first.Revision).CompleteAsync(operation, first);
-        }
-        finally
-        {
-            _places.Reader.TryRead(out _);
-        }
+        call.GetHttpContext().Response.RegisterForDispose(await backend.Large.EnterAsync(call, call.CancellationToken));
+        return (T)await new Reading(backend, call, first.Revision).CompleteAsync(operation, first);
     }
 
     private sealed class Reading(Backend backend, ServerCallContext call, long revision)

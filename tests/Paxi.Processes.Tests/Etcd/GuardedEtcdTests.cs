@@ -75,6 +75,9 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         await NoMethodIsOpenAsync(channel);
         await RightsHoldAsync(new KV.KVClient(channel));
         await SingleKeysWorkAsync();
+        var login = await Assert.ThrowsAsync<RpcException>(() =>
+            new Auth.AuthClient(channel).AuthenticateAsync(new AuthenticateRequest { Password = new string('x', 5000) }).ResponseAsync);
+        Assert.DoesNotContain("authentication failed", login.Status.Detail);
         if (Etcdctl.Program is not null)
         {
             Assert.Equal((0, "k 2"), await EtcdctlAsync("--user", "reader:reads"));

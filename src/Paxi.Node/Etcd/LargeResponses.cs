@@ -1,0 +1,43 @@
+using System.Threading.Channels;
+using Grpc.Core;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>Bounds the memory of responses that are put together from pages: a few at a time, until each is sent.</summary>
+internal sealed class LargeResponses
+{
+    /// <summary>Of the keys and values in one.</summary>
+    public const long MaxBytes = 64 << 20;
+
+    private const int MaxAtOnce = 4;
+
+    /// <summary>Then the call is reset, so that one who does not read keeps nobody else waiting.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private readonly Channel<bool> _places = Channel.CreateBounded<bool>(MaxAtOnce);
+
+    /// <returns>To be disposed of once, before the call is over.</returns>
+    public async Task<IDisposable> EnterAsync(ServerCallContext call, CancellationToken cancellation)
+    {
+        await _places.Writer.WriteAsync(true, cancellation);
+        return new Place(_places.Reader, call);
+    }
+
+    private sealed class Place : IDisposable
+    {
+        private readonly ChannelReader<bool> _places;
+        private readonly CancellationTokenSource _patience = new(Patience);
+        private readonly CancellationTokenRegistration _reset;
+
+        public Place(ChannelReader<bool> places, ServerCallContext call) =>
+            (_places, _reset) = (places, _patience.Token.Register(call.GetHttpContext().Abort));
+
+        public void Dispose()
+        {
+            // Waits for a reset that is under way: Kestrel uses the context again.
+            _reset.Dispose();
+            _patience.Dispose();
+            _places.TryRead(out _);
+        }
+    }
+}
