@@ -9,12 +9,17 @@ namespace Paxi.Actors.StoreGates;
 
 /// <summary>
 /// The session in which a gateway proposes commands of its own, as a client would, so that no protocol need know of them.
-/// Nothing is sent twice: what is lost, its sender makes anew.
+/// What is lost, its sender makes anew. What meets a forgotten session goes again in a new one, so it must bear being done twice.
 /// </summary>
 /// <param name="gateway">Stands for the client; answers to it come to <see cref="Take"/>.</param>
 /// <param name="pass">Takes a block on its way to the log.</param>
 internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Random random, Action<IncomingBatch> pass)
 {
+    /// <summary>Where sessions come and go, the floor may rise again before the new one is opened.</summary>
+    private const int MostRepeats = 3;
+
+    private byte[] _command = [];
+    private int _repeats;
     private ulong? _id;
     private ulong _floor;
     private long _sequence;
@@ -27,21 +32,10 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
     /// <returns>The command's number.</returns>
     public long Propose(byte[] command)
     {
-        try
-        {
-            _id ??= SessionIds.Choose(clock.Now, random, _floor);
-        }
-        catch (InvalidOperationException)
-        {
-            // No client can write either.
-            return 0;
-        }
-
-        var lowest = ++_sequence;
-        var block = BatchWriter.Block(_id.Value, lowest, _isOpen ? [(lowest, command)] : [(lowest, default), (++_sequence, command)]);
-        var number = _sequence;
-        pass(new IncomingBatch(block, _id.Value, number, ReadMode.Log, Origin.Of(gateway), 0));
-        return number;
+        (_command, _repeats) = (command, 0);
+        _sequence += _isOpen ? 1 : 2;
+        Send();
+        return _sequence;
     }
 
     public void Take(IClientReply reply)
@@ -58,6 +52,11 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
                 if (reader.Status == CommandStatus.SessionExpired)
                 {
                     (_id, _floor, _isOpen) = (null, reader.Floor, false);
+                    if (_repeats++ < MostRepeats)
+                    {
+                        Send();
+                    }
+
                     return;
                 }
 
@@ -72,5 +71,23 @@ internal sealed class GatewaySession(IActorRef gateway, ITimeProvider clock, Ran
         {
             // Of a peer; as good as lost.
         }
+    }
+
+    /// <summary>The last command; the number before it opens the session.</summary>
+    private void Send()
+    {
+        try
+        {
+            _id ??= SessionIds.Choose(clock.Now, random, _floor);
+        }
+        catch (InvalidOperationException)
+        {
+            // No client can write either.
+            return;
+        }
+
+        var lowest = _isOpen ? _sequence : _sequence - 1;
+        var block = BatchWriter.Block(_id.Value, lowest, _isOpen ? [(lowest, _command)] : [(lowest, default), (_sequence, _command)]);
+        pass(new IncomingBatch(block, _id.Value, _sequence, ReadMode.Log, Origin.Of(gateway), 0));
     }
 }
