@@ -29,6 +29,7 @@ internal static class Program
                 "--ops" => options with { Operations = Number() },
                 "--clients" => options with { Clients = Number() },
                 "--faults" => options with { Faults = value },
+                "--workload" => options with { Workload = value },
                 "--threads" => options with { Parallelism = Number() },
                 "--shrink" => options with { ShrinkTime = TimeSpan.FromSeconds(Number()) },
                 "--serialize" => options with { Serializes = value == "on" },

@@ -29,6 +29,7 @@ internal static class SimulateVerb
         var operations = Inputs.Number("--ops", "N", "operations of a run (default: 1000)", 1, MaxOperations);
         var clients = Inputs.Number("--clients", "N", "clients (default: 16)", 1, MaxClients);
         var faults = Inputs.Word("--faults", "F", $"none, swarm, or families of faults with commas between: {string.Join(", ", FaultPlan.Families)} (default: swarm)");
+        var workload = Inputs.Word("--workload", "W", "keys, or store: also scans, conditions, leases, watches and locks (default: keys)");
         var steps = Inputs.Word("--steps", "DIR", "write the promises, votes and decisions of each seed to a file there");
         var film = Inputs.Word("--film", "FILE", "write a page that plays the run: the first that fails, shortened, or else the first");
         var transcript = Inputs.Word("--transcript", "FILE", "with --film and nothing else: play this scenario instead of a seed");
@@ -42,7 +43,7 @@ internal static class SimulateVerb
                 "Exit status: 0 all passed, 1 a property was broken, 2 wrong usage, 3 undecided.",
             ],
         };
-        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, set, steps, film, transcript, json])
+        foreach (var option in (Option[])[algorithm, zones, nodes, seed, seeds, operations, clients, faults, workload, set, steps, film, transcript, json])
         {
             verb.Add(option);
         }
@@ -80,6 +81,7 @@ internal static class SimulateVerb
                 Operations = parsed.GetValue(operations) ?? defaults.Operations,
                 Clients = parsed.GetValue(clients) ?? defaults.Clients,
                 Faults = parsed.GetValue(faults) ?? defaults.Faults,
+                Workload = parsed.GetValue(workload) ?? defaults.Workload,
                 StepsDirectory = parsed.GetValue(steps),
                 FilmFile = page,
                 Json = parsed.GetValue(json),

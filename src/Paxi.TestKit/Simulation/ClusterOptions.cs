@@ -47,4 +47,7 @@ public sealed record ClusterOptions
 
     /// <summary>More checks than the usual ones; made anew for each cluster.</summary>
     public Func<IEnumerable<Checks.Check>>? MoreChecks { get; init; }
+
+    /// <summary>Puts something around each key-value store: a planted bug.</summary>
+    internal Func<KeyValueStore, IStateMachine>? WrapStore { get; init; }
 }

@@ -41,6 +41,18 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
     public override string ToString() => IsSwarm ? Families.Contains(FaultPlan.LastingFaults) ? $"swarm,{FaultPlan.LastingFaults}" : "swarm" : Families.IsEmpty ? "none" : string.Join(',', Families);
 }
 
+/// <summary>What the clients of a run send.</summary>
+public enum WorkloadKind
+{
+    /// <summary>Gets, sets, deletes, compare-and-sets and transactions.</summary>
+    Keys,
+
+    /// <summary>
+    /// Also scans, conditions, leases, watches and locks. Where the protocol has transactions but not one log, conditions on single keys.
+    /// </summary>
+    Store,
+}
+
 /// <summary>A run of a simulation.</summary>
 public sealed record RunOptions
 {
@@ -68,6 +80,9 @@ public sealed record RunOptions
     public int Clients { get; init; } = 16;
 
     public FaultChoice Faults { get; init; } = FaultChoice.Swarm;
+
+    /// <summary>Of the key-value store; a <see cref="StateMachine"/> of one's own has its <see cref="Commands"/> instead.</summary>
+    public WorkloadKind Workload { get; init; }
 
     /// <summary>Makes an empty state machine of one's own, which needs <see cref="Commands"/>; null for the key-value store.</summary>
     public Func<IStateMachine>? StateMachine { get; init; }
@@ -117,6 +132,9 @@ public sealed record RunOptions
     /// <summary>Begin no more than this many operations, of those that the seed gives.</summary>
     public int? StopAfter { get; init; }
 
+    /// <inheritdoc cref="ClusterOptions.WrapStore"/>
+    internal Func<KeyValueStore, IStateMachine>? WrapStore { get; init; }
+
     /// <summary>The replicas of each zone.</summary>
     internal ImmutableArray<int> Sizes => ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(Nodes, Zones)] : ZoneSizes;
 
@@ -132,6 +150,11 @@ public sealed record RunOptions
         Check(ZoneSizes.IsEmpty ? "--zones times --nodes" : "the sum of --nodes", Sizes.Sum(), 1, 25);
         Check("--ops", Operations, 1, 1_000_000);
         Check("--clients", Clients, 1, 256);
+        if (Workload != WorkloadKind.Keys && StateMachine is not null)
+        {
+            throw new ArgumentException($"{nameof(Workload)} = {Workload} is of the key-value store, and a {nameof(StateMachine)} is given");
+        }
+
         return (StateMachine is null) == (Commands is null) && ((Invariant is null && UpgradeFrom is null) || StateMachine is not null)
             ? this
             : throw new ArgumentException(

@@ -47,6 +47,9 @@ public sealed record RunReport
     /// <summary>What clients did and saw; it may be cut short by a violation.</summary>
     public required History History { get; init; }
 
+    /// <summary>Of a failed run with revisions, whose <see cref="History"/> is empty: what clients did and saw, a line each.</summary>
+    public IReadOnlyList<string> Calls { get; init; } = [];
+
     /// <summary>The linearizability check; null when it was not reached or not promised.</summary>
     public CheckReport? Linearizability { get; init; }
 

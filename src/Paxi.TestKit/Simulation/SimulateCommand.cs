@@ -45,6 +45,7 @@ public static class SimulateCommand
         {
             protocol = find(options.Algorithm);
             var first = options.Run(options.Seeds.First);
+            SimulationRun.CheckWorkload(protocol, first);
             GivenSettings.Check(protocol, first.Sizes, GivenSettings.Lines(first.Settings));
             using var probe = new SimulatedCluster(protocol, new ClusterOptions { ZoneSizes = first.Sizes, Settings = first.Settings });
         }

@@ -6,6 +6,8 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>What <c>paxi simulate</c> was told.</summary>
 public sealed record SimulateOptions
 {
+    internal const string DefaultWorkload = "keys";
+
     public required string Algorithm { get; init; }
 
     public int Zones { get; init; } = 3;
@@ -27,6 +29,9 @@ public sealed record SimulateOptions
 
     /// <summary><c>none</c>, <c>swarm</c>, or names of families with commas between.</summary>
     public string Faults { get; init; } = "swarm";
+
+    /// <summary><c>keys</c> or <c>store</c>: a <see cref="WorkloadKind"/>.</summary>
+    public string Workload { get; init; } = DefaultWorkload;
 
     /// <summary>Prints one JSON object as the last line.</summary>
     public bool Json { get; init; }
@@ -77,12 +82,20 @@ public sealed record SimulateOptions
         Operations = Operations,
         Clients = Clients,
         Faults = FaultChoice.Parse(Faults),
+        Workload = Workload switch
+        {
+            DefaultWorkload => WorkloadKind.Keys,
+            "store" => WorkloadKind.Store,
+            _ => throw new ArgumentException($"--workload {Workload} is unknown; it may be keys or store"),
+        },
         Serializes = Serializes,
     }.Validated();
 
     /// <summary>The one command that repeats a seed.</summary>
     internal string Reproduce(ulong seed) => string.Create(CultureInfo.InvariantCulture,
-        $"{Program} simulate --algorithm {Algorithm} {Shape} --seed {seed} --ops {Operations} --clients {Clients} --faults {Faults}{Set}");
+        $"{Program} simulate --algorithm {Algorithm} {Shape} --seed {seed} --ops {Operations} --clients {Clients} --faults {Faults}{Kind}{Set}");
+
+    private string Kind => Workload == DefaultWorkload ? "" : $" --workload {Workload}";
 
     private string Shape => ZoneSizes.IsEmpty
         ? string.Create(CultureInfo.InvariantCulture, $"--zones {Zones} --nodes {Nodes}")

@@ -23,6 +23,7 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         var zones = options.ZoneSizes.IsEmpty ? $"{options.Zones} zones of {options.Nodes}" : $"zones of {string.Join(", ", options.ZoneSizes)}";
         output.WriteLine($"{options.Algorithm}, {zones} replicas, {options.Clients} clients, "
             + $"{options.Operations} operations a seed, faults {options.Faults}, seeds {options.Seeds.First}..{options.Seeds.Last}"
+            + (options.Workload == SimulateOptions.DefaultWorkload ? "" : $", workload {options.Workload}")
             + (options.Settings.Length == 0 ? "" : $", {options.Settings.ReplaceLineEndings("; ")}"));
         if (tally.Weaker is { } weaker)
         {
@@ -132,15 +133,15 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             return;
         }
 
-        var shown = shortest.History.Operations.OrderBy(operation => operation.Start).ToArray();
+        string[] shown = [.. shortest.Calls, .. shortest.History.Operations.OrderBy(operation => operation.Start).Select(Line)];
         if (shown.Length > MostOperations)
         {
             output.WriteLine(Text($"... {shown.Length - MostOperations} operations before"));
         }
 
-        foreach (var operation in shown.TakeLast(MostOperations))
+        foreach (var line in shown.TakeLast(MostOperations))
         {
-            output.WriteLine(Line(operation));
+            output.WriteLine(line);
         }
     }
 

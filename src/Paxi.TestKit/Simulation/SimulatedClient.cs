@@ -2,10 +2,13 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -50,12 +53,17 @@ public sealed class SimulatedClient
     /// <param name="session">
     /// The client's number in the history, which has one command under way at most; null takes a free one.
     /// </param>
-    public void Send(Command command, Action<Reply> answered, long? session = null)
+    public void Send(Command command, Action<Reply> answered, long? session = null) => Send(command, null, answered, session);
+
+    /// <summary>The same; a conditional that means the same goes in the command's place.</summary>
+    internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
     {
-        var body = Digest(command);
+        var body = Digest(conditional ?? command, isMarked: conditional is not null);
         var number = session ?? (_free.TryPop(out var free) ? free : _next++);
         var mode = KeyValueCodec.IsReadOnly(command) ? command.Mode ?? _readMode : ReadMode.Log;
-        var issued = HistoryCommands.ToOperation(command) is { } operation ? operation with { Client = number } : null;
+        var issued = _cluster.StoreCheck is null && HistoryCommands.ToOperation(command) is { } operation
+            ? operation with { Client = number }
+            : null;
         int? token = null;
         if (issued is not null)
         {
@@ -76,9 +84,10 @@ public sealed class SimulatedClient
             _cluster.Model.IssueOther(body);
         }
 
-        var ended = _cluster.OwnMachine?.Begin(_body.ToArray(), isAnswerJudged: command is Invoke && mode != ReadMode.Any);
+        var ended = _cluster.OwnMachine?.Begin(_body.ToArray(), isAnswerJudged: command is Invoke && mode != ReadMode.Any)
+            ?? _cluster.StoreCheck?.Begin(number, command, body, mode);
         _cluster.World.Adopt();
-        Actor.Tell(command, new ReplyPort(_system, message =>
+        Actor.Tell(conditional ?? command, new ReplyPort(_system, message =>
         {
             if (session is null)
             {
@@ -86,6 +95,12 @@ public sealed class SimulatedClient
             }
 
             var reply = (Reply)message;
+            if (conditional is not null && reply.Outcome == Outcome.Done)
+            {
+                _cluster.Coverage["conditionals done"]++;
+                reply = AsConditionals.Back(command, reply);
+            }
+
             End(issued, token, mode, body, reply);
             ended?.Invoke(reply);
             if (command is GetSiblings read && reply.Siblings is { } siblings)
@@ -129,11 +144,12 @@ public sealed class SimulatedClient
         }
     }
 
-    private UInt128 Digest(Command command)
+    /// <param name="isMarked">Whether it takes effect with the mark of a gateway.</param>
+    private UInt128 Digest(Command command, bool isMarked)
     {
         _body.Clear();
         KeyValueCodec.Write(command, _body);
-        return BatchView.DigestOf(_body.WrittenSpan);
+        return BatchView.DigestOf(isMarked ? StoreBodies.Mark(_body.WrittenSpan) : _body.WrittenSpan);
     }
 }
 

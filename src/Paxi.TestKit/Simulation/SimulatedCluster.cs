@@ -11,6 +11,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
+using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -57,7 +58,7 @@ public sealed class SimulatedCluster : IDisposable
         Network = new SimulatedNetwork(World, _options.Network);
         History = new HistoryRecorder(() => World.NowTicks * TimeSpan.NanosecondsPerTick);
         var versions = Settings.GetInt("store.max-versions");
-        _stateMachine = _options.StateMachine ?? (() => new KeyValueStore(versions));
+        _stateMachine = _options.StateMachine ?? (() => _options.WrapStore?.Invoke(new KeyValueStore(versions)) ?? new KeyValueStore(versions));
         _registry = WireRegistry.Of(protocol);
         Ledger = new ExecutionLedger(_stateMachine) { Histories = protocol.Promises.MovesObjects ? new ObjectHistoryCheck() : null };
         Ledger.TookEffectFirst += Model.Apply;
@@ -135,6 +136,9 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Judges a state machine that the options name, where the protocol orders its commands; else null.</summary>
     internal OwnMachineCheck? OwnMachine { get; }
+
+    /// <summary>Where it is set, it judges what clients see, and <see cref="History"/> stays empty.</summary>
+    internal StoreCheck? StoreCheck { get; set; }
 
     /// <summary>What happened so far.</summary>
     public Coverage Coverage { get; } = new();

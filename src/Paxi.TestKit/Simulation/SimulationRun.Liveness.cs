@@ -37,6 +37,7 @@ public sealed partial class SimulationRun
         if (!Reach(AreClientsDone, patience, () => "clients still wait for the end of their operations")
             || !RemoveSomebody()
             || !(_workload.Own is { } own ? InvokeEverywhere(own) : StoreServes())
+            || !LeasesEnd()
             || !Reach(() => !_cluster.Epochs.Newest.IsJoint, _options.LivenessBound, () => $"the members are still being changed: {_cluster.Epochs.Newest}")
             || !Reach(() => _cluster.HasConverged(_broken), _options.LivenessBound, () => "the replicas have not executed the same slots")
             || !AnswerAlike())

@@ -7,6 +7,7 @@ using Paxi.Actors.Replicas;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
+using Paxi.TestKit.StoreRuns;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -44,7 +45,7 @@ public sealed partial class SimulationRun : IDisposable
     private readonly Workload _workload;
     private readonly SimulatedCluster _cluster;
     private readonly FaultInjector _injector;
-    private readonly List<WorkloadClient> _clients = [];
+    private readonly List<IRunClient> _clients = [];
 
     /// <summary>Whom a fault without an end meets.</summary>
     private ImmutableArray<ReplicaId> _broken = [];
@@ -58,12 +59,18 @@ public sealed partial class SimulationRun : IDisposable
     private SimulationRun(IProtocol protocol, RunOptions options)
     {
         _options = options;
+        CheckWorkload(protocol, options);
         var random = new SeededRandom(options.Seed);
         _plan = options.Plan ?? DrawPlan(protocol, options);
         _sizes = _plan.ZoneSizes.IsEmpty ? options.Sizes : _plan.ZoneSizes;
         var workload = Workload.Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, _sizes.Length)
             .With(_plan.Focus, random.Fork("focus"));
-        _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with { Own = OwnCommands(protocol, options) };
+        _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
+        {
+            Own = OwnCommands(protocol, options),
+            Store = HasRevisions(protocol, options) ? StoreMix.Draw(random.Fork("store")) : null,
+            SendsConditionals = options.Workload == WorkloadKind.Store && !HasRevisions(protocol, options),
+        };
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
         _cluster = new SimulatedCluster(protocol, new ClusterOptions
         {
@@ -78,10 +85,12 @@ public sealed partial class SimulationRun : IDisposable
             Trace = options.Trace,
             StateMachine = options.StateMachine,
             Invariant = options.Invariant,
+            WrapStore = options.WrapStore,
             MoreChecks = () => new Check?[] { steps, options.StateMachine is null ? new TransactionBytesCheck() : null }.OfType<Check>(),
         });
         steps?.Describe(_cluster, options, _workload);
         _injector = new FaultInjector(_cluster, _plan.Conditions);
+        _store = _workload.Store is { } mix ? JudgeStore(mix) : null;
     }
 
     private SimulatedWorld World => _cluster.World;
@@ -126,6 +135,7 @@ public sealed partial class SimulationRun : IDisposable
         var drawn = objects?.DrawZoneSizes() ?? [];
         var sizes = drawn.IsEmpty ? options.Sizes : drawn;
         var settings = options.Faults.IsSwarm ? SettingsDraw.Draw(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol) : "";
+        settings += options.Faults.IsSwarm && HasRevisions(protocol, options) ? StoreMix.DrawSettings(random.Fork("store")) : "";
         var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
         var plan = new FaultDraw(random, [.. SimulatedCluster.Ids(sizes)], drift, timeout)
@@ -176,8 +186,10 @@ public sealed partial class SimulationRun : IDisposable
 
         for (var index = 0; index < _workload.Clients; index++)
         {
-            _clients.Add(new WorkloadClient(
-                _workload, _cluster, actors[index % actors.Count], random.Fork($"client {index}"), index + 1, MayBegin, ZoneOf(index % actors.Count)));
+            var (actor, own) = (actors[index % actors.Count], random.Fork($"client {index}"));
+            _clients.Add(_store is not null
+                ? StoreClient.Start(_store, actor, own, index + 1)
+                : new WorkloadClient(_workload, _cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count)));
         }
 
         _injector.Schedule(_plan.Events);
@@ -224,7 +236,7 @@ public sealed partial class SimulationRun : IDisposable
 
     private void Judge(History history)
     {
-        if (_cluster.Checks.Violation is not null)
+        if (_cluster.Checks.Violation is not null || _store is not null)
         {
             return;
         }
@@ -257,6 +269,7 @@ public sealed partial class SimulationRun : IDisposable
     private RunReport MakeReport(History history)
     {
         _cluster.Coverage.Take(_cluster, _injector);
+        CountStore();
         foreach (var client in _clients)
         {
             _cluster.Coverage["operations done"] += client.Ends[(int)Outcome.Done];
@@ -289,6 +302,7 @@ public sealed partial class SimulationRun : IDisposable
             TraceHash = World.Hash,
             Coverage = _cluster.Coverage,
             History = history,
+            Calls = _cluster.Checks.Violation is null ? [] : [.. _cluster.StoreCheck?.Lines ?? []],
             Linearizability = _linearizability,
             Observations = _cluster.Checks.Observations,
         };

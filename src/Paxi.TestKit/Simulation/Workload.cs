@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.TestKit.Simulation;
 
@@ -73,6 +74,12 @@ public sealed record Workload
     /// <summary>Draws the commands of a state machine of one's own, in the place of those of the key-value store.</summary>
     internal Func<Random, Invoke>? Own { get; init; }
 
+    /// <summary>What is drawn besides for <see cref="WorkloadKind.Store"/>, where the protocol has one log.</summary>
+    internal StoreMix? Store { get; init; }
+
+    /// <summary>Where it has not: three of four clients say their commands <see cref="AsConditionals"/>.</summary>
+    internal bool SendsConditionals { get; init; }
+
     /// <summary>The same, but clients ask again no sooner than by the default: with less than a round trip each command would go to every replica.</summary>
     internal Workload OverLongLinks() => this with { Retry = TimeSpan.FromMilliseconds(500) };
 
@@ -123,18 +130,20 @@ public sealed record Workload
         };
     }
 
-    private string Mix => Own is not null ? $"of its own state machine, reads {string.Join('/', ReadModes)}" : string.Create(CultureInfo.InvariantCulture,
+    private string Mix => Store is not null ? $"{Store}, reads {string.Join('/', ReadModes)}"
+        : Own is not null ? $"of its own state machine, reads {string.Join('/', ReadModes)}" : string.Create(CultureInfo.InvariantCulture,
         $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, {Swaps} % compare-and-sets, {Transactions} % transactions{(Transactions > 0 ? $" of up to {MostParts} commands" : "")}");
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"{Operations} operations of {Clients} clients in {Actors} sessions {Mix}; think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
+        + $"{(SendsConditionals ? "most as conditionals, " : "")}"
         + $"{(Contexts > 0 ? $"{Contexts} % with siblings and contexts, " : "")}"
         + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}"
         + $"{(LargestEvery > 0 ? $", one value of {LargestEvery} up to 1 MiB" : "")}");
 }
 
 /// <summary>One sequential client of a run.</summary>
-internal sealed class WorkloadClient
+internal sealed class WorkloadClient : IRunClient
 {
     /// <summary>Operations that follow without a pause once an election has woken the client.</summary>
     private const int AwakeFor = 6;
@@ -169,10 +178,8 @@ internal sealed class WorkloadClient
 
     public bool IsDone { get; private set; }
 
-    /// <summary>How its operations ended: done, failed, unknown.</summary>
     public int[] Ends { get; } = new int[3];
 
-    /// <summary>How many values of half a MiB and more it has written.</summary>
     public int LargestValues { get; private set; }
 
     private void Wake()
@@ -212,7 +219,8 @@ internal sealed class WorkloadClient
         }
 
         var command = _workload.Contexts > 0 && _random.Next(100) < _workload.Contexts ? WithContext(Next()) : Next();
-        _client.Send(command, reply => End(command, reply), _number);
+        var conditional = _workload.SendsConditionals && _number % 4 != 0 ? AsConditionals.Of(command) : null;
+        _client.Send(command, conditional, reply => End(command, reply), _number);
     }
 
     private void End(Command command, Reply reply)

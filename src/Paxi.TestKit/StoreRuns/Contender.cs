@@ -1,0 +1,85 @@
+using System.Globalization;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>
+/// Takes a lock by etcd's recipe: each contender has the key <c>name/lease</c>, the lowest create revision holds, and that is its
+/// fence. It writes on the condition that it still holds, also after it has stalled past its lease.
+/// </summary>
+internal sealed class Contender(StoreScene scene, SimulatedClient client, SeededRandom random, long number)
+    : StoreClient(scene, client, random, number)
+{
+    private const int MostPolls = 12;
+
+    protected override IEnumerable<Command> Round()
+    {
+        yield return new GrantLease(TimeToLive());
+        if (Result is not LeaseResult lease)
+        {
+            yield break;
+        }
+
+        var name = string.Create(CultureInfo.InvariantCulture, $"lock{Random.Next(Scene.Mix.Locks)}");
+        var key = string.Create(CultureInfo.InvariantCulture, $"{name}/{lease.Id:x}");
+        var first = new Scan(KeyRange.Prefix($"{name}/")) { SortBy = EntryField.CreateRevision, Limit = 1 };
+        var renewedAt = Now;
+        yield return new Conditional([Condition.CreatedAt(key, 0)], [new Put(key, Value()) { Lease = lease.Id }, first], [first]);
+        for (var polls = 0; polls < MostPolls && Holder()?.Key != key; polls++)
+        {
+            if (Now - renewedAt > lease.TimeToLive / 3)
+            {
+                renewedAt = Now;
+                yield return new RenewLeases([lease.Id]);
+                if (Result is RenewResult { TimesToLive: [{ Ticks: 0 }] })
+                {
+                    yield break;
+                }
+            }
+
+            Wait(lease.TimeToLive * (Random.NextDouble() / 4));
+            yield return first with { Mode = FreshMode() };
+        }
+
+        if (Holder() is { } own && own.Key == key)
+        {
+            foreach (var command in Hold(name, own, lease.TimeToLive))
+            {
+                yield return command;
+            }
+        }
+
+        yield return Chance(50) ? new RevokeLease(lease.Id) : new DeleteRange(KeyRange.Of(key));
+    }
+
+    private StoreEntry? Holder() =>
+        (Result is ConditionalResult { Results: [.., var last] } ? last : Result) is ScanResult { Entries: [var entry] } ? entry : null;
+
+    private IEnumerable<Command> Hold(string name, StoreEntry own, TimeSpan timeToLive)
+    {
+        Count("locks taken");
+        Scene.Locks.Holds(name, Number, own.CreateRevision, Result!.Revision);
+        var stallsAt = Chance(Scene.Mix.Stalls) ? Random.Next(2) : -1;
+        for (var write = 0; write < 2; write++)
+        {
+            if (write == stallsAt)
+            {
+                Wait(timeToLive * (1 + Random.NextDouble()));
+            }
+
+            yield return new Conditional([Condition.CreatedAt(own.Key, own.CreateRevision)], [new Put($"under/{name}", Value())], []);
+            switch (Result)
+            {
+                case ConditionalResult { Succeeded: true } written:
+                    Scene.Locks.Holds(name, Number, own.CreateRevision, written.Revision);
+                    break;
+                case ConditionalResult:
+                    Count("writes fenced off");
+                    yield break;
+            }
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using Paxi.TestKit.Checks;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>A fence has one holder, and the fences of a lock ascend with the revisions. From what contenders saw alone.</summary>
+internal sealed class LockCheck : Check
+{
+    private readonly Dictionary<string, SortedList<long, Tenure>> _locks = [];
+
+    public override string Name => "one holder per fence";
+
+    public override string Source => "Burrows, The Chubby lock service (OSDI 2006), section 2.4: sequencers";
+
+    /// <summary>The client found that it held the lock at that revision, or wrote under it then.</summary>
+    public void Holds(string name, long client, long fence, long revision)
+    {
+        if (!_locks.TryGetValue(name, out var tenures))
+        {
+            _locks.Add(name, tenures = []);
+        }
+
+        var known = tenures.GetValueOrDefault(fence) ?? new Tenure(client, fence, revision, revision);
+        if (known.Client != client)
+        {
+            Violate($"clients {known.Client} and {client} both hold {name} with fence {fence}");
+        }
+
+        tenures[fence] = known with { First = Math.Min(known.First, revision), Last = Math.Max(known.Last, revision) };
+        var place = tenures.IndexOfKey(fence);
+        for (var index = Math.Max(1, place); index <= place + 1 && index < tenures.Count; index++)
+        {
+            var (earlier, later) = (tenures.Values[index - 1], tenures.Values[index]);
+            if (earlier.Last >= later.First)
+            {
+                Violate($"client {earlier.Client} holds {name} with fence {earlier.Fence} at revision {earlier.Last}, "
+                    + $"and client {later.Client} with fence {later.Fence} at revision {later.First}");
+            }
+        }
+    }
+
+    private sealed record Tenure(long Client, long Fence, long First, long Last);
+}

@@ -1,0 +1,57 @@
+using System.Collections.Immutable;
+using System.Text;
+using Paxi.Actors.Store;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>The store at one instant, as plainly as it can be kept: every revision has all its keys, and nothing is forgotten.</summary>
+internal sealed record ModelState
+{
+    /// <summary>By their UTF-8, which is the order of their code points.</summary>
+    public static readonly Comparer<string> KeyOrder = Comparer<string>.Create(static (left, right) =>
+        Ascii.IsValid(left) || Ascii.IsValid(right)
+            ? string.CompareOrdinal(left, right)
+            : Encoding.UTF8.GetBytes(left).AsSpan().SequenceCompareTo(Encoding.UTF8.GetBytes(right)));
+
+    public ImmutableSortedDictionary<string, StoreEntry> Keys { get; init; } =
+        ImmutableSortedDictionary.Create<string, StoreEntry>(KeyOrder);
+
+    /// <summary>From revision 1 on; empty until revisions begin.</summary>
+    public ImmutableList<ModelRevision> Past { get; init; } = [];
+
+    /// <summary>The first revision that may be read.</summary>
+    public long Oldest { get; init; }
+
+    public ImmutableSortedDictionary<long, ModelLease> Leases { get; init; } = ImmutableSortedDictionary<long, ModelLease>.Empty;
+
+    public long Revision => Past.Count;
+
+    public bool HasBegun => Revision > 0;
+
+    public ModelRevision At(long revision) => Past[(int)revision - 1];
+
+    public IEnumerable<string> KeysOf(long lease) => Keys.Values.Where(entry => entry.Lease == lease).Select(static entry => entry.Key);
+
+    public ModelState Begin() => this with { Past = [new ModelRevision(Keys, [])], Oldest = 1 };
+}
+
+/// <param name="Keys">After it.</param>
+/// <param name="Changes">Each with what it replaced.</param>
+internal sealed record ModelRevision(ImmutableSortedDictionary<string, StoreEntry> Keys, IReadOnlyList<KeyChange> Changes);
+
+/// <summary>One lease from its grant to its end; an id may be granted again. The times are the world's true ones.</summary>
+internal sealed class ModelLease(long id, TimeSpan timeToLive)
+{
+    public long Id => id;
+
+    public TimeSpan TimeToLive => timeToLive;
+
+    /// <summary>The latest time at which a grant or renewal was sent that its client was told is done.</summary>
+    public TimeSpan? SentAt { get; set; }
+
+    /// <summary>When its grant or last renewal took effect.</summary>
+    public TimeSpan RenewedAt { get; set; }
+
+    /// <summary>When it ran out; null while it lives, and when it was revoked.</summary>
+    public TimeSpan? ExpiredAt { get; set; }
+}

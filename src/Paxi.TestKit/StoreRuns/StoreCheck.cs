@@ -1,0 +1,211 @@
+using System.Globalization;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Checks;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>
+/// Judges every answer by the model. The model does the clients' commands in the order in which they first take effect, and keeps
+/// each state. A write must have the answer of one such step after it was sent, which no other has claimed. A read, and a refusal,
+/// must have the answer of a state that is no older than any which was answered from before it was sent. Together that is a
+/// linearization, wherever the order came from.
+/// </summary>
+internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bounds, Func<TimeSpan> now) : Check
+{
+    public const string Watches = "watches";
+    public const string Once = "failed means without effect, done means once";
+    public const string Manual = "docs/store.md";
+
+    private const int MostShown = 600;
+
+    private readonly List<ModelState> _states = [new()];
+    private readonly Dictionary<UInt128, Write> _writes = [];
+    private readonly List<Call> _calls = [];
+
+    /// <summary>The latest state that an answer has come from.</summary>
+    private int _answered;
+
+    /// <summary>The latest revision that an answer has named.</summary>
+    private long _revision;
+
+    public override string Name => "answers of the store";
+
+    public override string Source => "Herlihy and Wing (1990), section 2";
+
+    public ModelState State => _states[^1];
+
+    /// <summary>What was sent and answered, a line each.</summary>
+    public IEnumerable<string> Lines => _calls.Select(static call => call.ToString());
+
+    /// <summary>A client sends the command.</summary>
+    /// <param name="body">The digest of its bytes.</param>
+    /// <returns>To be told how it ended.</returns>
+    public Action<Reply> Begin(long client, Command command, UInt128 body, ReadMode mode)
+    {
+        var call = new Call(client, command, now(), _states.Count, mode == ReadMode.Any ? null : _answered, _revision);
+        _calls.Add(call);
+        Write? write = null;
+        if (!KeyValueCodec.IsReadOnly(command))
+        {
+            write = _writes.GetValueOrDefault(body) ?? (_writes[body] = new Write(command));
+            write.Allowed++;
+        }
+
+        return reply => End(call, write, reply);
+    }
+
+    /// <summary>A command takes effect for the first time at any replica.</summary>
+    public void Apply(UInt128 digest, byte[] body)
+    {
+        var state = State;
+        if (_writes.TryGetValue(digest, out var write))
+        {
+            (state, var reply) = ModelStep.Do(state, write.Command, write.Command is GrantLease { Id: 0 } ? ChosenId() : 0);
+            if (reply.Outcome == Outcome.Done)
+            {
+                Spend(write);
+                write.Effects.Add(new Effect(_states.Count, reply));
+                Array.ForEach(LeasesOf(write.Command, reply, state), lease => lease.RenewedAt = now());
+            }
+        }
+        else
+        {
+            state = FollowReplicas(state, body);
+        }
+
+        _states.Add(FollowCompaction(state));
+    }
+
+    private void End(Call call, Write? write, Reply reply)
+    {
+        (call.Reply, call.End) = (reply, now());
+        if (reply.Outcome == Outcome.Failed && write is not null)
+        {
+            Spend(write);
+        }
+
+        if (reply.Outcome == Outcome.Failed && reply.Error!.StartsWith("invalid", StringComparison.Ordinal) && reply.Store is null)
+        {
+            Violate($"{call}, and the command is valid");
+        }
+
+        // NotBegun tells what a gateway has heard of the voters, and nothing of the store.
+        if (reply is { Outcome: not Outcome.Done, Store: null or StoreRefusal { Fault: StoreFault.NotBegun } })
+        {
+            return;
+        }
+
+        if (call.Least is not null && reply.Store is { Revision: > 0 } result)
+        {
+            if (result.Revision < call.Revision)
+            {
+                Violate(Text($"{call}, and revision {call.Revision} was told before it was sent"));
+            }
+
+            _revision = Math.Max(_revision, result.Revision);
+        }
+
+        var place = write is not null && reply.Outcome == Outcome.Done ? Claim(call, write, reply) : Find(call, reply);
+        _answered = call.Least is null ? _answered : Math.Max(_answered, place);
+    }
+
+    /// <summary>Of equal commands the one that ends first takes the earliest effect, which leaves most to the others.</summary>
+    private int Claim(Call call, Write write, Reply reply)
+    {
+        var answer = StoreText.Of(reply);
+        var index = write.Effects.FindIndex(effect => effect.Place >= call.Next && StoreText.Of(effect.Reply) == answer);
+        if (index < 0)
+        {
+            var other = write.Effects.FindLast(effect => effect.Place >= call.Next)?.Reply ?? ModelStep.Do(State, call.Command).Reply;
+            Violate($"{call}; the model has not done it so, and answers {Cut(StoreText.Of(other))}");
+            return 0;
+        }
+
+        var place = write.Effects[index].Place;
+        write.Effects.RemoveAt(index);
+        foreach (var lease in LeasesOf(call.Command, reply, _states[place]))
+        {
+            Promise(lease, call.Start);
+        }
+
+        return place;
+    }
+
+    private int Find(Call call, Reply reply)
+    {
+        var answer = StoreText.Of(reply);
+        if (reply.Store is LeaseResult lease && (lease.Remaining < TimeSpan.Zero || lease.Remaining > lease.TimeToLive))
+        {
+            Violate(Text($"{call}, with {lease.Remaining.TotalMilliseconds} ms left"));
+        }
+
+        // A read that may be stale is mostly of a late state, and any will do; for the others it must be the earliest.
+        var least = call.Least ?? 0;
+        string? expected = null;
+        for (var step = 0; step < _states.Count - least; step++)
+        {
+            var place = call.Least is null ? _states.Count - 1 - step : least + step;
+            if (reply.Store is { Revision: > 0 } result && result.Revision != _states[place].Revision)
+            {
+                continue;
+            }
+
+            expected = StoreText.Of(ModelStep.Do(_states[place], call.Command).Reply);
+            if (expected == answer)
+            {
+                return place;
+            }
+        }
+
+        var message = $"{call}; " + (expected is null
+            ? Text($"the model was at revisions {_states[least].Revision} to {State.Revision} meanwhile")
+            : $"the model answers {Cut(expected)}");
+        Violate(call.Command is ReadChanges ? Watches : Name, call.Command is ReadChanges ? Manual : Source, message);
+        return 0;
+    }
+
+    private void Spend(Write write)
+    {
+        if (--write.Allowed < 0)
+        {
+            Violate(Once, Source, $"{StoreText.Of(write.Command)} takes effect more often than it was sent and has not failed");
+        }
+    }
+
+    private static string Cut(string text) => text.Length <= MostShown ? text : $"{text[..MostShown]}…";
+
+    private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
+
+    /// <param name="Place">The state after it.</param>
+    private sealed record Effect(int Place, Reply Reply);
+
+    /// <summary>All writes with the same bytes.</summary>
+    private sealed class Write(Command command)
+    {
+        public Command Command => command;
+
+        /// <summary>How often it may still take effect.</summary>
+        public int Allowed { get; set; }
+
+        /// <summary>Those that no answer has claimed.</summary>
+        public List<Effect> Effects { get; } = [];
+    }
+
+    /// <param name="Next">The first state that came to be after it was sent.</param>
+    /// <param name="Least">The earliest state that it may be answered from; null for a read that may be stale.</param>
+    /// <param name="Revision">The latest that was told before it was sent.</param>
+    private sealed record Call(long Client, Command Command, TimeSpan Start, int Next, int? Least, long Revision)
+    {
+        public Reply? Reply { get; set; }
+
+        public TimeSpan? End { get; set; }
+
+        public override string ToString() =>
+            Text($"{Start.TotalMilliseconds:0.000} to {(End is { } end ? Text($"{end.TotalMilliseconds:0.000}") : "?")} ms, ")
+            + Text($"client {Client}: {Cut(StoreText.Of(Command))}{(Least is null ? " (any)" : "")}")
+            + (Reply is null ? "" : $" → {Cut(StoreText.Of(Reply))}");
+    }
+}

@@ -1,0 +1,37 @@
+using System.Buffers;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>
+/// What the store is free to choose, within bounds that the check holds it to: the id of a lease, when a lease runs out, and how far
+/// it compacts by itself. The model cannot know that, and asks.
+/// </summary>
+/// <param name="reference">A store that has executed the same commands as the model.</param>
+internal sealed class StoreChoices(IStateMachine reference)
+{
+    private readonly WireWriter _command = new();
+
+    public StoreStatus Status() => Ask<StoreStatus>(new GetStoreStatus());
+
+    public IReadOnlyList<long> Leases() => Ask<LeasesResult>(new ListLeases()).Ids;
+
+    /// <summary>The leases of the keys that went from that revision on, in their order, as far as the history has them.</summary>
+    public List<long> EndedFrom(long revision) =>
+    [
+        .. Ask<ChangesResult>(new ReadChanges([KeyRange.All], Math.Max(revision, Status().OldestRevision)) { WantsPrevious = true })
+            .Changes.Select(static change => change.Previous?.Lease ?? 0),
+    ];
+
+    private T Ask<T>(StoreCommand command)
+        where T : StoreResult
+    {
+        var result = new ArrayBufferWriter<byte>();
+        _command.Clear();
+        KeyValueCodec.Write(command, _command);
+        reference.Execute(_command.WrittenSpan, result);
+        return (T)KeyValueCodec.ReadResult(command, result.WrittenMemory).Store!;
+    }
+}

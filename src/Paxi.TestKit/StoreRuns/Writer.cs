@@ -1,0 +1,123 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>Reads and writes with every command and option, also in ways that the store must refuse.</summary>
+internal sealed class Writer(StoreScene scene, SimulatedClient client, SeededRandom random, long number)
+    : StoreClient(scene, client, random, number)
+{
+    private const int MostPages = 5;
+
+    private readonly Dictionary<string, StoreEntry> _seen = [];
+
+    protected override IEnumerable<Command> Round() => Chance(Scene.Mix.Compactions) ? [new Compact(Past())] : Random.Next(20) switch
+    {
+        < 4 => [Plain()],
+        < 8 => [DrawPut(Key())],
+        8 => [new DeleteRange(Range()) { WantsPrevious = Chance(50) }],
+        < 11 => [DrawScan() with { Mode = Mode() }],
+        < 13 => Pages(),
+        < 19 => [DrawConditional()],
+        _ => [Pick<Command>(new GetStoreStatus(), new ListLeases(), new GetLease(Lease()) { WantsKeys = true }) with { Mode = Mode() }],
+    };
+
+    /// <summary>A revision that the store may have forgotten, and seldom one that it has not come to.</summary>
+    private long Past() => Math.Max(1, Revision + 1 - Random.Next(Pick(4, 20, 200)));
+
+    private long Lease() => Scene.Leases.Count == 0 ? 77 : Scene.Leases[^(1 + Random.Next(Math.Min(6, Scene.Leases.Count)))];
+
+    /// <summary>All at the revision of the first.</summary>
+    private IEnumerable<Command> Pages()
+    {
+        var scan = new Scan(WideRange()) { Limit = 1 + Random.Next(6), Revision = Chance(30) ? Past() : 0, Mode = Mode() };
+        for (var pages = 0; pages < MostPages; pages++)
+        {
+            yield return scan;
+            if (Result is not ScanResult page)
+            {
+                yield break;
+            }
+
+            foreach (var entry in page.Entries)
+            {
+                _seen[entry.Key] = entry;
+            }
+
+            if (page is not { HasMore: true, Entries: [.., var last] })
+            {
+                yield break;
+            }
+
+            Count("further pages");
+            scan = scan with { Range = scan.Range.After(last.Key), Revision = scan.Revision > 0 ? scan.Revision : page.Revision };
+        }
+    }
+
+    private Put DrawPut(string key) => Random.Next(12) switch
+    {
+        0 => new Put(key, default) { KeepsValue = true, Lease = Chance(50) ? Lease() : 0 },
+        1 => new Put(key, Value()) { KeepsLease = true },
+        2 or 3 => new Put(key, Value()) { Lease = Lease() },
+        _ => new Put(key, Value()),
+    } with
+    { WantsPrevious = Chance(50) };
+
+    private Scan DrawScan() => new(WideRange())
+    {
+        Revision = Chance(40) ? Past() : 0,
+        Limit = Chance(50) ? Random.Next(5) : 0,
+        KeysOnly = Chance(20),
+        CountOnly = Chance(10),
+        SortBy = Chance(50) ? EntryField.Key
+            : Pick(EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value),
+        Descending = Chance(30),
+        MinModRevision = Chance(10) ? Past() : 0,
+        MaxModRevision = Chance(10) ? Past() : 0,
+        MinCreateRevision = Chance(10) ? Past() : 0,
+        MaxCreateRevision = Chance(10) ? Past() : 0,
+    };
+
+    private Conditional DrawConditional() =>
+        new([.. Enumerable.Range(0, Pick(0, 1, 1, 2)).Select(_ => DrawCondition())], DrawBranch(), DrawBranch());
+
+    /// <summary>Each operation writes keys of its own, but for a few that write one twice.</summary>
+    private List<StoreOperation> DrawBranch()
+    {
+        var operations = new List<StoreOperation>();
+        foreach (var key in Enumerable.Range(0, Random.Next(4)).Select(_ => Key()).Distinct().ToArray())
+        {
+            operations.Add(Random.Next(10) switch
+            {
+                < 5 => DrawPut(key),
+                5 => new DeleteRange(Chance(70) ? KeyRange.Of(key) : Range()) { WantsPrevious = Chance(50) },
+                6 => new Conditional([DrawCondition()], [DrawPut(key)], [new Scan(KeyRange.Of(key))]),
+                _ => DrawScan(),
+            });
+        }
+
+        return operations;
+    }
+
+    /// <summary>Compares with what it saw last, so that it often holds.</summary>
+    private Condition DrawCondition()
+    {
+        var key = Key();
+        var seen = _seen.GetValueOrDefault(key);
+        var field = Pick(EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value, EntryField.Lease);
+        return new Condition(Chance(80) ? KeyRange.Of(key) : Range(), field, Pick(Enum.GetValues<Relation>()))
+        {
+            Value = field == EntryField.Value ? seen?.Value ?? ValueOf(key) ?? default : default,
+            Number = field switch
+            {
+                EntryField.Version => seen?.Version,
+                EntryField.CreateRevision => seen?.CreateRevision,
+                EntryField.ModRevision => seen?.ModRevision,
+                EntryField.Lease => seen?.Lease,
+                _ => null,
+            } ?? 0,
+        };
+    }
+}
