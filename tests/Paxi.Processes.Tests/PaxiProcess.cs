@@ -8,7 +8,6 @@ namespace Paxi.Processes.Tests;
 internal sealed partial class PaxiProcess : IAsyncDisposable
 {
     private const int MaxLines = 1000;
-    private const int Interrupt = 2;
     private const int Continue = 18;
     private const int Stop = 19;
 
@@ -56,6 +55,7 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
     private static PaxiProcess StartProgram(string assembly, IEnumerable<string> arguments)
     {
         var process = new PaxiProcess(assembly, arguments);
+        InterruptSignal.StopIgnoring();
         process._process.Start();
         process._process.BeginOutputReadLine();
         process._process.BeginErrorReadLine();
@@ -91,7 +91,7 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
     }
 
     /// <summary>Ctrl-C.</summary>
-    public void SendInterrupt() => Signal(Interrupt);
+    public void SendInterrupt() => Signal(InterruptSignal.Number);
 
     /// <summary>SIGSTOP: it stands still, as a machine does that is paused.</summary>
     public void Pause() => Signal(Stop);

@@ -100,10 +100,11 @@ public sealed partial class PaxiClient
             return reply;
         }
 
-        PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply) : new PaxiUnknownOutcomeException(reply);
-
         // A command of the user's own state machine only says of itself that it reads.
         var changesNothing = reply.Outcome == Outcome.Failed || (command is not Invoke && KeyValueCodec.IsReadOnly(command));
+        PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply)
+            : changesNothing ? PaxiUnknownOutcomeException.OfRead(reply)
+            : new PaxiUnknownOutcomeException(reply);
         throw cancellation.IsCancellationRequested && changesNothing
             ? new OperationCanceledException(reply.Error, fault, cancellation)
             : fault;

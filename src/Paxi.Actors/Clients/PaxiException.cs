@@ -31,4 +31,12 @@ public sealed class PaxiUnknownOutcomeException : PaxiException
         : base($"unknown whether it took effect or will: {reply.Error}", reply)
     {
     }
+
+    private PaxiUnknownOutcomeException(string message, Reply reply)
+        : base(message, reply)
+    {
+    }
+
+    /// <summary>A read has no effect to be unsure of.</summary>
+    internal static PaxiUnknownOutcomeException OfRead(Reply reply) => new($"not answered: {reply.Error}", reply);
 }

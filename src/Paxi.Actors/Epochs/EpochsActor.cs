@@ -29,6 +29,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
     private readonly ReplicaId _self;
     private readonly Random _random;
     private readonly SortedDictionary<ReplicaId, (long Number, bool IsSynced)> _peers = [];
+    private readonly Dictionary<ReplicaId, TimeSpan> _beatAt = [];
     private readonly SortedDictionary<ReplicaId, (long Number, TimeSpan At)> _told = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private Epoch _epoch;
@@ -453,6 +454,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
         }
 
         _peers[beat.From] = (beat.Number, beat.IsSynced);
+        _beatAt[beat.From] = Now;
         _actingHeard = beat.Number > 0 ? Now : _actingHeard;
         Hear(beat);
         OnOther(beat.From, beat.Number);
@@ -496,9 +498,14 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
         new("voters", string.Join(' ', _epoch.Voters)),
         .. KeepsLineup ? (KeyValuePair<string, string>[])[new("take_part", string.Join(' ', Lineup.Members))] : [],
         new("synced", _isSynced ? "yes" : "no"),
+        new("heard", string.Join(' ', _epoch.Voters.Where(IsHeardLately))),
         new("missed", string.Join(' ', Missed())),
         new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
     ]);
+
+    /// <summary>For the status alone. One beat may be lost.</summary>
+    private bool IsHeardLately(ReplicaId voter) =>
+        voter == _self || (_beatAt.TryGetValue(voter, out var at) && Now - at <= ((2 * BeatsAtRest) + 1) * _options.BeatInterval);
 
     private sealed record BeatDue : INoSerializationVerificationNeeded
     {

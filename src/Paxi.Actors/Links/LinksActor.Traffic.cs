@@ -12,14 +12,14 @@ public sealed partial class LinksActor
     /// <summary>The gateway, where there is one, adds its part and answers.</summary>
     private void ReportTraffic()
     {
-        var now = Context.System.Scheduler.Now;
+        var now = Context.System.Scheduler.MonotonicClock;
         var links = _byId.Values.Select(link => new LinkTraffic(link.Peer, link.Sent, link.Dropped, link.DelayAt(now), link.LossAt(now)));
         (_roles?.Role(KernelRoles.Gateway) ?? Sender).Tell(new TrafficReport([.. links], null), Sender);
     }
 
     private void Carry(LinkProbe probe)
     {
-        var now = Context.System.Scheduler.Now;
+        var now = Context.System.Scheduler.MonotonicClock;
         if (!_byId.TryGetValue(probe.Peer, out var link) || link.Loses(now, _random) || link.IsFull)
         {
             return;

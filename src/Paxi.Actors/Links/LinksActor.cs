@@ -188,7 +188,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     {
         if (link.QueuedBytes > 0 && link.QueuedBytes + message.SizeHint > MaxEnvelopeBytes)
         {
-            Send(link, Context.System.Scheduler.Now);
+            Send(link, Context.System.Scheduler.MonotonicClock);
         }
 
         link.Enqueue(message);
@@ -197,7 +197,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private void FlushAll()
     {
         _flushQueued = false;
-        var now = Context.System.Scheduler.Now;
+        var now = Context.System.Scheduler.MonotonicClock;
         foreach (var link in _byId.Values)
         {
             if (!link.IsEmpty)
@@ -207,7 +207,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Send(PeerLink link, DateTimeOffset now)
+    private void Send(PeerLink link, TimeSpan now)
     {
         var messages = link.TakeQueue();
         var envelope = new Envelope(_self, _fingerprint, messages) { Epoch = _epoch, Count = messages };
@@ -369,7 +369,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     private void Inject(Fault fault)
     {
-        var now = Context.System.Scheduler.Now;
+        var now = Context.System.Scheduler.MonotonicClock;
         var to = fault switch
         {
             DropFault drop => drop.To,

@@ -11,9 +11,9 @@ internal sealed class PeerLink
     /// </summary>
     public const long MaxBytes = 16 << 20;
 
-    private DateTimeOffset _dropUntil = DateTimeOffset.MinValue;
-    private DateTimeOffset _slowUntil = DateTimeOffset.MinValue;
-    private DateTimeOffset _flakyUntil = DateTimeOffset.MinValue;
+    private TimeSpan _dropUntil = TimeSpan.MinValue;
+    private TimeSpan _slowUntil = TimeSpan.MinValue;
+    private TimeSpan _flakyUntil = TimeSpan.MinValue;
     private TimeSpan _delay;
     private double _loss;
     private OutgoingMessages _queue;
@@ -52,9 +52,9 @@ internal sealed class PeerLink
         return taken;
     }
 
-    public void Inject(Fault fault, DateTimeOffset now)
+    public void Inject(Fault fault, TimeSpan now)
     {
-        var until = fault.For <= TimeSpan.Zero ? DateTimeOffset.MaxValue : now + fault.For;
+        var until = fault.For <= TimeSpan.Zero ? TimeSpan.MaxValue : now + fault.For;
         switch (fault)
         {
             case DropFault:
@@ -72,12 +72,12 @@ internal sealed class PeerLink
     }
 
     /// <summary>Whether a fault takes what is sent now. Draws from <paramref name="random"/> only while the link is flaky.</summary>
-    public bool Loses(DateTimeOffset now, Random random) =>
+    public bool Loses(TimeSpan now, Random random) =>
         now < _dropUntil || (now < _flakyUntil && random.NextDouble() < _loss);
 
     /// <summary>The share of what is sent now that faults take.</summary>
-    public double LossAt(DateTimeOffset now) => now < _dropUntil ? 1 : now < _flakyUntil ? _loss : 0;
+    public double LossAt(TimeSpan now) => now < _dropUntil ? 1 : now < _flakyUntil ? _loss : 0;
 
     /// <summary>By how much a fault delays what is sent now.</summary>
-    public TimeSpan DelayAt(DateTimeOffset now) => now < _slowUntil ? _delay : TimeSpan.Zero;
+    public TimeSpan DelayAt(TimeSpan now) => now < _slowUntil ? _delay : TimeSpan.Zero;
 }

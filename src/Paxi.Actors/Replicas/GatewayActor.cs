@@ -488,6 +488,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         new("refused", _refused.ToString(CultureInfo.InvariantCulture)),
         new("dropped", _dropped.ToString(CultureInfo.InvariantCulture)),
         new("held", _held.Commands.ToString(CultureInfo.InvariantCulture)),
+        .. _context.StoreWatch is { HasBegun: true } watch
+            ? [new("revision", watch.Revision.ToString(CultureInfo.InvariantCulture))]
+            : Array.Empty<KeyValuePair<string, string>>(),
         .. _store.IsTicking ? [new("ticks", "yes")] : Array.Empty<KeyValuePair<string, string>>(),
     ]);
 

@@ -8,6 +8,7 @@ namespace Paxi.Actors.Security;
 public static class Exposure
 {
     private const string BindKey = "akka.remote.dot-netty.tcp.hostname";
+    private const string PortKey = "akka.remote.dot-netty.tcp.port";
 
     /// <summary>The line to log at a start; null when all ports are on loopback, or have TLS and access control.</summary>
     /// <param name="settings">This machine's.</param>
@@ -18,7 +19,9 @@ public static class Exposure
         ArgumentNullException.ThrowIfNull(settings);
         ArgumentNullException.ThrowIfNull(akka);
         var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
-        var open = replicas.SelectMany(replica => Ports(replica, bound))
+        // Where a container maps it, the port of the address is not the one that is open here.
+        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0 ? number : null;
+        var open = replicas.SelectMany(replica => Ports(replica, bound, inner))
             .Where(port => !IsLoopback(port.Host) && !(port.HasTls && settings.Access.IsOn)).ToList();
         if (open.Count == 0)
         {
@@ -35,9 +38,9 @@ public static class Exposure
         } + " (docs/security.md)";
     }
 
-    private static IEnumerable<(string Host, int? Port, bool HasTls)> Ports(ReplicaAddress replica, string? bound)
+    private static IEnumerable<(string Host, int? Port, bool HasTls)> Ports(ReplicaAddress replica, string? bound, int? inner)
     {
-        yield return (bound ?? replica.Remote.Host, replica.Remote.Port, replica.Remote.Protocol == ReplicaAddresses.Secure);
+        yield return (bound ?? replica.Remote.Host, inner ?? replica.Remote.Port, replica.Remote.Protocol == ReplicaAddresses.Secure);
         if (replica.Rest is { } rest)
         {
             yield return (rest.Host, rest.Port, rest.Scheme == Uri.UriSchemeHttps);

@@ -34,7 +34,10 @@ internal sealed class StoreWatch(LocalStore local)
     /// <summary>Whether the state machine is the key-value store; null until one was made.</summary>
     public bool? IsStore { get; private set; }
 
-    public bool HasBegun => Volatile.Read(ref _revision) > 0;
+    /// <summary>0 until revisions begin.</summary>
+    public long Revision => Volatile.Read(ref _revision);
+
+    public bool HasBegun => Revision > 0;
 
     /// <returns>The same one.</returns>
     public IStateMachine Attach(IStateMachine machine)

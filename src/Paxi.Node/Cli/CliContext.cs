@@ -29,7 +29,7 @@ internal sealed class CliContext
     {
         _printed = output as PrintedStream ?? new PrintedStream(output);
         Out = StandardStreams.Writer(_printed);
-        Error = error;
+        Error = new ErrorWriter(error);
         Input = input;
         Terminal = terminal;
         _width = terminal ? () => Math.Max(40, width()) : static () => PipedWidth;
@@ -48,7 +48,14 @@ internal sealed class CliContext
     /// <summary>Standard output; every write is flushed.</summary>
     public TextWriter Out { get; }
 
-    public TextWriter Error { get; }
+    public ErrorWriter Error { get; }
+
+    public bool OutIsFile { get; init; }
+
+    public bool ErrorIsFile { get; init; }
+
+    /// <summary>Whether something went to standard output since <see cref="BeginCommand"/>.</summary>
+    public bool HasPrinted => _printed.IsUsed;
 
     public Stream Input { get; }
 
@@ -71,6 +78,9 @@ internal sealed class CliContext
     /// <summary>This context, for the verbs that run inside the shell.</summary>
     public CliContext ForShell(Func<string?, IClusterAccess> openCluster) => new(this) { OpenCluster = openCluster };
 
+    /// <summary>Forgets what the command before has printed.</summary>
+    public void BeginCommand() => (_printed.IsUsed, Error.LastLine) = (false, null);
+
     /// <summary>Why standard output has not taken all that was printed since this was last asked; null when it has.</summary>
     public string? TakeUnprinted() => _printed.TakeProblem();
 
@@ -85,9 +95,11 @@ internal sealed class CliContext
         {
             OpenCluster = static config => new ClusterAccess(AtOption.LoadFile(config)),
             At = Environment.GetEnvironmentVariable(AtOption.Variable),
+            OutIsFile = StandardStreams.IsFile(1),
+            ErrorIsFile = StandardStreams.IsFile(2),
         };
-        // Libraries print too: Akka while a system starts and ends.
-        System.Console.SetOut(context.Out);
+        // Libraries print too: Akka while a system starts and ends. Standard output belongs to the answer.
+        System.Console.SetOut(context.Error);
         System.Console.SetError(context.Error);
         return context;
     }

@@ -12,6 +12,9 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
     /// <summary>Of the deployment that was asked last.</summary>
     private bool _hasSlots = true;
 
+    /// <summary>Of the command that was sent last.</summary>
+    private CancellationToken _interrupt;
+
     public Option<string?> Config { get; } = Inputs.Config();
 
     private Option<ReplicaId?> Id { get; } = Inputs.Id("the replica to ask first (default: that of --at, or the first listed)");
@@ -39,6 +42,7 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
     public Task<Reply> SendAsync(ParseResult parsed, IClusterAccess cluster, Paxi.Actors.Clients.Command command, CancellationToken cancellation)
     {
         var first = FirstOf(parsed, cluster);
+        _interrupt = cancellation;
         _hasSlots = ClusterOrder.HasSlots(cluster.Settings.Algorithm);
         return cluster.SendAsync(command with { Timeout = parsed.GetValue(Timeout) }, first, cancellation);
     }
@@ -73,6 +77,7 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
         return reply.Outcome switch
         {
             Outcome.Done => done,
+            _ when _interrupt.IsCancellationRequested && (reply.Outcome == Outcome.Failed || verb == "get") => ExitStatus.Interrupted,
             Outcome.Failed => ExitStatus.Failed,
             _ => ExitStatus.Undecided,
         };

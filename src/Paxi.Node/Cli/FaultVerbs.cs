@@ -117,8 +117,17 @@ internal static class FaultVerbs
             var asked = request.Side.IsEmpty
                 ? cluster.Settings.Replicas.Where(replica => request.Asked.Contains(replica.Id))
                 : cluster.Settings.Replicas;
-            var answers = await cluster.Rest.GetAllAsync(asked, _ => $"/{verb.Name}?t={Number(request.Seconds)}{request.Query}", cancellation);
-            return Finish(context, verb.Name, request, answers, parsed.GetValue(json));
+            cancellation.ThrowIfCancellationRequested();
+            try
+            {
+                var path = $"/{verb.Name}?t={Number(request.Seconds)}{request.Query}";
+                return Finish(context, verb.Name, request, await cluster.Rest.GetAllAsync(asked, _ => path, cancellation), parsed.GetValue(json));
+            }
+            catch (OperationCanceledException)
+            {
+                context.Error.WriteLine($"{context.NameOf(verb.Name)}: interrupted; unknown whether the fault holds");
+                return ExitStatus.Undecided;
+            }
         });
         return verb;
     }
@@ -134,7 +143,7 @@ internal static class FaultVerbs
     private static int Finish(CliContext context, string verb, Request request, ImmutableArray<RestAnswer> answers, bool json)
     {
         var failed = answers.Where(answer => answer.Problem is not null).ToImmutableArray();
-        if (failed.Length < answers.Length)
+        if (failed.Length < answers.Length && !json)
         {
             var time = request.Seconds > 0 ? $"for {Number(request.Seconds)} s" : "until replaced";
             context.Out.WriteLine($"{request.What}, {time}");
@@ -165,7 +174,9 @@ internal static class FaultVerbs
             });
         }
 
-        return failed.IsEmpty ? ExitStatus.Good : ExitStatus.Failed;
+        return failed.IsEmpty ? ExitStatus.Good
+            : failed.All(static answer => answer.IsUndecided) ? ExitStatus.Undecided
+            : ExitStatus.Failed;
     }
 
     private static string Number(double value) => value.ToString("0.######", CultureInfo.InvariantCulture);

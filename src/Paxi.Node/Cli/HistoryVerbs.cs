@@ -71,10 +71,13 @@ internal static class HistoryVerbs
         {
             var name = parsed.GetRequiredValue(key);
             var (compared, silent) = await ReadAllAsync(cluster, name, cancellation);
-            ConsensusScreen.Print(context, name, cluster.Settings.Replicas.Length, compared, silent);
             if (parsed.GetValue(json))
             {
                 ConsensusScreen.PrintJson(context, name, compared, silent);
+            }
+            else
+            {
+                ConsensusScreen.Print(context, name, cluster.Settings.Replicas.Length, compared, silent);
             }
 
             return VersionComparison.Verdict(compared) switch

@@ -85,8 +85,8 @@ internal static class Inputs
     public static Option<string?> Config() =>
         new("--config") { Description = "the cluster's configuration (default: cluster.hocon)", HelpName = "F" };
 
-    public static Option<bool> Json() =>
-        new("--json") { Description = "print one JSON object as the last line", Arity = ArgumentArity.Zero };
+    public static Option<bool> Json(string help = "print one JSON object and nothing else") =>
+        new("--json") { Description = help, Arity = ArgumentArity.Zero };
 
     public static Option<ReplicaId?> Id(string help) => Optional<ReplicaId>("--id", "Z.N", help, "a replica, zone.node as in 1.1", TryReplica);
 

@@ -5,7 +5,7 @@ using System.Text.Json;
 
 namespace Paxi.Node.Cli;
 
-/// <summary>The one JSON object that <c>--json</c> prints as the last line.</summary>
+/// <summary>The one JSON object that <c>--json</c> prints.</summary>
 internal static class JsonLine
 {
     public static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -43,6 +43,13 @@ internal static class JsonLine
             writer.WriteBase64String(name, bytes.Span);
             writer.WriteString("encoding", "base64");
         }
+    }
+
+    /// <summary>Of a report that ends with its object.</summary>
+    public static (string Prose, string Json) Split(string report)
+    {
+        var last = report.TrimEnd().LastIndexOf('\n') + 1;
+        return (report[..last], report[last..]);
     }
 
     public static void WriteNumber(Utf8JsonWriter writer, string name, long? number)

@@ -6,6 +6,8 @@ namespace Paxi.Node.Cli;
 /// <summary><c>members leave remove</c>: who votes, and how that changes. (A zone joins by starting its nodes, with <c>paxi server --join</c>.)</summary>
 internal static class MemberVerbs
 {
+    private const string MayYet = "the change was asked for and may yet come into force; paxi members tells";
+
     /// <summary>How long a change is waited for; the replicas take it back after their own time (epochs.change-timeout).</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(70);
 
@@ -14,17 +16,18 @@ internal static class MemberVerbs
     private static readonly string[] s_notes =
     [
         "One change at a time. Works on the machine of a replica that stays; from elsewhere when the cluster runs with paxi.epochs.changes = on, or admin = on as the samples do.",
-        "Exit status: 0 in force, 1 not made, 3 not known in time.",
+        "Exit status: 0 in force, 1 not made, 3 not known: no answer in time, or interrupted after it was asked for.",
     ];
 
     public static IEnumerable<Verb> Create(CliContext context) => [Members(context), Leave(context), Remove(context)];
 
     private static Verb Members(CliContext context)
     {
-        var config = Inputs.Config();
+        var (config, json) = (Inputs.Config(), Inputs.Json());
         var verb = new Verb("members", VerbGroup.Inspect, "Who votes, and since which epoch", "paxi members");
         verb.Add(config);
-        verb.RunsOnCluster(context, config, async (_, cluster, cancellation) =>
+        verb.Add(json);
+        verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var answers = await cluster.Rest.GetAllAsync(cluster.Settings.Replicas, static _ => "/members", cancellation);
             if (Newest(answers) is not { } newest)
@@ -33,7 +36,7 @@ internal static class MemberVerbs
                 return ExitStatus.Failed;
             }
 
-            context.Out.WriteLine(newest);
+            Print(context, newest, parsed.GetValue(json));
             return ExitStatus.Good;
         });
         return verb;
@@ -66,8 +69,9 @@ internal static class MemberVerbs
 
     private static Verb Changes(CliContext context, Verb verb, Func<ParseResult, ReplicaId[], ReplicaId[]> find)
     {
-        var config = Inputs.Config();
+        var (config, json) = (Inputs.Config(), Inputs.Json());
         verb.Add(config);
+        verb.Add(json);
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var answers = await cluster.Rest.GetAllAsync(cluster.Settings.Replicas, static _ => "/members", cancellation);
@@ -90,17 +94,52 @@ internal static class MemberVerbs
                 return ExitStatus.Failed;
             }
 
-            var answer = await AskAsync(cluster, staying, $"/members?remove={string.Join(',', removed)}", cancellation);
-            if (answer.Problem is { } problem)
+            cancellation.ThrowIfCancellationRequested();
+            try
             {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: {problem}");
-                return ExitStatus.Failed;
-            }
+                var answer = await AskAsync(cluster, staying, $"/members?remove={string.Join(',', removed)}", cancellation);
+                if (answer.Problem is { } problem)
+                {
+                    context.Error.WriteLine($"{context.NameOf(verb.Name)}: {problem}{(answer.IsUndecided ? $"; {MayYet}" : "")}");
+                    return answer.IsUndecided ? ExitStatus.Undecided : ExitStatus.Failed;
+                }
 
-            return await WaitAsync(context, verb, cluster, answer.Id, removed, cancellation);
+                return await WaitAsync(context, verb, cluster, answer.Id, removed, parsed.GetValue(json), cancellation);
+            }
+            catch (OperationCanceledException)
+            {
+                context.Error.WriteLine($"{context.NameOf(verb.Name)}: interrupted; {MayYet}");
+                return ExitStatus.Undecided;
+            }
         });
         return verb;
     }
+
+    private static void Print(CliContext context, string epoch, bool isJson)
+    {
+        if (!isJson)
+        {
+            context.Out.WriteLine(epoch);
+            return;
+        }
+
+        JsonLine.Print(context.Out, json =>
+        {
+            json.WriteString("outcome", "done");
+            json.WriteNull("error");
+            json.WriteNumber("epoch", NumberOf(epoch));
+            json.WriteBoolean("joint", IsJoint(epoch));
+            json.WriteStartArray("voters");
+            foreach (var voter in VotersOf(epoch).Order())
+            {
+                json.WriteStringValue(voter.ToString());
+            }
+
+            json.WriteEndArray();
+        });
+    }
+
+    private static bool IsJoint(string line) => line.Contains("jointly", StringComparison.Ordinal);
 
     /// <summary>Asks for the change, one after the other until one does not forbid it: each takes it from its own machine, and which of them is here only they know.</summary>
     private static async Task<RestAnswer> AskAsync(IClusterAccess cluster, RestAnswer[] staying, string path, CancellationToken cancellation)
@@ -116,14 +155,14 @@ internal static class MemberVerbs
     }
 
     private static async Task<int> WaitAsync(
-        CliContext context, Verb verb, IClusterAccess cluster, ReplicaId driver, ReplicaId[] removed, CancellationToken cancellation)
+        CliContext context, Verb verb, IClusterAccess cluster, ReplicaId driver, ReplicaId[] removed, bool isJson, CancellationToken cancellation)
     {
         for (var until = DateTime.UtcNow + Patience; DateTime.UtcNow < until;)
         {
             var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(driver), "/members", cancellation);
-            if (answer.Body is { } now && !now.Contains("jointly", StringComparison.Ordinal) && !VotersOf(now).Intersect(removed).Any())
+            if (answer.Body is { } now && !IsJoint(now) && !VotersOf(now).Intersect(removed).Any())
             {
-                context.Out.WriteLine(now.Trim());
+                Print(context, now.Trim(), isJson);
                 return ExitStatus.Good;
             }
 
@@ -147,7 +186,7 @@ internal static class MemberVerbs
     /// <summary>Of a line as "epoch 3: 1.1, 1.2"; in a joint one everybody who has a vote.</summary>
     private static ReplicaId[] VotersOf(string line) =>
     [
-        .. line[(line.IndexOf(':') + 1)..].Split([' ', ',', '\n'], StringSplitOptions.RemoveEmptyEntries)
+        .. line[(line.IndexOf(':') + 1)..].Split([' ', ',', ';', '\n'], StringSplitOptions.RemoveEmptyEntries)
             .Select(word => ReplicaId.TryParse(word, out var id) ? id : default).Where(id => id != default).Distinct(),
     ];
 }

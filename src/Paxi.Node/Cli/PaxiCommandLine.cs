@@ -41,10 +41,16 @@ internal static class PaxiCommandLine
     public static async Task<int> RunAsync(
         RootCommand root, IReadOnlyList<string> arguments, CliContext context, CancellationToken cancellation = default)
     {
-        var parsed = root.Parse(arguments, Parsing);
+        context.BeginCommand();
+        var parsed = root.Parse(arguments is ["help", ..] ? [.. arguments.Skip(1).Take(1), "--help"] : arguments, Parsing);
         var verb = parsed.CommandResult.Command as Verb;
         var name = verb is null ? "paxi" : context.NameOf(verb.Name);
         var status = arguments.Count == 0 ? PrintHelp(context, root) : await RunAsync(parsed, verb, name, context, cancellation);
+        if (status != ExitStatus.Good && !context.HasPrinted && verb?.AsksForJson(parsed) == true)
+        {
+            PrintFailure(context, name, status);
+        }
+
         var problem = context.TakeUnprinted();
         return StandardStreams.Finish(name, status, problem, context.Error);
     }
@@ -82,6 +88,14 @@ internal static class PaxiCommandLine
             return ExitStatus.Interrupted;
         }
     }
+
+    /// <summary>The object of a verb that has ended before it had one of its own.</summary>
+    private static void PrintFailure(CliContext context, string name, int status) => JsonLine.Print(context.Out, json =>
+    {
+        var line = context.Error.LastLine;
+        json.WriteString("outcome", status == ExitStatus.Undecided ? "unknown" : "failed");
+        json.WriteString("error", line?.StartsWith($"{name}: ", StringComparison.Ordinal) == true ? line[(name.Length + 2)..] : line);
+    });
 
     private static int PrintHelp(CliContext context, RootCommand root)
     {

@@ -10,6 +10,9 @@ internal sealed class PrintedStream(Stream? inner) : Stream
 {
     private string? _problem;
 
+    /// <summary>Whether it was given something, taken or not, since this was set to false.</summary>
+    public bool IsUsed { get; set; }
+
     public override bool CanRead => false;
 
     public override bool CanSeek => false;
@@ -34,6 +37,7 @@ internal sealed class PrintedStream(Stream? inner) : Stream
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
+        IsUsed |= !buffer.IsEmpty;
         try
         {
             Inner().Write(buffer);
@@ -50,6 +54,7 @@ internal sealed class PrintedStream(Stream? inner) : Stream
     public override async ValueTask WriteAsync(
         ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
+        IsUsed |= !buffer.IsEmpty;
         try
         {
             await Inner().WriteAsync(buffer, cancellationToken);

@@ -30,8 +30,13 @@ internal static class ProofVerbs
         };
         verb.Add(oneKey);
         verb.Add(json);
-        verb.SetAction((parsed, _) => Task.Run(() => CheckCommand.Run(
-            parsed.GetRequiredValue(file), parsed.GetValue(json), parsed.GetValue(oneKey), context.Out, context.Error)));
+        verb.SetAction((parsed, _) => Task.Run(() =>
+        {
+            using var report = new StringWriter { NewLine = "\n" };
+            var status = CheckCommand.Run(parsed.GetRequiredValue(file), parsed.GetValue(json), parsed.GetValue(oneKey), report, context.Error);
+            context.Out.Write(parsed.GetValue(json) ? JsonLine.Split(report.ToString()).Json : report.ToString());
+            return status;
+        }));
         return verb;
     }
 }

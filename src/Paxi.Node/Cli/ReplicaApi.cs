@@ -25,6 +25,9 @@ internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
     /// <summary>It was asked and has not answered in time.</summary>
     public bool IsLate { get; init; }
 
+    /// <summary>The request may have arrived, and what became of it is not known.</summary>
+    public bool IsUndecided { get; init; }
+
     /// <summary>Itself, for a verb that ends with the first denial.</summary>
     /// <exception cref="DeniedException">It is one.</exception>
     public RestAnswer UnlessDenied() => IsDenied ? throw new DeniedException(Problem!) : this;
@@ -73,19 +76,28 @@ internal sealed class ReplicaApi : IDisposable
             return response.IsSuccessStatusCode
                 ? new RestAnswer(replica.Id, body, null)
                 : RestClient.Denial(response, body) is { } denial ? new RestAnswer(replica.Id, null, denial) { IsDenied = true }
-                : new RestAnswer(replica.Id, null, Refusal(response.StatusCode, body)) { IsForbidden = response.StatusCode == HttpStatusCode.Forbidden };
+                : new RestAnswer(replica.Id, null, Refusal(response.StatusCode, body))
+                {
+                    IsForbidden = response.StatusCode == HttpStatusCode.Forbidden,
+                    IsUndecided = response.StatusCode >= HttpStatusCode.InternalServerError,
+                };
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return new RestAnswer(replica.Id, null, string.Create(CultureInfo.InvariantCulture, $"no answer within {Patience.TotalSeconds} s"))
             {
                 IsLate = true,
+                IsUndecided = true,
             };
         }
         catch (Exception problem) when (problem is HttpRequestException or SocketException)
         {
             // A replica that dies just when HttpClient has connected shows as the bare SocketException.
-            return new RestAnswer(replica.Id, null, Reason(problem));
+            return new RestAnswer(replica.Id, null, Reason(problem))
+            {
+                IsUndecided = problem.InnerException is IOException
+                    && problem is not HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError },
+            };
         }
     }
 

@@ -41,7 +41,7 @@ internal static class RunVerbs
                 EtcdPort = parsed.GetValue(etcd),
             };
             var settings = await Files.LoadAsync(() => PaxiSettings.Load(parsed.GetValue(shared.Config), overrides), cancellation);
-            return await NodeHost.RunUpAsync(settings, new TerminalNodeConsole(context), cancellation);
+            return await NodeHost.RunUpAsync(settings, shared.Log.Open(context, parsed), cancellation);
         });
         return verb;
     }
@@ -57,7 +57,7 @@ internal static class RunVerbs
         shared.AddTo(verb, [.. join.All, .. credentials.All]);
         verb.SetAction((parsed, cancellation) => join.RunAsync(
             parsed, parsed.GetRequiredValue(id), parsed.GetValue(shared.Config), credentials.Read(parsed, shared.Read(parsed)),
-            new TerminalNodeConsole(context), cancellation));
+            shared.Log.Open(context, parsed), cancellation));
         return verb;
     }
 
@@ -69,9 +69,11 @@ internal static class RunVerbs
 
         public Option<string?> Config { get; } = Inputs.Config();
 
+        public LogOptions Log { get; } = new();
+
         public void AddTo(Verb verb, params Option[] own)
         {
-            foreach (var option in (IEnumerable<Option>)[Config, _algorithm, .. own, _journal, _data])
+            foreach (var option in (IEnumerable<Option>)[Config, _algorithm, .. own, _journal, _data, .. Log.All])
             {
                 verb.Add(option);
             }
@@ -83,31 +85,5 @@ internal static class RunVerbs
             Journal = parsed.GetValue(_journal),
             Data = parsed.GetValue(_data),
         };
-    }
-
-    /// <summary>A node's news as they come.</summary>
-    private sealed class TerminalNodeConsole(CliContext context) : NodeConsole
-    {
-        private readonly Lock _lock = new();
-
-        public override void Line(string text)
-        {
-            lock (_lock)
-            {
-                context.Out.WriteLine(text);
-            }
-        }
-
-        public override void Highlight(string text) => Line(Styled.Text(context, text, "bold green"));
-
-        public override void Example(string text) => Line(Styled.Text(context, text, "aqua"));
-
-        public override void Error(string text)
-        {
-            lock (_lock)
-            {
-                context.Error.WriteLine(text);
-            }
-        }
     }
 }

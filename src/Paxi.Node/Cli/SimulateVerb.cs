@@ -58,9 +58,9 @@ internal static class SimulateVerb
 
             if (parsed.GetValue(transcript) is { } scenario)
             {
-                return page is null || verb.Options.Count(option => parsed.GetResult(option) is { Implicit: false }) > 2
+                return page is null || verb.Options.Count(option => option != json && parsed.GetResult(option) is { Implicit: false }) > 2
                     ? throw new UsageException("--transcript goes with --film and nothing else: the scenario says what runs")
-                    : TranscriptFilm.RunAsync(context, scenario, page, cancellation);
+                    : TranscriptFilm.RunAsync(context, scenario, page, parsed.GetValue(json), cancellation);
             }
 
             if (parsed.GetValue(seed) is not null && parsed.GetValue(seeds) is not null)
@@ -110,14 +110,25 @@ internal static class SimulateVerb
     private static int Run(CliContext context, SimulateOptions options, CancellationToken cancellation)
     {
         using var error = new StringWriter();
-        var status = context.Terminal
-            ? RunOnTerminal(context, options, error, cancellation)
+        var status = options.Json ? RunForJson(context, options, error, cancellation)
+            : context.Terminal ? RunOnTerminal(context, options, error, cancellation)
             : SimulateCommand.Run(options, ProtocolList.Find, context.Out, error, new ProgressLines(context.Error), cancellation);
         if (error.ToString().Trim() is { Length: > 0 } problem)
         {
             context.Error.WriteLine($"paxi simulate: {problem}");
         }
 
+        return status;
+    }
+
+    /// <summary>Where not all has passed, the report goes to standard error: it has the commands that repeat a failure.</summary>
+    private static int RunForJson(CliContext context, SimulateOptions options, StringWriter error, CancellationToken cancellation)
+    {
+        using var report = new StringWriter { NewLine = "\n" };
+        var status = SimulateCommand.Run(options, ProtocolList.Find, report, error, new ProgressLines(context.Error), cancellation);
+        var (prose, json) = JsonLine.Split(report.ToString());
+        context.Error.Write(status == SimulateCommand.Good ? "" : prose);
+        context.Out.Write(json);
         return status;
     }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Microsoft.Win32.SafeHandles;
 
 namespace Paxi.Node.Cli;
 
@@ -14,6 +15,26 @@ internal static class StandardStreams
     public static PrintedStream Output() => Open(1, Console.OpenStandardOutput);
 
     public static PrintedStream Error() => Open(2, Console.OpenStandardError);
+
+    /// <summary>Whether it leads to a file, and to no terminal, pipe or socket.</summary>
+    public static bool IsFile(int descriptor)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return false;
+        }
+
+        try
+        {
+            using var handle = new SafeFileHandle(descriptor, ownsHandle: false);
+            using var stream = new FileStream(handle, FileAccess.Write, bufferSize: 0);
+            return stream.CanSeek;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Writes text; every write is flushed, and several threads may write.</summary>
     public static TextWriter Writer(PrintedStream stream) => TextWriter.Synchronized(

@@ -97,7 +97,7 @@ internal static class StatusScreen
         }
     }
 
-    public static void PrintJson(CliContext context, ClusterStatus status) => JsonLine.Print(context.Out, json =>
+    public static void PrintJson(CliContext context, ClusterStatus status, bool hasRoles) => JsonLine.Print(context.Out, json =>
     {
         json.WriteString("algorithm", status.Algorithm);
         json.WriteString("leader", status.Leader);
@@ -124,6 +124,12 @@ internal static class StatusScreen
             json.WriteString("address", replica.Replica.Remote.ToString());
             json.WriteString("http_address", replica.Replica.Rest?.GetLeftPart(UriPartial.Authority));
             json.WriteString("reason", replica.Problem ?? (replica.Status?.Reason is { Length: > 0 } reason ? reason : null));
+            if (hasRoles)
+            {
+                json.WritePropertyName("roles");
+                System.Text.Json.JsonSerializer.Serialize(json, replica.Status?.Roles);
+            }
+
             json.WriteEndObject();
         }
 

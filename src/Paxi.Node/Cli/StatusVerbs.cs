@@ -36,16 +36,19 @@ internal static class StatusVerbs
             {
                 cluster.Settings.Find(one);
                 status = status with { Replicas = [status.Replicas.First(replica => replica.Id == one)] };
+            }
+
+            if (parsed.GetValue(json))
+            {
+                StatusScreen.PrintJson(context, status, hasRoles: only is not null);
+            }
+            else if (only is not null)
+            {
                 StatusScreen.PrintOne(context, status.Replicas[0]);
             }
             else
             {
                 StatusScreen.Print(context, status);
-            }
-
-            if (parsed.GetValue(json))
-            {
-                StatusScreen.PrintJson(context, status);
             }
 
             return status.Answering > 0 ? ExitStatus.Good : ExitStatus.Failed;
@@ -78,15 +81,11 @@ internal static class StatusVerbs
             }
 
             var isNobody = owner is null && status is { HasEqualReplicas: true, Answering: > 0 };
-            if (owner is not null)
-            {
-                context.Out.WriteLine(owner);
-            }
-            else if (isNobody)
+            if (isNobody)
             {
                 context.Error.WriteLine($"nobody: in {status.Algorithm} any replica serves any key");
             }
-            else
+            else if (owner is null)
             {
                 var reason = !status.HasOwners ? "no leader is known"
                     : ClusterOrder.MovesObjects(status.Algorithm) ? "no owner is known: the key was never used, or waits for a group that has no leader"
@@ -103,6 +102,10 @@ internal static class StatusVerbs
                     writer.WriteString("owner", owner);
                     writer.WriteString("ballot", ballot);
                 });
+            }
+            else if (owner is not null)
+            {
+                context.Out.WriteLine(owner);
             }
 
             return owner is null && !isNobody ? ExitStatus.Failed : ExitStatus.Good;

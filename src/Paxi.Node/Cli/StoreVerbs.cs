@@ -31,7 +31,7 @@ internal static class StoreVerbs
         {
             Notes =
             [
-                "A key that is absent: nothing on standard output, `absent` on standard error, exit status 0; with --json the value is null.",
+                "A key that is absent: nothing on standard output, `absent` on standard error, exit status 0; with --json the value is null; an existing --file is emptied.",
                 "On a terminal, what would drive it is shown escaped (\\x1b); into a pipe or file go the bytes and a newline, with --file - the bytes alone.",
                 "With --prefix a line for each key, all of one revision: the key, a tab and the value, always escaped. For the bytes take --json.",
                 "Exit status: 0 answered, 1 failed, 3 not answered in time.",
@@ -199,10 +199,16 @@ internal static class StoreVerbs
             {
                 context.Error.WriteLine("absent");
             }
+
+            if (file is not (null or "-") && File.Exists(file))
+            {
+                // Else a script would go on with an earlier value.
+                await Files.WriteAsync(file, ReadOnlyMemory<byte>.Empty, cancellation);
+            }
         }
         else if (file == "-")
         {
-            await context.Bytes.WriteAsync(bytes, cancellation);
+            await context.Bytes.WriteAsync(json ? ReadOnlyMemory<byte>.Empty : bytes, cancellation);
             await context.Bytes.FlushAsync(cancellation);
         }
         else if (file is not null)

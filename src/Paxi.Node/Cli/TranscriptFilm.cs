@@ -13,7 +13,7 @@ internal static class TranscriptFilm
     private const int MaxTranscriptBytes = 4 << 20;
 
     /// <exception cref="UsageException">A file cannot be read or written, or a line is not understood.</exception>
-    public static async Task<int> RunAsync(CliContext context, string transcript, string path, CancellationToken cancellation)
+    public static async Task<int> RunAsync(CliContext context, string transcript, string path, bool isJson, CancellationToken cancellation)
     {
         var bytes = (await Files.ReadAsync(transcript, "--transcript", MaxTranscriptBytes, cancellation)).ToArray();
         if (Files.AreSame(transcript, path))
@@ -32,12 +32,20 @@ internal static class TranscriptFilm
         }
 
         await Files.WriteAsync(path, Encoding.UTF8.GetBytes(film.Html), cancellation, "--film");
-        if (film.Failure is { } failure)
+        if (isJson)
         {
-            context.Out.WriteLine($"FAILED: {failure}");
+            JsonLine.Print(context.Out, json =>
+            {
+                json.WriteString("transcript", transcript);
+                json.WriteString("film", path);
+                json.WriteString("failure", film.Failure);
+            });
+        }
+        else
+        {
+            context.Out.WriteLine($"{(film.Failure is { } failure ? $"FAILED: {failure}\n" : "")}film of {transcript}: {path}");
         }
 
-        context.Out.WriteLine($"film of {transcript}: {path}");
         return film.Failure is null ? SimulateCommand.Good : SimulateCommand.Violation;
     }
 }

@@ -92,7 +92,7 @@ internal static class UsageErrors
             return CommandFirst(word);
         }
 
-        var suggestion = Suggest(word, verbs);
+        var suggestion = Suggest(word.ToLowerInvariant(), verbs);
         return context.InShell
             ? $"there is no command {Inputs.Quote(word)}{suggestion}; help lists them"
             : $"paxi: there is no command {Inputs.Quote(word)}{(suggestion.Length > 0 ? suggestion : $"; it may be {Inputs.OneOf(verbs)}")}; see paxi --help";

@@ -11,6 +11,10 @@ internal static class AkkaLog
         akka.cluster.seed-nodes = []
         """);
 
+    /// <summary>For a log with details: a dead letter would be shown whole, with its keys and values.</summary>
+    public static Config WithoutMessages { get; } =
+        ConfigurationFactory.ParseString("akka { log-dead-letters = off, log-dead-letters-during-shutdown = off }");
+
     /// <summary>
     /// For actor systems that live for one command. Akka logs to standard output, which belongs to the answer; a replica that cannot be
     /// reached is tried again or another one is, and the outcome says the rest. Provider and port of the file are a replica's.

@@ -8,13 +8,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Paxi.Node.Hosting;
+using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>The gRPC services of etcd on a Kestrel of their own, whose limits are those of HTTP/2 and of streams that last.</summary>
 /// <param name="node">There when this starts.</param>
-internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILoggerProvider log, Func<Backend> node)
+internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILoggerProvider log, RequestTimes times, Func<Backend> node)
     : IHostedService, IAsyncDisposable
 {
     /// <summary>As in etcd.</summary>
@@ -57,7 +58,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);
         var host = builder.Build();
         _running = (host, backend);
-        host.Run(new Dispatcher(host.Services, backend.Leader, guard).HandleAsync);
+        host.Run(times.OfEtcd(new Dispatcher(host.Services, backend.Leader, guard).HandleAsync));
         return host.StartAsync(cancellationToken);
     }
 

@@ -28,6 +28,10 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         {
             { Siblings: true } => "sloppy quorums; not linearizable",
             { MovesObjects: true } => $"a majority within a zone; above the zones {deployment.Quorums.Name}",
+            _ when _settings.Algorithm is "epaxos" or "hpaxos" => $"a fast quorum decides at once; else {deployment.Quorums.Name}",
+            _ when _settings.Algorithm is "blockchain" => _settings.Section.GetString("protocol.blockchain.finality") == "depth"
+                ? "proof of work; final by depth alone"
+                : "proof of work; final by depth and the votes of a majority",
             _ => deployment.Quorums.Name,
         };
         output.Line($"{_settings.Algorithm}, {who} ({quorums})");
@@ -50,7 +54,9 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         output.Highlight((seen.Leader, needsLeader) switch
         {
-            (_, false) when hasVote && !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
+            _ when !hasVote => $"started after {time} s, without a vote",
+            _ when seen is { Waiting: { } what } && seen.Running == replicas.Count => $"after {time} s a replica still catches up: {what}",
+            (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
             (null, false) => $"ready after {time} s",
             ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Running} agree")}",
             _ => $"after {time} s no leader is agreed on{(IsSingle ? ": are enough of the other replicas running?" : "")}; still trying",
@@ -58,6 +64,9 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         Addresses();
         EtcdAddresses();
     }
+
+    /// <summary>A node that came without a vote has caught up and got one.</summary>
+    public void Voting(TimeSpan after) => output.Highlight($"ready after {Seconds(after)} s");
 
     public void Joined(int members, TimeSpan after)
     {

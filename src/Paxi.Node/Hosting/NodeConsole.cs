@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Logging;
+
 namespace Paxi.Node.Hosting;
 
 /// <summary>
@@ -5,6 +7,9 @@ namespace Paxi.Node.Hosting;
 /// </summary>
 public abstract class NodeConsole
 {
+    /// <summary>The lowest level that it shows.</summary>
+    internal virtual LogLevel Level => LogLevel.Information;
+
     /// <summary>News, on standard output.</summary>
     public abstract void Line(string text);
 
@@ -19,6 +24,19 @@ public abstract class NodeConsole
 
     /// <summary>Standard output and standard error of this process.</summary>
     public static NodeConsole OfProcess() => new StandardConsole();
+
+    /// <summary>For a console that shows times and levels; any other gets the text.</summary>
+    internal virtual void Write(LogLine line)
+    {
+        Action<string> say = line.Kind switch
+        {
+            LineKind.Highlight => Highlight,
+            LineKind.Example => Example,
+            LineKind.Warning or LineKind.Error => Error,
+            _ => Line,
+        };
+        say(line.Text);
+    }
 
     private sealed class StandardConsole : NodeConsole
     {

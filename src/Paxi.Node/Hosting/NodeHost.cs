@@ -65,7 +65,7 @@ public static class NodeHost
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
             var seen = await WaitAsync(nodes, needsLeader, cancellation);
-            var hasVote = first is null && !nodes.All(static node => node.HasNoVote);
+            var hasVote = nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
             announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
             _ = Task.Run(HyperionSerializer.CompileAhead, CancellationToken.None);
@@ -85,6 +85,10 @@ public static class NodeHost
                         : Joining.AskForVotesAsync(nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output, asking.Token),
                     UntilEndAsync(nodes, output, asking.Token));
                 await asking.CancelAsync();
+                if (!hasVote && nodes[0].Epoch.Voters.Contains(nodes[0].Id))
+                {
+                    announce.Voting(clock.Elapsed);
+                }
             }
 
             return await ServeAsync(nodes, deployment.Settings, output, cancellation);

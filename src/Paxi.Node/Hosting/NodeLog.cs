@@ -7,7 +7,7 @@ namespace Paxi.Node.Hosting;
 
 /// <summary>
 /// What Akka and Kestrel log, as one line each on the node's console. A peer that is down makes Akka.Remote complain several times a second for as long as it
-/// is down: that becomes one line, once the peer has been away for a while, and one more each minute. Other lines that repeat are shown once a minute too. What
+/// is down: that becomes one line, once the peer has been away for a while, and one more each hour. So it is with all lines that repeat. What
 /// Akka's own words for an overload tell only its developers is said in ours.
 /// </summary>
 internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnlyDictionary<string, string> peers) : ILoggerProvider
@@ -20,10 +20,13 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     /// <summary>A peer that nobody has complained of for so long had come back.</summary>
     private static readonly TimeSpan Forget = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan Repeat = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan Repeat = TimeSpan.FromHours(1);
 
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Complaint> _complaints = new(StringComparer.Ordinal);
+
+    /// <summary>Whether what Akka and the roles log as information is shown.</summary>
+    public bool HasDetails => output.Level <= LogLevel.Debug;
 
     public ILogger CreateLogger(string categoryName) => new Logger(this);
 
@@ -34,6 +37,12 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     private void Write(LogLevel level, string text, Exception? fault)
     {
         var line = Heading().Replace(text.ReplaceLineEndings(" ").Trim(), "");
+        if (level < LogLevel.Warning)
+        {
+            Show(line, TimeSpan.Zero, kind: LineKind.Detail);
+            return;
+        }
+
         if (Gone().IsMatch(line) || (fault is OperationCanceledException && line.StartsWith("Hosting failed to start", StringComparison.Ordinal)))
         {
             // A client has gone, or a peer, which is told of if it stays away; or a node leaves, in good order or while those who should hear of it are away; or
@@ -63,7 +72,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 
         // The trace of an error goes with it: it is no message to a person's mistake but the sign of a defect.
         var trace = fault is null ? "" : isError ? $": {fault}" : $": {fault.Message.ReplaceLineEndings(" ")}";
-        Show($"{(isError ? "error" : "warning")}: {line}{trace}", TimeSpan.Zero);
+        Show($"{(isError ? "error" : "warning")}: {line}{trace}", TimeSpan.Zero, kind: isError ? LineKind.Error : LineKind.Warning);
     }
 
     /// <summary>What the cluster and the remoting say when somebody is slower than the load, or silent.</summary>
@@ -108,7 +117,8 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     /// <param name="line">What is shown.</param>
     /// <param name="after">Only when it has been said for so long.</param>
     /// <param name="key">What makes it a repetition, where the line has numbers that differ; null for the line itself.</param>
-    private void Show(string line, TimeSpan after, string? key = null)
+    /// <param name="kind">What it is.</param>
+    private void Show(string line, TimeSpan after, string? key = null, LineKind kind = LineKind.Warning)
     {
         var now = Environment.TickCount64;
         lock (_lock)
@@ -132,7 +142,7 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
             complaint.Shown = now;
         }
 
-        output.Error($"{node} {line}");
+        output.Write(LogLine.Now(kind, $"{node} {line}"));
     }
 
     /// <summary>Level, time, thread and source in brackets before Akka's own text.</summary>
@@ -174,7 +184,8 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     {
         public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel is >= LogLevel.Warning and < LogLevel.None;
+        public bool IsEnabled(LogLevel logLevel) =>
+            logLevel is >= LogLevel.Warning and < LogLevel.None || (logLevel == LogLevel.Information && log.HasDetails);
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
 
 namespace Paxi.Node.Hosting;
 
@@ -18,8 +19,8 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
     /// <summary>What still waits at the end gets this long.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
-    private readonly Channel<Said> _lines =
-        Channel.CreateBounded<Said>(new BoundedChannelOptions(MaxLines) { SingleReader = true });
+    private readonly Channel<LogLine> _lines =
+        Channel.CreateBounded<LogLine>(new BoundedChannelOptions(MaxLines) { SingleReader = true });
 
     private readonly NodeConsole _console;
     private readonly Task _writing;
@@ -30,16 +31,18 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
     {
         _console = console;
         _writing = Task.Factory.StartNew(
-            Write, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            Drain, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    public override void Line(string text) => Add(static (console, line) => console.Line(line), text);
+    internal override LogLevel Level => _console.Level;
 
-    public override void Highlight(string text) => Add(static (console, line) => console.Highlight(line), text);
+    public override void Line(string text) => Write(LogLine.Now(LineKind.News, text));
 
-    public override void Example(string text) => Add(static (console, line) => console.Example(line), text);
+    public override void Highlight(string text) => Write(LogLine.Now(LineKind.Highlight, text));
 
-    public override void Error(string text) => Add(static (console, line) => console.Error(line), text);
+    public override void Example(string text) => Write(LogLine.Now(LineKind.Example, text));
+
+    public override void Error(string text) => Write(LogLine.Now(LineKind.Error, text));
 
     public async ValueTask DisposeAsync()
     {
@@ -54,43 +57,41 @@ internal sealed class QueuedConsole : NodeConsole, IAsyncDisposable
         }
     }
 
-    private void Add(Action<NodeConsole, string> say, string text)
+    internal override void Write(LogLine line)
     {
-        var line = text.Length <= MaxLength ? text : string.Concat(text.AsSpan(0, MaxLength), "…");
-        if (!_lines.Writer.TryWrite(new Said(say, line)))
+        var cut = line.Text.Length <= MaxLength ? line : line with { Text = string.Concat(line.Text.AsSpan(0, MaxLength), "…") };
+        if (!_lines.Writer.TryWrite(cut))
         {
             Interlocked.Increment(ref _dropped);
         }
     }
 
-    private void Write()
+    private void Drain()
     {
         while (_lines.Reader.WaitToReadAsync().AsTask().GetAwaiter().GetResult())
         {
             while (_lines.Reader.TryRead(out var line))
             {
-                Say(line.How, line.Text);
+                Say(line);
                 if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
                 {
-                    Say(static (console, text) => console.Error(text), string.Create(
+                    Say(LogLine.Now(LineKind.Warning, string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{dropped} lines are missing here: the output did not take them in time"));
+                        $"{dropped} lines are missing here: the output did not take them in time")));
                 }
             }
         }
     }
 
-    private void Say(Action<NodeConsole, string> say, string text)
+    private void Say(LogLine line)
     {
         try
         {
-            say(_console, text);
+            _console.Write(line);
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // The console is anybody's, and so is what it throws. There is no place left to tell it.
         }
     }
-
-    private readonly record struct Said(Action<NodeConsole, string> How, string Text);
 }

@@ -2,13 +2,14 @@ using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;
 
 /// <summary>What the replicas of this process say of themselves while they come up.</summary>
 /// <param name="Running">How many run.</param>
 /// <param name="Leader">Whom all that run take for the leader; null while they do not agree.</param>
-/// <param name="Waiting">Why a replica that does not run yet waits; null when none says so.</param>
+/// <param name="Waiting">Why a replica does not run yet, or what it fetches; null when none says so.</param>
 internal sealed record Readiness(int Running, string? Leader, string? Ballot, string? Waiting = null)
 {
     /// <summary>Why a replica waits that does not answer at all: with a large state that takes long.</summary>
@@ -16,7 +17,7 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Asks until all run and agree on a leader, or the time is up.</summary>
+    /// <summary>Asks until all run, have caught up and agree on a leader, or the time is up.</summary>
     /// <param name="needsLeader">False for a protocol whose replicas all propose.</param>
     public static async Task<Readiness> WaitForLeaderAsync(
         IReadOnlyList<ReplicaNode> nodes, bool needsLeader, TimeSpan patience, CancellationToken cancellation)
@@ -25,7 +26,7 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
         while (true)
         {
             var seen = await AskAsync(nodes, cancellation);
-            if ((seen.Running == nodes.Count && (seen.Leader is not null || !needsLeader)) || clock.Elapsed > patience)
+            if ((seen.Running == nodes.Count && seen.Waiting is null && (seen.Leader is not null || !needsLeader)) || clock.Elapsed > patience)
             {
                 return seen;
             }
@@ -58,7 +59,8 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
             .Distinct().ToList();
         var agreed = views.Count == 1 && views[0].Leader is not (null or "none") ? views[0] : default;
         var waiting = all.FirstOrDefault(static status => status is { State: ReplicaState.Starting, Reason.Length: > 0 });
-        return new Readiness(running.Count, agreed.Leader, agreed.Ballot, waiting?.Reason ?? (all.Contains(null) ? Busy : null));
+        var fetching = running.Select(static status => ReplicaHealth.Fetching(status!)).FirstOrDefault(static what => what is not null);
+        return new Readiness(running.Count, agreed.Leader, agreed.Ballot, waiting?.Reason ?? (all.Contains(null) ? Busy : fetching));
     }
 
     private static async Task<HashSet<ReplicaId>> MembersAsync(ReplicaNode node, CancellationToken cancellation)

@@ -21,6 +21,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd;
+using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Hosting;
@@ -42,6 +43,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly ReplicaAddress _self;
     private readonly IJournalStore _store;
     private readonly NodeObserver _observer;
+    private readonly StoreCensus _census;
+    private readonly RequestTimes _requests;
     private readonly WebApplication _host;
     private readonly RestSecurity _security;
     private RestHandler? _rest;
@@ -74,6 +77,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _observer = new NodeObserver(self.Id, ballot => output.Line($"{self.Id} leads with ballot {ballot}"));
         _observer.EpochBegan += OnEpoch;
         NodeMetrics.Start();
+        (_census, _requests) = (new StoreCensus(deployment.StateMachine), new RequestTimes(self.Id));
         _hasFile = arrival?.Told is null;
         _kept = new KeptHandout(deployment.Settings, self, output);
         // A copy of a data directory that runs at another address must not go to the replicas of the original.
@@ -193,16 +197,16 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         var log = new NodeLog(output, _self.Id.ToString(), Peers());
-        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddProvider(log);
+        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter(nameof(Akka), LogLevel.Information).AddProvider(log);
         builder.Services.Configure<HostOptions>(static options => options.ShutdownTimeout = StopPatience);
         // Who ends this node decides when: signals are the program's business.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka));
+        builder.Services.AddAkka(PaxiSettings.SystemName, (akka, _) => Configure(akka, log.HasDetails));
         if (_self.Etcd is { } etcd)
         {
             // Behind Akka: it starts when the client is there, and stops while that still answers.
             var security = RestSecurity.OfEtcd(_deployment.Settings, _self, line => output.Error($"{_self.Id} warning: {line}"));
-            builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, () => _etcd!));
+            builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, _requests, () => _etcd!));
         }
 
         if (_self.Rest is { } rest)
@@ -224,7 +228,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _roster.Now.Replicas.DistinctBy(static replica => replica.Remote)
             .ToDictionary(static replica => replica.Remote.ToString(), static replica => replica.Id.ToString(), StringComparer.Ordinal);
 
-    private void Configure(AkkaConfigurationBuilder akka)
+    private void Configure(AkkaConfigurationBuilder akka, bool hasDetails)
     {
         var settings = _deployment.Settings;
         var host = PortCheck.RemotingHost(settings, _self);
@@ -237,6 +241,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)
             .AddHocon(AkkaLog.Own, HoconAddMode.Prepend)
+            .AddHocon(hasDetails ? AkkaLog.WithoutMessages : Config.Empty, HoconAddMode.Prepend)
             .WithRemoting(new RemoteOptions
             {
                 HostName = host,
@@ -249,9 +254,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
                 Roles = [.. NodeRoles.Of(_self.Id), NodeRoles.OfRest(_self.Rest), .. NodeRoles.OfEtcd(_self.Etcd)],
                 SeedNodes = _founds ? [] : [.. _seeds.Select(static seed => seed.ToString())],
             })
-            .ConfigureLoggers(static loggers =>
+            .ConfigureLoggers(loggers =>
             {
-                loggers.LogLevel = Akka.Event.LogLevel.WarningLevel;
+                loggers.LogLevel = hasDetails ? Akka.Event.LogLevel.InfoLevel : Akka.Event.LogLevel.WarningLevel;
                 loggers.ClearLoggers();
                 loggers.AddLoggerFactory();
             })
@@ -280,7 +285,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Store = _store,
             Transport = transport,
             Registry = WireRegistry.Of(_deployment.Protocol),
-            StateMachine = _deployment.StateMachine,
+            StateMachine = _census.Create,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Observer = _observer,
         });
@@ -295,7 +300,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
-        _rest = RestHandler.Of(access, settings, client.SendAsync, local.SendAsync, _security);
+        var metrics = new ReplicaMetrics(
+            access, _deployment.Protocol.Promises, _census, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self));
+        _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
         _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
         _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now);
@@ -316,6 +323,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     private void OnEpoch(Epoch epoch)
     {
+        _census.RolesStart();
         _rosterActor!.Tell(epoch, ActorRefs.NoSender);
         var hasVote = epoch.Voters.Contains(_self.Id);
         if (_hadVote && !hasVote && !epoch.IsJoint)

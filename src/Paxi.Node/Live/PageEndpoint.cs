@@ -51,7 +51,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, AdminEndpoi
 
     public async Task StateAsync(HttpContext context, RestPath path)
     {
-        if (!HttpMethods.IsGet(context.Request.Method))
+        if (!Answers.IsLook(context.Request.Method))
         {
             await Answers.NotAKeyAsync(context, path.Segment);
             return;
@@ -90,7 +90,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, AdminEndpoi
     }
 
     private static bool IsNavigation(HttpRequest request) =>
-        HttpMethods.IsGet(request.Method) && request.ContentLength is null or 0 && request.Headers.TransferEncoding.Count == 0
+        Answers.IsLook(request.Method) && request.ContentLength is null or 0 && request.Headers.TransferEncoding.Count == 0
         && request.Headers.Accept.ToString().Contains("text/html", StringComparison.OrdinalIgnoreCase);
 
     private Task<SurveyActor.Seen> SharedState()

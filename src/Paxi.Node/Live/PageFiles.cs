@@ -22,7 +22,7 @@ internal static class PageFiles
 
     public static Task SendAsync(HttpContext context, RestPath path)
     {
-        if (!HttpMethods.IsGet(context.Request.Method))
+        if (!Answers.IsLook(context.Request.Method))
         {
             return Answers.NotAKeyAsync(context, path.Segment);
         }

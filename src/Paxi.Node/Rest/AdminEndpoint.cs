@@ -29,7 +29,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
-        if (!HttpMethods.IsGet(context.Request.Method) && !(HttpMethods.IsPost(context.Request.Method) && Changes(path)))
+        if (!Answers.Takes(context.Request.Method, Changes(path)))
         {
             await Answers.NotAKeyAsync(context, path.Segment, Changes(path));
             return;
@@ -84,6 +84,7 @@ internal sealed class AdminEndpoint(ReplicaAccess access, SendCommand send)
             return;
         }
 
+        context.Response.Headers["Id"] = access.Self.ToString();
         context.Response.ContentType = "application/json";
         await JsonSerializer.SerializeAsync(
             context.Response.Body, (reply.Versions ?? []).Select(static version => Convert.ToBase64String(version.Span)), AsInPaxi, context.RequestAborted);

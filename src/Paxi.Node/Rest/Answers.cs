@@ -14,6 +14,12 @@ internal static class Answers
     /// </summary>
     public static void Protect(HttpContext context) => context.Response.Headers.XContentTypeOptions = "nosniff";
 
+    /// <summary>GET, or HEAD, of whose answer Kestrel sends the headers alone.</summary>
+    public static bool IsLook(string method) => HttpMethods.IsGet(method) || HttpMethods.IsHead(method);
+
+    /// <summary>Whether an operator's path takes the method. Paxi changes things by GET; a HEAD never does.</summary>
+    public static bool Takes(string method, bool changes) => changes ? HttpMethods.IsGet(method) || HttpMethods.IsPost(method) : IsLook(method);
+
     public static Task TextAsync(HttpContext context, int code, string text)
     {
         var body = Encoding.UTF8.GetBytes(text + "\n");
@@ -30,7 +36,7 @@ internal static class Answers
     /// </summary>
     public static Task NotAKeyAsync(HttpContext context, string segment, bool changes = false)
     {
-        context.Response.Headers.Allow = changes ? "GET, POST" : "GET";
+        context.Response.Headers.Allow = changes ? "GET, POST" : "GET, HEAD";
         return TextAsync(context, StatusCodes.Status405MethodNotAllowed,
             $"/{segment} is no key and is asked with GET{(changes ? " or POST" : "")}; for a key of that name use POST / with JSON");
     }

@@ -9,7 +9,7 @@ internal sealed class HandoutEndpoint(Func<Handout> handout)
     public const string Path = "/members?with=configuration";
 
     public static bool Serves(HttpRequest request, RestPath path) => MembersEndpoint.Serves(path.Segment)
-        && HttpMethods.IsGet(request.Method) && path.Parameter("with") == "configuration" && !MembersEndpoint.Changes(path);
+        && Answers.IsLook(request.Method) && path.Parameter("with") == "configuration" && !MembersEndpoint.Changes(path);
 
     public Task HandleAsync(HttpContext context)
     {

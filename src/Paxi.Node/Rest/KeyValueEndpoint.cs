@@ -14,7 +14,7 @@ namespace Paxi.Node.Rest;
 internal delegate Task<Reply> SendCommand(Command command, CancellationToken cancellation);
 
 /// <summary>
-/// <c>GET PUT POST DELETE /key</c> and <c>POST /</c> as Paxi's. The request's <c>Id</c> and <c>Cid</c> come back in the answer and mean nothing else: Paxi's own client gives
+/// <c>GET HEAD PUT POST DELETE /key</c> and <c>POST /</c> as Paxi's. The request's <c>Id</c> and <c>Cid</c> come back in the answer and mean nothing else: Paxi's own client gives
 /// two different commands the same pair, so exactly-once rests on the session of this node's client.
 /// </summary>
 /// <param name="send">To this node's client.</param>
@@ -34,6 +34,9 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary>Null for a caller that may read and write.</summary>
     private (Caller Caller, AccessGuard Guard)? _limited;
 
+    /// <summary>The read modes that the protocol has.</summary>
+    public IReadOnlyList<ReadMode> Offered { get; init; } = Enum.GetValues<ReadMode>();
+
     /// <summary>For a caller that may only read or only write. The answer to a write holds the value before, which is a read.</summary>
     public KeyValueEndpoint For(Caller caller, AccessGuard guard) => new(
         caller.May(Rights.Read) ? send
@@ -41,6 +44,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         readMode, hasSlots)
     {
         _limited = (caller, guard),
+        Offered = Offered,
     };
 
     public Task HandleAsync(HttpContext context, RestPath path)
@@ -52,7 +56,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         }
 
         var method = context.Request.Method;
-        if (HttpMethods.IsGet(method))
+        if (Answers.IsLook(method))
         {
             return ReadAsync(context, key, path.Parameter("read"));
         }
@@ -67,7 +71,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return AnswerAsync(context, new Delete(key), CallerIds.Of(context.Request.Headers));
         }
 
-        context.Response.Headers.Allow = "GET, PUT, POST, DELETE";
+        context.Response.Headers.Allow = "GET, HEAD, PUT, POST, DELETE";
         return Answers.TextAsync(context, StatusCodes.Status405MethodNotAllowed, $"{method} is not served; use GET, PUT, POST or DELETE");
     }
 
@@ -84,7 +88,8 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         if (!JsonCommand.TryParse(body, CallerIds.Of(context.Request.Headers), out var command, out var caller))
         {
             await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
-                "the body must be JSON: {\"Key\":key,\"Value\":base64 or null,\"ClientID\":\"zone.node\",\"CommandID\":number}");
+                "the body must be JSON: {\"Key\":key,\"Value\":base64 or null,\"ClientID\":\"zone.node\",\"CommandID\":number}"
+                + (body.Length == 0 ? "; or ask for /KEY, /status, /health or /metrics, or open / in a browser" : ""));
         }
         else if (_limited is var (user, guard) && (command is Get ? Rights.Read : Rights.Write) is var right && !user.May(right))
         {
@@ -122,9 +127,13 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return AnswerAsync(context, get, CallerIds.Of(context.Request.Headers), readMode);
         }
 
-        return Enum.TryParse<ReadMode>(mode, ignoreCase: true, out var wanted) && Enum.IsDefined(wanted) && !char.IsAsciiDigit(mode[0])
-            ? AnswerAsync(context, get with { Mode = wanted }, CallerIds.Of(context.Request.Headers), wanted)
-            : Answers.TextAsync(context, StatusCodes.Status400BadRequest, "read may be log, leader, quorum or any");
+        if (Enum.TryParse<ReadMode>(mode, ignoreCase: true, out var wanted) && Offered.Contains(wanted) && !char.IsAsciiDigit(mode[0]))
+        {
+            return AnswerAsync(context, get with { Mode = wanted }, CallerIds.Of(context.Request.Headers), wanted);
+        }
+
+        var names = Cli.Inputs.OneOf([.. Offered.Select(static offered => offered.ToString().ToLowerInvariant())]);
+        return Answers.TextAsync(context, StatusCodes.Status400BadRequest, $"read may be {names}");
     }
 
     private async Task WriteAsync(HttpContext context, string key)
@@ -170,7 +179,14 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 context.Response.ContentType = Answers.PlainText;
                 var value = reply.Value.GetValueOrDefault();
                 context.Response.ContentLength = value.Length;
-                if (!value.IsEmpty)
+                if (value.IsEmpty)
+                {
+                    // Paxi's body is the same for all three.
+                    headers["Paxi-Value"] = !reply.IsValueKnown || _limited?.Caller.May(Rights.Read) == false ? "unknown"
+                        : reply.Value is null ? "absent"
+                        : "empty";
+                }
+                else
                 {
                     await context.Response.BodyWriter.WriteAsync(value, context.RequestAborted);
                 }
@@ -184,7 +200,8 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 break;
             default:
                 headers["Outcome"] = "unknown";
-                await Answers.TextAsync(context, StatusCodes.Status500InternalServerError, $"unknown whether it took effect or will: {reply.Error}");
+                var what = command is Get ? "not answered" : "unknown whether it took effect or will";
+                await Answers.TextAsync(context, StatusCodes.Status500InternalServerError, $"{what}: {reply.Error}");
                 break;
         }
     }

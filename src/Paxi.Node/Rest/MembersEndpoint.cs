@@ -22,7 +22,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
-        if (!HttpMethods.IsGet(context.Request.Method) && !(HttpMethods.IsPost(context.Request.Method) && Changes(path)))
+        if (!Answers.Takes(context.Request.Method, Changes(path)))
         {
             await Answers.NotAKeyAsync(context, path.Segment, Changes(path));
             return;

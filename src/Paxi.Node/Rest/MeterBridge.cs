@@ -11,7 +11,8 @@ namespace Paxi.Node.Rest;
 /// </summary>
 internal sealed class MeterBridge : IDisposable
 {
-    private static readonly double[] Seconds = [1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 1e-2, 2e-2, 5e-2, 0.1, 0.2, 0.5, 1, 2, 5, 10];
+    public static readonly double[] Seconds = [1e-4, 2e-4, 5e-4, 1e-3, 2e-3, 5e-3, 1e-2, 2e-2, 5e-2, 0.1, 0.2, 0.5, 1, 2, 5, 10];
+
     private static readonly double[] Powers = Histogram.ExponentialBuckets(1, 4, 12);
 
     private readonly MeterListener _listener = new();

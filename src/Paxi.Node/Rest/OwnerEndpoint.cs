@@ -15,7 +15,7 @@ internal sealed class OwnerEndpoint(ReplicaAccess access)
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
-        if (!HttpMethods.IsGet(context.Request.Method))
+        if (!Answers.IsLook(context.Request.Method))
         {
             await Answers.NotAKeyAsync(context, path.Segment);
             return;

@@ -5,6 +5,8 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
 using Paxi.Node.Live;
+using Paxi.Node.Monitoring;
+using Paxi.Protocols;
 
 namespace Paxi.Node.Rest;
 
@@ -19,12 +21,17 @@ internal sealed class RestHandler(
     /// <param name="client">Takes the commands of the store.</param>
     /// <param name="local">Asks this replica alone.</param>
     /// <param name="security">Of the port.</param>
-    public static RestHandler Of(ReplicaAccess access, PaxiSettings settings, SendCommand client, SendCommand local, RestSecurity security) => new(
-        new KeyValueEndpoint(client, settings.ReadMode, ClusterOrder.HasSlots(settings.Algorithm)),
+    /// <param name="metrics">Of the replica.</param>
+    public static RestHandler Of(
+        ReplicaAccess access, PaxiSettings settings, SendCommand client, SendCommand local, RestSecurity security, ReplicaMetrics metrics) => new(
+        new KeyValueEndpoint(client, settings.ReadMode, ClusterOrder.HasSlots(settings.Algorithm))
+        {
+            Offered = ProtocolList.Find(settings.Algorithm).Promises.ReadModes,
+        },
         new AdminEndpoint(access, local),
         new MembersEndpoint(access, MemberChanges.Read(settings.Section)),
         new OwnerEndpoint(access),
-        new StatusEndpoint(access),
+        new StatusEndpoint(access, metrics),
         BrowserGuard.Of(settings),
         security.Guard);
 

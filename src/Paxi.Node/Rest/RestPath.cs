@@ -33,7 +33,7 @@ internal readonly record struct RestPath(string Segment, string Query)
         return true;
     }
 
-    /// <summary>The value of a query parameter, decoded; null when it is missing or not the encoding of text.</summary>
+    /// <summary>The value of a query parameter, decoded, with <c>+</c> for a blank as in a form; null when it is missing or not the encoding of text.</summary>
     public string? Parameter(string name)
     {
         if (Query.Length == 0)
@@ -46,7 +46,7 @@ internal readonly record struct RestPath(string Segment, string Query)
             var part = Query.AsSpan(range);
             if (part.Length > name.Length && part[name.Length] == '=' && part.StartsWith(name, StringComparison.Ordinal))
             {
-                return TryDecode(part[(name.Length + 1)..], out var value) ? value : null;
+                return TryDecode(part[(name.Length + 1)..].ToString().Replace('+', ' '), out var value) ? value : null;
             }
         }
 

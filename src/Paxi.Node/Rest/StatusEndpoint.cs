@@ -5,11 +5,13 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Rest;
 
 /// <summary><c>/status</c> for people and scripts, <c>/health</c> for a load balancer, <c>/metrics</c> for Prometheus.</summary>
-internal sealed class StatusEndpoint(ReplicaAccess access)
+/// <param name="metrics">Null for those of the process alone.</param>
+internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metrics = null)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
@@ -31,7 +33,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
-        if (!HttpMethods.IsGet(context.Request.Method))
+        if (!Answers.IsLook(context.Request.Method))
         {
             await Answers.NotAKeyAsync(context, path.Segment);
             return;
@@ -41,7 +43,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
         {
             await (path.Segment switch
             {
-                "metrics" => NodeMetrics.WriteAsync(context),
+                "metrics" => MetricsAsync(context),
                 "health" => HealthAsync(context),
                 _ => StatusAsync(context),
             });
@@ -55,7 +57,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
     /// <summary><c>/health</c> for who may not read: whether, and not why.</summary>
     public async Task ProbeAsync(HttpContext context)
     {
-        if (!HttpMethods.IsGet(context.Request.Method))
+        if (!Answers.IsLook(context.Request.Method))
         {
             await Answers.NotAKeyAsync(context, "health");
             return;
@@ -82,7 +84,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
         try
         {
             var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience);
-            return replica.WhyNotReady(needsLeader: !access.ProposesAnywhere) is null;
+            return ReplicaHealth.WhyNot(replica, needsLeader: !access.ProposesAnywhere) is null;
         }
         catch (AskTimeoutException)
         {
@@ -90,10 +92,16 @@ internal sealed class StatusEndpoint(ReplicaAccess access)
         }
     }
 
+    private async Task MetricsAsync(HttpContext context)
+    {
+        await NodeMetrics.WriteAsync(context);
+        await (metrics?.WriteAsync(context.Response.Body, context.RequestAborted) ?? Task.CompletedTask);
+    }
+
     private async Task HealthAsync(HttpContext context)
     {
         var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, context.RequestAborted);
-        var missing = replica.WhyNotReady(needsLeader: !access.ProposesAnywhere);
+        var missing = ReplicaHealth.WhyNot(replica, needsLeader: !access.ProposesAnywhere);
         await Answers.TextAsync(context, missing is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, missing ?? "ok");
     }
 

@@ -35,6 +35,9 @@ public abstract class CommandLineSpec : IDisposable
 
     protected bool Terminal { get; set; }
 
+    /// <summary>Ctrl-C.</summary>
+    protected CancellationTokenSource Interrupt { get; } = new();
+
     protected int Width { get; set; } = 80;
 
     /// <summary>Runs a command line that is split at blanks.</summary>
@@ -45,7 +48,7 @@ public abstract class CommandLineSpec : IDisposable
         using var output = new MemoryStream();
         using var error = new StringWriter();
         var context = new CliContext(output, error, new MemoryStream(Input), Terminal, () => Width) { OpenCluster = Open };
-        var status = await PaxiCommandLine.RunAsync(arguments, context);
+        var status = await PaxiCommandLine.RunAsync(arguments, context, Interrupt.Token);
         return new Ran(status, output.ToArray(), error.ToString());
     }
 
@@ -54,7 +57,7 @@ public abstract class CommandLineSpec : IDisposable
     {
         var ran = await RunAsync(arguments);
         Assert.Equal(2, ran.Status);
-        Assert.Equal("", ran.Out);
+        Assert.True(ran.Out == "" || (arguments.Contains("--json") && ran.Json.GetProperty("outcome").GetString() == "failed"), ran.Out);
         Assert.EndsWith("\n", ran.Error, StringComparison.Ordinal);
         var line = ran.Error.TrimEnd('\n');
         Assert.DoesNotContain('\n', line);
@@ -73,6 +76,7 @@ public abstract class CommandLineSpec : IDisposable
 
     public void Dispose()
     {
+        Interrupt.Dispose();
         Directory.Delete(_directory, recursive: true);
         GC.SuppressFinalize(this);
     }
@@ -87,6 +91,6 @@ internal sealed record Ran(int Status, byte[] Bytes, string Error)
 {
     public string Out => Encoding.UTF8.GetString(Bytes);
 
-    /// <summary>The last line of standard output, which must be a JSON object.</summary>
-    public JsonElement Json => JsonDocument.Parse(Out.TrimEnd('\n').Split('\n')[^1]).RootElement;
+    /// <summary>All of standard output, which must be one JSON object.</summary>
+    public JsonElement Json => JsonDocument.Parse(Out).RootElement;
 }

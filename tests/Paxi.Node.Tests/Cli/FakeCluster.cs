@@ -66,7 +66,9 @@ internal sealed class FakeCluster : IClusterAccess
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             Requests.Enqueue($"{request.RequestUri!.Port}{request.RequestUri.PathAndQuery}");
-            return Answer(request.RequestUri.Port, request.RequestUri.PathAndQuery) is { } answer
+            var given = Answer(request.RequestUri.Port, request.RequestUri.PathAndQuery);
+            cancellationToken.ThrowIfCancellationRequested();
+            return given is { } answer
                 ? Task.FromResult(new HttpResponseMessage(answer.Status) { Content = new StringContent(answer.Body) })
                 : Task.FromException<HttpResponseMessage>(new HttpRequestException(
                     "refused", new System.Net.Sockets.SocketException((int)System.Net.Sockets.SocketError.ConnectionRefused)));

@@ -78,7 +78,7 @@ public sealed class HistoryVerbTests : CommandLineSpec
         Holds(8182, 7, "a", "b", "c");
         var ran = await RunAsync("consensus", "k /", "--json");
         Assert.Equal(0, ran.Status);
-        Assert.Contains("behind by 1", ran.Out, StringComparison.Ordinal);
+        Assert.Contains("behind by 1", (await RunAsync("consensus", "k /")).Out, StringComparison.Ordinal);
         Assert.Equal("prefix", ran.Json.GetProperty("verdict").GetString());
         Assert.Equal(1, ran.Json.GetProperty("replicas")[1].GetProperty("behind").GetInt32());
         Assert.Equal("connection refused", ran.Json.GetProperty("replicas")[2].GetProperty("error").GetString());
@@ -92,7 +92,7 @@ public sealed class HistoryVerbTests : CommandLineSpec
         Holds(8183, 9, "a", "b");
         var ran = await RunAsync("consensus", "k /", "--json");
         Assert.Equal(1, ran.Status);
-        Assert.Contains("1.2  9         2         differs from 1.1 at version 2  c\n", ran.Out, StringComparison.Ordinal);
+        Assert.Contains("1.2  9         2         differs from 1.1 at version 2  c\n", (await RunAsync("consensus", "k /")).Out, StringComparison.Ordinal);
         Assert.Equal("conflict", ran.Json.GetProperty("verdict").GetString());
     }
 

@@ -182,7 +182,7 @@ public sealed class StatusVerbTests : CommandLineSpec
         Cluster.Replica = (_, _) => null;
         var ran = await RunAsync("status --json");
         Assert.Equal(1, ran.Status);
-        Assert.StartsWith("paxos, 0 of 3 replicas answer, no leader\n", ran.Out, StringComparison.Ordinal);
+        Assert.StartsWith("paxos, 0 of 3 replicas answer, no leader\n", (await RunAsync("status")).Out, StringComparison.Ordinal);
         Assert.Equal(3, ran.Json.GetProperty("replicas").GetArrayLength());
     }
 
@@ -208,7 +208,7 @@ public sealed class StatusVerbTests : CommandLineSpec
     public async Task OwnerIsTheLeader()
     {
         var ran = await RunAsync("owner 42 --json");
-        Assert.Equal("1.1\n" + """{"key":"42","owner":"1.1","ballot":"3.1.1"}""" + "\n", ran.Out);
+        Assert.Equal("""{"key":"42","owner":"1.1","ballot":"3.1.1"}""" + "\n", ran.Out);
         Assert.Equal(0, ran.Status);
     }
 
@@ -225,7 +225,7 @@ public sealed class StatusVerbTests : CommandLineSpec
                 : (HttpStatusCode.OK, """{"key":"a b","owner":null,"ballot":null}""");
         };
         var ran = await RunAsync("owner", "a b", "--json");
-        Assert.Equal("1.2\n" + """{"key":"a b","owner":"1.2","ballot":"10.1.2"}""" + "\n", ran.Out);
+        Assert.Equal("""{"key":"a b","owner":"1.2","ballot":"10.1.2"}""" + "\n", ran.Out);
         Assert.Equal(0, ran.Status);
         Assert.Contains("/owner?key=a%20b", asked);
     }

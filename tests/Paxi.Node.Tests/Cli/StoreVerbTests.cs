@@ -105,7 +105,7 @@ public sealed class StoreVerbTests : CommandLineSpec
     [Theory]
     [InlineData(null)]
     [InlineData("before")]
-    public async Task GetOfAnAbsentKeyLeavesTheFileAsItWas(string? before)
+    public async Task GetOfAnAbsentKeyLeavesNoEarlierValueInTheFile(string? before)
     {
         Cluster.Client = _ => Done();
         if (before is not null)
@@ -114,7 +114,7 @@ public sealed class StoreVerbTests : CommandLineSpec
         }
 
         Assert.Equal(0, (await RunAsync("get", "42", "--file", PathOf("value"))).Status);
-        Assert.Equal(before, File.Exists(PathOf("value")) ? await File.ReadAllTextAsync(PathOf("value")) : null);
+        Assert.Equal(before is null ? null : "", File.Exists(PathOf("value")) ? await File.ReadAllTextAsync(PathOf("value")) : null);
     }
 
     [Fact]

@@ -27,6 +27,14 @@ public sealed class SecrecyTests : CommandLineSpec
     }
 
     [Fact]
+    public void The_port_that_is_open_here_is_named()
+    {
+        var settings = Load("akka.remote.dot-netty.tcp { hostname = \"0.0.0.0\", port = 5000 }");
+
+        Assert.StartsWith("listens at 0.0.0.0:5000 without", Exposure.Warning(settings, settings.Replicas, settings.Akka), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Where_remoting_binds_counts_and_not_what_it_is_called()
     {
         var settings = Load("akka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"");

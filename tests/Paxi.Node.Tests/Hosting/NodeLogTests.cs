@@ -55,7 +55,7 @@ public sealed class NodeLogTests : IDisposable
         Errors($"Cluster Node [x] - Marking node(s) as UNREACHABLE [Member(address = {Peer}, Uid=1 status = Up), Member(address = akka.tcp://paxi@127.0.0.1:4213, Uid=2 status = Up)]. Node roles [x]"));
 
     [Fact]
-    public void A_delay_is_told_once_a_minute_whatever_its_length() => Assert.Equal(
+    public void A_delay_is_told_once_whatever_its_length() => Assert.Equal(
         ["1.1 warning: the node got no processor time for 2345 ms; its machine is overloaded, or it was stopped"],
         Errors(
             "Cluster Node [x] - Scheduled sending of heartbeat was delayed. Previous heartbeat was sent [2345.6789] ms ago, expected interval is [1000] ms. This may cause failure detection to mark members as unreachable. The reason can be thread starvation, e.g. by running blocking tasks on the default dispatcher, CPU overload, or GC.",

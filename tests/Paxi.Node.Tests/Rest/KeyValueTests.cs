@@ -230,12 +230,12 @@ public sealed class KeyValueTests(RestFixture server) : IClassFixture<RestFixtur
 
     [Theory]
     [InlineData("PATCH")]
-    [InlineData("HEAD")]
+    [InlineData("OPTIONS")]
     public async Task Other_methods_are_named(string method)
     {
         var answer = await server.SendAsync(method, "/1");
 
-        Assert.Equal((405, "GET, PUT, POST, DELETE"), (answer.Code, answer.Headers["Allow"]));
+        Assert.Equal((405, "GET, HEAD, PUT, POST, DELETE"), (answer.Code, answer.Headers["Allow"]));
     }
 
     [Fact]

@@ -83,11 +83,11 @@ public sealed class OperatorTests(RestFixture server) : IClassFixture<RestFixtur
 
     [Theory]
     [InlineData("crash", "GET, POST")]
-    [InlineData("history", "GET")]
-    [InlineData("status", "GET")]
-    [InlineData("metrics", "GET")]
-    [InlineData("members", "GET")]
-    [InlineData("owner", "GET")]
+    [InlineData("history", "GET, HEAD")]
+    [InlineData("status", "GET, HEAD")]
+    [InlineData("metrics", "GET, HEAD")]
+    [InlineData("members", "GET, HEAD")]
+    [InlineData("owner", "GET, HEAD")]
     public async Task A_path_of_the_operator_is_no_key(string segment, string allowed)
     {
         var answer = await server.SendAsync("PUT", "/" + segment, "v");

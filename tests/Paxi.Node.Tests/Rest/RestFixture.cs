@@ -143,7 +143,8 @@ internal sealed class FakeStore : ReceiveActor
         Receive<GetHistory>(history => Sender.Tell(Done(null) with { Versions = _versions.GetValueOrDefault(history.Key, []) }));
     }
 
-    private ReadOnlyMemory<byte>? Find(string key) => _versions.TryGetValue(key, out var versions) && versions.Count > 0 ? versions[^1] : null;
+    private ReadOnlyMemory<byte>? Find(string key) =>
+        _versions.TryGetValue(key, out var versions) && versions.Count > 0 ? versions[^1] : default(ReadOnlyMemory<byte>?);
 
     private void Write(string key, ReadOnlyMemory<byte>? value)
     {

@@ -106,7 +106,7 @@ internal static class ExportVerbs
     }
 
     /// <summary>It is read twice, so a pipe is copied first.</summary>
-    private static Stream Open(CliContext context, string path)
+    private static FileStream Open(CliContext context, string path)
     {
         var file = path == "-" ? null : File.OpenRead(path);
         if (file is { CanSeek: true })

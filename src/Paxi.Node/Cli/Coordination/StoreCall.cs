@@ -93,9 +93,13 @@ internal sealed class StoreCall
         return ExitStatus.Good;
     }
 
-    public int NotDone(Reply reply) => NotDone(
-        reply.Outcome, reply.Outcome == Outcome.Failed ? "failed, without effect" : Writes ? "unknown whether it took effect" : "not answered",
-        reply.Error);
+    public int NotDone(Reply reply)
+    {
+        var hasFailed = reply.Outcome == Outcome.Failed;
+        var status = NotDone(reply.Outcome, hasFailed ? "failed, without effect" : Writes ? "unknown whether it took effect" : "not answered", reply.Error);
+        var changesNothing = hasFailed || _verb == "get";
+        return _cancellation.IsCancellationRequested && changesNothing ? ExitStatus.Interrupted : status;
+    }
 
     /// <param name="what">What that means, in a few words.</param>
     /// <param name="error">Why; it may hold a key.</param>

@@ -28,6 +28,9 @@ internal sealed class ShellSession
         Input = outer.Input;
     }
 
+    /// <summary>Whether each command runs as if it had <c>--json</c>.</summary>
+    public bool IsJson { get; init; }
+
     private Stream Input { get; }
 
     /// <returns>The exit status of the last command.</returns>
@@ -113,9 +116,9 @@ internal sealed class ShellSession
             return null;
         }
 
-        if (words[0] == "help")
+        if (IsJson && _root.Subcommands.Any(verb => verb.Name == words[0]) && !words.TakeWhile(static word => word != "--").Contains("--json"))
         {
-            words = words.Count > 1 ? [words[1], "--help"] : ["--help"];
+            words = [words[0], "--json", .. words.Skip(1)];
         }
 
         _completion.Remember(words);

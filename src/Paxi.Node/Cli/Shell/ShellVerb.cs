@@ -5,7 +5,7 @@ internal static class ShellVerb
 {
     public static Verb Create(CliContext context)
     {
-        var config = Inputs.Config();
+        var (config, json) = (Inputs.Config(), Inputs.Json("as if each command had --json"));
         var verb = new Verb("shell", VerbGroup.Store, "The same at a prompt, with completion", "paxi shell")
         {
             InShell = false,
@@ -17,7 +17,9 @@ internal static class ShellVerb
             ],
         };
         verb.Add(config);
-        verb.RunsOnCluster(context, config, (_, cluster, cancellation) => new ShellSession(context, cluster).RunAsync(cancellation));
+        verb.Add(json);
+        verb.RunsOnCluster(context, config, (parsed, cluster, cancellation) =>
+            new ShellSession(context, cluster) { IsJson = parsed.GetValue(json) }.RunAsync(cancellation));
         return verb;
     }
 }

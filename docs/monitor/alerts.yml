@@ -1,0 +1,96 @@
+# Alert rules for Prometheus. Each deployment is one job whose name begins with paxi; see ../monitor.md.
+groups:
+  - name: paxi
+    rules:
+      - alert: PaxiDown
+        expr: up{job=~"paxi.*"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+
+      - alert: PaxiNotReady
+        expr: paxi_ready == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} is not ready; its /health says why."
+
+      - alert: PaxiNoLeader
+        expr: max by (job) (paxi_leader_known) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No replica of {{ $labels.job }} knows a leader."
+
+      - alert: PaxiNoMajority
+        expr: max by (job) (paxi_voters_reachable / paxi_voters) <= 0.5
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No replica of {{ $labels.job }} hears a majority of the voters."
+
+      - alert: PaxiVoterUnreachable
+        expr: paxi_voters_reachable < paxi_voters
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} hears only {{ $value }} of the voters."
+
+      - alert: PaxiLeaderChanges
+        expr: sum by (job) (changes(paxi_leading[15m])) > 8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The leader of {{ $labels.job }} changes often."
+
+      - alert: PaxiLagging
+        expr: paxi_executed_slot < on (job) group_left max by (job) (paxi_executed_slot offset 2m)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} is more than two minutes behind."
+
+      - alert: PaxiCatchingUp
+        expr: paxi_catching_up == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} has been catching up for a quarter of an hour."
+
+      - alert: PaxiRequestsFail
+        expr: |
+          sum by (job) (rate(paxi_request_duration_seconds_count{outcome!="done"}[5m]))
+            > 0.05 * sum by (job) (rate(paxi_request_duration_seconds_count[5m]))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "More than 5 % of the requests to {{ $labels.job }} are not done."
+
+      - alert: PaxiRequestsSlow
+        expr: histogram_quantile(0.99, sum by (job, replica, le) (rate(paxi_request_duration_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One request in a hundred takes more than half a second at replica {{ $labels.replica }}."
+
+      - alert: PaxiDiskSlow
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(paxi_journal_sync_duration_seconds_bucket[5m]))) > 0.1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One sync in a hundred takes more than 100 ms at {{ $labels.instance }}."
+
+      - alert: PaxiDiskFull
+        expr: paxi_disk_free_bytes < 0.1 * paxi_disk_size_bytes
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of replica {{ $labels.replica }} is nine tenths full; on a full one it stops."
+
+      - alert: PaxiStoreFull
+        expr: paxi_store_bytes > 0.8 * 8 * 2 ^ 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store of replica {{ $labels.replica }} nears 8 GiB, where most protocols refuse writes."

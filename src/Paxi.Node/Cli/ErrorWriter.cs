@@ -1,0 +1,27 @@
+using System.Text;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>Standard error. It remembers its last line: the reason for a <c>--json</c> that has nothing else to tell.</summary>
+internal sealed class ErrorWriter(TextWriter inner) : TextWriter
+{
+    public string? LastLine { get; set; }
+
+    public override Encoding Encoding => inner.Encoding;
+
+    public override void Write(char value) => inner.Write(value);
+
+    public override void Write(char[] buffer, int index, int count) => inner.Write(buffer, index, count);
+
+    public override void Write(string? value) => inner.Write(value);
+
+    public override void WriteLine() => inner.WriteLine();
+
+    public override void WriteLine(string? value)
+    {
+        LastLine = value;
+        inner.WriteLine(value);
+    }
+
+    public override void Flush() => inner.Flush();
+}

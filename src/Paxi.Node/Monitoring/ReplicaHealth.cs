@@ -1,0 +1,18 @@
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Node.Monitoring;
+
+/// <summary>What the status of a replica says about whether it may be relied on.</summary>
+internal static class ReplicaHealth
+{
+    /// <summary>What it fetches, as <c>log from 1.2</c> or <c>snapshot from 1.2</c>; null when it knows of nothing that it lacks.</summary>
+    public static string? Fetching(ReplicaStatus status) => Values(status, "catch_up").FirstOrDefault(static what => what != "none");
+
+    /// <summary>Null when it is healthy; else why not. A few slots that it fetches do not count: under load that comes and goes.</summary>
+    public static string? WhyNot(ReplicaStatus status, bool needsLeader) => status.WhyNotReady(needsLeader)
+        ?? (Fetching(status) is { } what && what.StartsWith("snapshot", StringComparison.Ordinal) ? $"catching up: {what}" : null);
+
+    /// <summary>Of that name, whichever role tells it.</summary>
+    public static IEnumerable<string> Values(ReplicaStatus status, string name) =>
+        status.Roles.SelectMany(static role => role.Values).Where(value => value.Key == name).Select(static value => value.Value);
+}

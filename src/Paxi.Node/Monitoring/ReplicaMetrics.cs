@@ -1,0 +1,134 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Rest;
+using Prometheus;
+
+namespace Paxi.Node.Monitoring;
+
+/// <summary>
+/// The state of one replica for Prometheus. It is read when somebody asks, and costs nothing between. What the replica does not
+/// tell, or its protocol does not have, is left out. Dashboards and alerts rest on the names: none may change.
+/// </summary>
+/// <param name="journal">Its directory; null for one in memory.</param>
+internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises promises, StoreCensus stores, RequestTimes requests, string? journal)
+{
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    public async Task WriteAsync(Stream body, CancellationToken cancellation)
+    {
+        var page = new Page(access.Self.ToString());
+        var status = await AskAsync(cancellation);
+        var isReady = status is not null && ReplicaHealth.WhyNot(status, !access.ProposesAnywhere) is null;
+        page.Gauge("paxi_ready", "1 while /health says ok", isReady);
+        if (!access.ProposesAnywhere)
+        {
+            var leader = status?.Find(KernelRoles.Gateway, "leader");
+            page.Gauge("paxi_leader_known", "1 while the replica knows a leader", leader is not (null or "none"));
+            page.Gauge("paxi_leading", "1 while it takes itself for the leader", leader == access.Self.ToString());
+        }
+
+        if (status is { State: ReplicaState.Running })
+        {
+            AddVoters(page, status);
+            AddProgress(page, status);
+            AddStore(page, status);
+        }
+
+        AddDisk(page);
+        await page.Registry.CollectAndExportAsTextAsync(body, cancellation);
+        await requests.Registry.CollectAndExportAsTextAsync(body, cancellation);
+    }
+
+    private static long? Number(string? text) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+
+    private static void AddVoters(Page page, ReplicaStatus status)
+    {
+        page.Gauge("paxi_epoch", "The number of the epoch", Number(status.Find(KernelRoles.Epochs, "epoch")));
+        page.Gauge("paxi_voters", "Voters of the epoch", Count("voters"));
+        page.Gauge("paxi_voters_reachable", "Voters that the replica has heard lately, itself among them", Count("heard"));
+
+        long? Count(string name) => status.Find(KernelRoles.Epochs, name)?.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length;
+    }
+
+    private static void AddProgress(Page page, ReplicaStatus status)
+    {
+        page.Gauge("paxi_executed_slot", "The last slot executed", Number(ReplicaHealth.Values(status, "executed").FirstOrDefault()));
+        page.Gauge("paxi_catching_up", "1 while it fetches slots, a snapshot or objects that it lacks",
+            ReplicaHealth.Fetching(status) is not null || ReplicaHealth.Values(status, "wanted").Any(static wanted => Number(wanted) > 0));
+        page.Counter("paxi_commands_taken_total", "Commands of all clients, and those passed on to it", Number(status.Find(KernelRoles.Gateway, "taken")));
+        page.Counter("paxi_requests_refused_total", "Requests that its gateway turned away", Number(status.Find(KernelRoles.Gateway, "refused")));
+    }
+
+    private void AddStore(Page page, ReplicaStatus status)
+    {
+        // These keep a table of objects of their own, and the store only executes a command on one of them.
+        var hasOwnTable = promises.Order == CommandOrder.None || promises.MovesObjects;
+        page.Gauge("paxi_keys", "Keys that the replica holds",
+            hasOwnTable ? Number(ReplicaHealth.Values(status, "objects").FirstOrDefault()) : stores.Keys);
+        page.Gauge("paxi_store_bytes", "Bytes of keys and versions in memory", hasOwnTable ? null : stores.Bytes);
+        page.Gauge("paxi_revision", "The revision of the store; 0 until revisions begin",
+            promises.OneLog ? Number(status.Find(KernelRoles.Gateway, "revision")) ?? 0 : null);
+    }
+
+    private void AddDisk(Page page)
+    {
+        if (journal is null)
+        {
+            return;
+        }
+
+        try
+        {
+            var disk = new DriveInfo(journal);
+            page.Gauge("paxi_disk_free_bytes", "Free bytes on the disk of the journal", disk.AvailableFreeSpace);
+            page.Gauge("paxi_disk_size_bytes", "Size of the disk of the journal", disk.TotalSize);
+            // A file may be compacted away between the listing and the look at it.
+            var files = new DirectoryInfo(journal).EnumerateFiles("*", SearchOption.AllDirectories);
+            page.Gauge("paxi_journal_disk_bytes", "Bytes of the journal's files", files.Sum(static file => file.Exists ? file.Length : 0));
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            // The other figures matter most when the disk is broken.
+        }
+    }
+
+    private async Task<ReplicaStatus?> AskAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, cancellation);
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The figures of one answer.</summary>
+    private sealed class Page(string replica)
+    {
+        private static readonly string[] Labels = ["replica"];
+
+        public CollectorRegistry Registry { get; } = Metrics.NewCustomRegistry();
+
+        public void Gauge(string name, string help, bool isSo) => Gauge(name, help, isSo ? 1 : 0);
+
+        public void Gauge(string name, string help, long? value)
+        {
+            if (value is { } known)
+            {
+                Metrics.WithCustomRegistry(Registry).CreateGauge(name, help, Labels).WithLabels(replica).Set(known);
+            }
+        }
+
+        public void Counter(string name, string help, long? value)
+        {
+            if (value is { } known)
+            {
+                Metrics.WithCustomRegistry(Registry).CreateCounter(name, help, Labels).WithLabels(replica).IncTo(known);
+            }
+        }
+    }
+}
