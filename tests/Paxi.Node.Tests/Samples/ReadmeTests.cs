@@ -8,6 +8,7 @@ public sealed partial class ReadmeTests
 {
     [Theory]
     [InlineData("README.md")]
+    [InlineData("docs/coordination.md")]
     [InlineData("docs/dotnet.md")]
     [InlineData("docs/integrations.md")]
     [InlineData("docs/state-machines.md")]

@@ -1,0 +1,46 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Store;
+
+var settings = PaxiSettings.Load(args.FirstOrDefault() ?? "cluster.hocon", SettingsOverrides.None);
+await using var paxi = PaxiClient.Connect(settings);
+
+await paxi.SetAsync("config/colour", "red");
+await foreach (var entry in paxi.ScanAsync("config/"))
+{
+    Console.WriteLine($"{entry.Key} = {entry.Text}");
+}
+
+var colour = await paxi.GetEntryAsync("config/colour");
+var result = await paxi.TransactIfAsync(
+    when: [Condition.ModifiedAt("config/colour", colour!.ModRevision)],
+    then: [new Put("config/colour", "green"u8.ToArray()), new DeleteRange(KeyRange.Prefix("drafts/"))]);
+Console.WriteLine(result.Succeeded);  // False if somebody wrote in between
+
+await foreach (var change in paxi.WatchAsync("config/", fromRevision: colour.ModRevision + 1))
+{
+    Console.WriteLine($"{change.Key} is now {change.Entry?.Text ?? "absent"}");
+    break;  // It goes on until the loop is left or cancelled.
+}
+
+await using (var lease = await paxi.GrantLeaseAsync(TimeSpan.FromSeconds(10)))
+{
+    await paxi.PutAsync(new Put("services/web/1", "10.0.0.7:80"u8.ToArray()) { Lease = lease.Id });
+    await WorkAsync(lease.Lost);
+}
+
+await using (var held = await paxi.AcquireLockAsync("locks/report"))
+{
+    await WorkAsync(held.Lost);
+    var saved = await paxi.TransactIfAsync([held.IsHeld], [new Put("report", "done"u8.ToArray())]);
+    Console.WriteLine($"saved: {saved.Succeeded}, with fence {held.Fence}");
+}
+
+await using (var leadership = await paxi.ElectAsync("scheduler", "starting"))
+{
+    await leadership.ProclaimAsync("10.0.0.7:80");
+    Console.WriteLine((await paxi.LeaderAsync("scheduler"))?.Text);  // 10.0.0.7:80
+    await WorkAsync(leadership.Lost);
+}
+
+static Task WorkAsync(CancellationToken cancellation) => Task.Delay(100, cancellation);
