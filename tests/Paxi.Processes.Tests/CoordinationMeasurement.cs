@@ -1,0 +1,78 @@
+using System.Diagnostics;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Store;
+using Xunit;
+using Xunit.Abstractions;
+
+namespace Paxi.Processes.Tests;
+
+/// <summary>What one client carries of watches and leases, against three replicas. It runs with PAXI_MEASURE set, and prints.</summary>
+public sealed class CoordinationMeasurement(ITestOutputHelper output)
+{
+    [Measurement]
+    public async Task One_client_has_a_thousand_watches_and_then_a_hundred_thousand_leases()
+    {
+        await using var cluster = new ProcessCluster(3, "store.revisions = on");
+        await cluster.StartAllAsync();
+        var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
+        await using var client = PaxiClient.Connect(settings);
+        await using var writer = PaxiClient.Connect(settings);
+        await cluster.UntilAsync("revisions begin", async () => (await writer.SendAsync(new Scan(KeyRange.All))).Outcome == Outcome.Done);
+        await WatchAsync(client, writer);
+        await RenewAsync(client);
+    }
+
+    private async Task WatchAsync(PaxiClient client, PaxiClient writer)
+    {
+        const int changes = 1000;
+        var watches = Enumerable.Range(0, 1000).Select(_ => client.WatchBatchesAsync(KeyRange.Prefix("w/"), new()).GetAsyncEnumerator()).ToArray();
+        await Task.WhenAll(watches.Select(static watch => watch.MoveNextAsync().AsTask()));
+        var heard = Task.WhenAll(watches.Select(static watch => Task.Run(async () =>
+        {
+            var delays = new List<double>();
+            while (delays.Count < changes && await watch.MoveNextAsync())
+            {
+                delays.AddRange(watch.Current.Changes.Select(static change =>
+                    Stopwatch.GetElapsedTime(BitConverter.ToInt64(change.Entry!.Value.Span)).TotalMilliseconds));
+            }
+
+            await watch.DisposeAsync();
+            return delays;
+        })));
+        var (clock, writes) = (Stopwatch.StartNew(), new List<Task>());
+        for (; writes.Count < changes; await Task.Delay(5))
+        {
+            while (writes.Count < Math.Min(changes, clock.ElapsedMilliseconds / 10))
+            {
+                writes.Add(writer.SetAsync($"w/{writes.Count}", BitConverter.GetBytes(Stopwatch.GetTimestamp())));
+            }
+        }
+
+        await Task.WhenAll(writes);
+        var all = (await heard).SelectMany(static delays => delays).Order().ToArray();
+        Assert.Equal(watches.Length * changes, all.Length);
+        output.WriteLine($"from sending to hearing: median {all[all.Length / 2]:0} ms, 99% {all[all.Length / 100 * 99]:0} ms, most {all[^1]:0} ms");
+    }
+
+    private async Task RenewAsync(PaxiClient client)
+    {
+        var (leases, memory) = (new List<ILease>(), GC.GetTotalMemory(forceFullCollection: true));
+        while (leases.Count < 100_000)
+        {
+            leases.AddRange(await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => client.GrantLeaseAsync(TimeSpan.FromSeconds(15)))));
+        }
+
+        var bytes = (GC.GetTotalMemory(forceFullCollection: true) - memory) / leases.Count;
+        var before = Environment.CpuUsage.TotalTime;
+        await Task.Delay(TimeSpan.FromSeconds(30));
+        output.WriteLine($"leases of 15 s: {bytes} bytes each, {(Environment.CpuUsage.TotalTime - before).TotalSeconds / 30:P1} of a core");
+        Assert.DoesNotContain(leases, static lease => lease.Lost.IsCancellationRequested);
+        Assert.Equal(leases.Count, ((StoreStatus)(await client.SendAsync(new GetStoreStatus())).Store!).Leases);
+    }
+
+    private sealed class MeasurementAttribute : FactAttribute
+    {
+        public MeasurementAttribute() => Skip = RecordedClients.IsMeasuring ? null : "a measurement; set PAXI_MEASURE";
+    }
+}
