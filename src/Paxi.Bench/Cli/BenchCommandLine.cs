@@ -31,6 +31,7 @@ internal static class BenchCommandLine
         EchoCommand.Create(),
         MicroCommand.Create(),
         EtcdCommand.Create(),
+        VersusEtcdCommand.Create(),
         EmbeddedCommand.Create(),
         RestCommand.Create(),
         EchoCommand.CreateServer(),

@@ -16,8 +16,9 @@ internal static class ClusterFile
     /// <param name="nodes">Replicas in each zone, from 1.</param>
     /// <param name="servesRest">Whether the replicas get addresses for REST.</param>
     /// <param name="more">Lines of HOCON to put behind it, as a user would write them; null for none.</param>
+    /// <param name="servesEtcd">Whether the replicas get addresses for clients of etcd.</param>
     /// <returns>The path of the file.</returns>
-    public static string Write(string directory, int zones, int nodes, bool servesRest, string? more = null)
+    public static string Write(string directory, int zones, int nodes, bool servesRest, string? more = null, bool servesEtcd = false)
     {
         var ids = new List<ReplicaId>();
         for (var zone = 1; zone <= zones; zone++)
@@ -28,7 +29,7 @@ internal static class ClusterFile
             }
         }
 
-        var ports = FreePorts.Take(ids.Count * 2);
+        var ports = FreePorts.Take(ids.Count * 3);
         var text = new StringBuilder("paxi {\n  address {\n");
         for (var index = 0; index < ids.Count; index++)
         {
@@ -37,15 +38,25 @@ internal static class ClusterFile
         }
 
         text.Append("  }\n");
-        if (servesRest)
+        void Serve(string section, int firstPort)
         {
-            text.Append("  http-address {\n");
+            text.Append("  ").Append(section).Append(" {\n");
             for (var index = 0; index < ids.Count; index++)
             {
-                text.Append(CultureInfo.InvariantCulture, $"    \"{ids[index]}\" = \"http://127.0.0.1:{ports[ids.Count + index]}\"\n");
+                text.Append(CultureInfo.InvariantCulture, $"    \"{ids[index]}\" = \"http://127.0.0.1:{ports[firstPort + index]}\"\n");
             }
 
             text.Append("  }\n");
+        }
+
+        if (servesRest)
+        {
+            Serve("http-address", ids.Count);
+        }
+
+        if (servesEtcd)
+        {
+            Serve("etcd-address", ids.Count * 2);
         }
 
         text.Append("}\n").Append(more).Append('\n');

@@ -1,0 +1,207 @@
+using System.Diagnostics;
+using System.Globalization;
+using Google.Protobuf;
+using Paxi.Bench.Processes;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Bench.Versus;
+
+/// <summary>
+/// Leases with a key each, renewed three times in their time to live as etcd's clients do, evenly spread; then no more. A lease is due
+/// its time to live after the last renewal was sent that was answered well, and has ended when a watcher hears that its key is deleted.
+/// </summary>
+internal sealed class LeasePart
+{
+    private const char Prefix = 'l';
+    private const int Granters = 256;
+    private const int RenewalsPerTtl = 3;
+
+    /// <summary>Half of what etcd allows itself.</summary>
+    private const double LeastEndsPerSecond = 500;
+
+    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
+
+    private readonly VersusSpec _spec;
+    private readonly Session _session;
+    private readonly long _start = Stopwatch.GetTimestamp();
+
+    /// <summary>By id, from 1.</summary>
+    private readonly Life[] _lives;
+
+    private long _renewals, _reopened, _ended;
+
+    private LeasePart(VersusSpec spec, Session session) => (_spec, _session, _lives) = (spec, session, new Life[spec.Leases + 1]);
+
+    private double Now => Stopwatch.GetElapsedTime(_start).TotalSeconds;
+
+    public static void Announce(VersusSpec spec, TextWriter output)
+    {
+        output.WriteLine($"leases: {spec.Leases:N0} of {spec.LeaseTtl} s with a key each, kept alive for {spec.LeaseSeconds} s, then left to end");
+        output.WriteLine($"  system granted s {"renewals",10} reopened {"lost",6} {"keys",8} {"early",6} unended  "
+            + $"late s: {"least",6} {"p50",6} {"p99",6} {"most",6}  µs a renewal: {Cost.Heading}");
+    }
+
+    public static async Task<IFinding> RunAsync(VersusSpec spec, Contender system, TextWriter output, CancellationToken cancellation)
+    {
+        await using var session = await system.ConnectAsync(spec.Connections, cancellation);
+        var found = await new LeasePart(spec, session).MeasureAsync(system, cancellation);
+        output.WriteLine($"  {found.System,-6} {found.GrantSeconds,9:0.0} {found.Renewals,10:N0} {found.Reopened,8} {found.Lost,6} {found.Keys,8:N0} "
+            + $"{found.Early,6} {found.Unended,7} {"",8} {found.LateSeconds?.ToString(),27} {"",14} {found.ProcessorUs}");
+        return found;
+    }
+
+    private async Task<Finding> MeasureAsync(Contender system, CancellationToken cancellation)
+    {
+        var (key, end) = Session.Keys(Prefix);
+        var ends = new Ends(this);
+        var deletions = new WatchCreateRequest { Key = key, RangeEnd = end, Filters = { WatchCreateRequest.Types.Filter.NoPut } };
+        _session[0].Begin(Session.Watch, ends, new WatchRequest { Create = deletions });
+        using var renew = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var renewing = RenewAsync(renew.Token);
+        double granted;
+        long keys, renewals;
+        Cost cost;
+        try
+        {
+            var value = ByteString.CopyFrom(Session.Value(_spec.ValueBytes));
+            await Session.LoopAsync(Granters, (client, step) => GrantAsync(system.Name, client, step + 1, value), cancellation);
+            (granted, renewals, var before) = (Now, _renewals, Turns.Sample(system));
+            await await Task.WhenAny(renewing, Task.Delay(TimeSpan.FromSeconds(_spec.LeaseSeconds), cancellation));
+            renewals = _renewals - renewals;
+            cost = Turns.CostSince(before, system, _session.Leader, renewals);
+            keys = await _session.CountAsync(Prefix, cancellation);
+        }
+        finally
+        {
+            await renew.CancelAsync();
+            await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        var left = Now;
+        var patience = Session.Patience + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / LeastEndsPerSecond));
+        await Session.UntilAsync(() => _ended >= _spec.Leases || ends.HasEnded, patience, cancellation);
+        double[] late = [.. _lives.Where(static life => life.Ended > 0).Select(life => life.Ended - life.Confirmed - _spec.LeaseTtl).Order()];
+        var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
+        return new Finding(
+            system.Name, _spec.Leases, granted, renewals, _reopened, lost, keys, late.Count(static time => time < 0), _spec.Leases - late.Length,
+            late.Length == 0 ? null : new Lateness(late[0], late[late.Length / 2], late[(int)(late.Length * 0.99)], late[^1]), cost);
+    }
+
+    private async Task<bool> GrantAsync(string system, int client, long id, ByteString value)
+    {
+        if (id > _spec.Leases)
+        {
+            return false;
+        }
+
+        var sent = Now;
+        if ((await _session.GrantAsync(client, id, _spec.LeaseTtl))?.Seconds != _spec.LeaseTtl)
+        {
+            throw new BenchException($"{system} has not granted lease {id} for {_spec.LeaseTtl} s");
+        }
+
+        Volatile.Write(ref _lives[id].Confirmed, sent);
+        return await _session.PutAsync(client, Session.Key(Prefix, id), value, id) is not null
+            ? true
+            : throw new BenchException($"{system} has not taken the key of lease {id}");
+    }
+
+    /// <summary>Goes round and round the leases until it is cancelled. One that waits for its answer is left out.</summary>
+    private async Task RenewAsync(CancellationToken cancellation)
+    {
+        var streams = new Keeper?[_spec.Connections];
+        for (long next = 0; ; await Task.Delay(Step, cancellation))
+        {
+            var (now, due) = (Now, new List<long>());
+            for (; next < now * RenewalsPerTtl / _spec.LeaseTtl * _spec.Leases; next++)
+            {
+                var id = 1 + (next % _spec.Leases);
+                ref var life = ref _lives[id];
+                if (life is { Confirmed: > 0, IsRefused: false, Awaits: null or { HasEnded: true } })
+                {
+                    due.Add(id);
+                }
+            }
+
+            foreach (var ids in due.Distinct().GroupBy(id => (int)(id % streams.Length)))
+            {
+                var isNew = streams[ids.Key] is null or { HasEnded: true };
+                _reopened += streams[ids.Key] is { HasEnded: true } ? 1 : 0;
+                var stream = streams[ids.Key] = isNew ? new Keeper(this) : streams[ids.Key]!;
+                foreach (var id in ids)
+                {
+                    (_lives[id].Sent, _lives[id].Awaits) = (now, stream);
+                }
+
+                var requests = ids.Select(static id => new LeaseRequest { Id = id });
+                if (isNew)
+                {
+                    _session[ids.Key].Begin(Session.KeepAlive, stream, requests.First());
+                }
+
+                _session[ids.Key].Send(stream, requests.Skip(isNew ? 1 : 0));
+            }
+        }
+    }
+
+    /// <summary>Times are seconds from the start; 0 for not yet.</summary>
+    private struct Life
+    {
+        public double Sent;
+        public double Confirmed;
+        public double Ended;
+        public bool IsRefused;
+        public volatile Keeper? Awaits;
+    }
+
+    private sealed class Keeper(LeasePart part) : GrpcCall
+    {
+        public bool HasEnded { get; private set; }
+
+        public override void End() => HasEnded = true;
+
+        protected override void Hear(ReadOnlySpan<byte> message)
+        {
+            var answer = LeaseTimeResponse.Parser.ParseFrom(message);
+            ref var life = ref part._lives[answer.Id];
+            (life.Confirmed, life.IsRefused) = answer.Seconds > 0 ? (life.Sent, false) : (life.Confirmed, true);
+            life.Awaits = null;
+            Interlocked.Increment(ref part._renewals);
+        }
+    }
+
+    private sealed class Ends(LeasePart part) : GrpcCall
+    {
+        public bool HasEnded { get; private set; }
+
+        public override void End() => HasEnded = true;
+
+        protected override void Hear(ReadOnlySpan<byte> message)
+        {
+            var response = WatchResponse.Parser.ParseFrom(message);
+            HasEnded |= response.Canceled;
+            foreach (var change in response.Events)
+            {
+                part._lives[int.Parse(change.Kv.Key.Span[2..], CultureInfo.InvariantCulture)].Ended = part.Now;
+                Interlocked.Increment(ref part._ended);
+            }
+        }
+    }
+
+    private sealed record Lateness(double Least, double P50, double P99, double Most)
+    {
+        public override string ToString() => $"{Least,6:0.00} {P50,6:0.00} {P99,6:0.00} {Most,6:0.00}";
+    }
+
+    /// <param name="Reopened">Streams of keep-alives that the server ended.</param>
+    /// <param name="Lost">Leases that ended while they were kept alive, be it because a renewal came too late.</param>
+    /// <param name="Keys">How many were there when the renewals stopped.</param>
+    /// <param name="Early">Leases that ended before they were due.</param>
+    /// <param name="Unended">Leases whose end was not heard.</param>
+    private sealed record Finding(
+        string System, int Leases, double GrantSeconds, long Renewals, long Reopened, int Lost, long Keys, int Early, int Unended,
+        Lateness? LateSeconds, Cost ProcessorUs) : IFinding
+    {
+        public bool IsSound => Lost + Early + Unended == 0 && Keys == Leases;
+    }
+}

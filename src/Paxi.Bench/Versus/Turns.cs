@@ -1,0 +1,64 @@
+using System.Diagnostics;
+using HdrHistogram;
+using Paxi.Bench.Measurement;
+
+namespace Paxi.Bench.Versus;
+
+/// <summary>What the parts have in common that measure the systems in turns.</summary>
+internal static class Turns
+{
+    /// <summary>Each round begins with another system, so that none always follows the other.</summary>
+    /// <returns>For each system its turns.</returns>
+    public static async Task<List<T>[]> TakeAsync<T>(List<Contender> systems, int rounds, Func<Contender, Task<T>> turn)
+    {
+        List<T>[] results = [.. systems.Select(static _ => new List<T>())];
+        for (var round = 0; round < rounds; round++)
+        {
+            for (var step = 0; step < systems.Count; step++)
+            {
+                var index = (round + step) % systems.Count;
+                results[index].Add(await turn(systems[index]));
+            }
+        }
+
+        return results;
+    }
+
+    /// <summary>Of microseconds.</summary>
+    public static LongHistogram NewHistogram() => new(1, 3_600_000_000, 3);
+
+    public static void RecordSince(this LongHistogram histogram, long timestamp) =>
+        histogram.RecordValue(Math.Clamp((long)Stopwatch.GetElapsedTime(timestamp).TotalMicroseconds, 1, histogram.HighestTrackableValue));
+
+    /// <summary>In milliseconds; 0 when nothing was recorded.</summary>
+    public static (double P50, double P99, double Max) Percentiles(LongHistogram[] parts)
+    {
+        var all = NewHistogram();
+        Array.ForEach(parts, all.Add);
+        return all.TotalCount == 0 ? default : (all.GetValueAtPercentile(50) / 1e3, all.GetValueAtPercentile(99) / 1e3, all.GetMaxValue() / 1e3);
+    }
+
+    /// <summary>This process, then the members.</summary>
+    public static ProcessSample Sample(Contender system) => ProcessSample.Take([("driver", Environment.ProcessId), .. system.Processes]);
+
+    public static Cost CostSince(ProcessSample before, Contender system, int leader, long operations)
+    {
+        double[] each = [.. Sample(system).Since(before).Select(use => use.Processor.TotalMicroseconds / Math.Max(1, operations))];
+        return new Cost(each.Skip(1).Sum(), each[1 + leader], each[0]);
+    }
+}
+
+/// <summary>Processor time for one operation, in microseconds.</summary>
+/// <param name="Servers">Of all three.</param>
+/// <param name="Leader">The part of that which the leader used.</param>
+internal sealed record Cost(double Servers, double Leader, double Driver)
+{
+    public const string Heading = "servers  leader  driver";
+
+    public static Cost MedianOf(IReadOnlyList<Cost> turns) => new(
+        Spread.Of(turns.Select(static turn => turn.Servers)).Median,
+        Spread.Of(turns.Select(static turn => turn.Leader)).Median,
+        Spread.Of(turns.Select(static turn => turn.Driver)).Median);
+
+    public override string ToString() => $"{Servers,7:0.0} {Leader,7:0.0} {Driver,7:0.0}";
+}

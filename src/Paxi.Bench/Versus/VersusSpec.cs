@@ -1,0 +1,53 @@
+namespace Paxi.Bench.Versus;
+
+/// <summary>The sizes of a comparison with etcd. Times are in seconds.</summary>
+internal sealed record VersusSpec
+{
+    /// <summary>Names of <see cref="Contender"/>, in the order of their turns.</summary>
+    public required IReadOnlyList<string> Systems { get; init; }
+
+    /// <summary>The program of etcd.</summary>
+    public required string Program { get; init; }
+
+    /// <summary>Where temporary directories go; null for the system's place.</summary>
+    public string? Data { get; init; }
+
+    /// <summary>HOCON for the replicas of Paxi; null for none.</summary>
+    public string? Settings { get; init; }
+
+    public int Connections { get; init; }
+
+    public int ValueBytes { get; init; }
+
+    public double WarmUp { get; init; }
+
+    public int Turns { get; init; }
+
+    public double Seconds { get; init; }
+
+    public required IReadOnlyList<int> Clients { get; init; }
+
+    public int Keys { get; init; }
+
+    public int Watchers { get; init; }
+
+    /// <summary>In a second.</summary>
+    public int Changes { get; init; }
+
+    public int Leases { get; init; }
+
+    public int LeaseTtl { get; init; }
+
+    public double LeaseSeconds { get; init; }
+
+    public int MemoryKeys { get; init; }
+
+    public double MemoryRest { get; init; }
+}
+
+/// <summary>What one part found of one system.</summary>
+internal interface IFinding
+{
+    /// <summary>Whether nothing failed, was lost or ended early. Speed is not judged.</summary>
+    bool IsSound { get; }
+}

@@ -1,0 +1,139 @@
+using System.Buffers.Binary;
+using System.Diagnostics;
+using Google.Protobuf;
+using HdrHistogram;
+using Paxi.Bench.Measurement;
+using Paxi.Bench.Processes;
+using Paxi.Node.Etcd.Messages;
+
+namespace Paxi.Bench.Versus;
+
+/// <summary>
+/// Watchers of one prefix, each with a stream of its own, and a writer that keeps to its schedule whatever is answered. Nobody else
+/// writes, so each watcher must see every revision, one after the other.
+/// </summary>
+internal static class WatchPart
+{
+    private const char Prefix = 'w';
+
+    public static async Task<List<IFinding>> RunAsync(VersusSpec spec, List<Contender> systems, TextWriter output, CancellationToken cancellation)
+    {
+        output.WriteLine($"watches: {spec.Watchers:N0} watchers each get {spec.Changes} changes a second; {spec.Turns} turns of {spec.Seconds} s; "
+            + "delay from the Put being sent");
+        output.WriteLine($"  system {"events",10} missing disordered failed {"p50 ms",-26} {"p99 ms",-26} {"max ms",8}  µs an event: {Cost.Heading}");
+        await Turns.TakeAsync(systems, 1, system => TurnAsync(spec, system, spec.WarmUp, cancellation));
+        var all = await Turns.TakeAsync(systems, spec.Turns, system => TurnAsync(spec, system, spec.Seconds, cancellation));
+        var findings = new List<IFinding>();
+        foreach (var (system, turns) in systems.Zip(all))
+        {
+            var found = new Finding(
+                system.Name, turns.Sum(static turn => turn.Events), turns.Sum(static turn => turn.Missing),
+                turns.Sum(static turn => turn.Disordered), turns.Sum(static turn => turn.Failed),
+                Spread.Of(turns.Select(static turn => turn.Delay.P50)), Spread.Of(turns.Select(static turn => turn.Delay.P99)),
+                turns.Max(static turn => turn.Delay.Max), Cost.MedianOf([.. turns.Select(static turn => turn.Cost)]));
+            findings.Add(found);
+            output.WriteLine($"  {found.System,-6} {found.Events,10:N0} {found.Missing,7} {found.Disordered,10} {found.Failed,6} "
+                + $"{found.P50Ms.Show("0.0"),-26} {found.P99Ms.Show("0.0"),-26} {found.MaxMs,8:0.0} {"",13} {found.ProcessorUs}");
+        }
+
+        return findings;
+    }
+
+    private static async Task<Turn> TurnAsync(VersusSpec spec, Contender system, double seconds, CancellationToken cancellation)
+    {
+        var connections = Math.Min(spec.Watchers, spec.Connections);
+        LongHistogram[] delays = [.. Enumerable.Range(0, connections).Select(static _ => Turns.NewHistogram())];
+        await using var writer = await system.ConnectAsync(1, cancellation);
+        Watcher[] watchers;
+        long first, last, failed;
+        Cost cost;
+        await using (var session = await system.ConnectAsync(connections, cancellation))
+        {
+            first = await writer.MarkAsync(cancellation);
+            watchers = [.. Enumerable.Range(0, spec.Watchers).Select(index => new Watcher(first, delays[index % connections]))];
+            var (key, end) = Session.Keys(Prefix);
+            foreach (var (index, watcher) in watchers.Index())
+            {
+                session[index].Begin(Session.Watch, watcher, new WatchRequest { Create = new WatchCreateRequest { Key = key, RangeEnd = end } });
+            }
+
+            if (!await Session.UntilAsync(() => watchers.All(static watcher => watcher.IsCreated), Session.Patience, cancellation))
+            {
+                throw new BenchException($"{system.Name} has created only {watchers.Count(static watcher => watcher.IsCreated)} of the watchers");
+            }
+
+            var before = Turns.Sample(system);
+            var answers = await WriteAsync(spec, writer, seconds, cancellation);
+            (last, failed) = (answers.Max(answer => answer?.Header.Revision ?? first), answers.Count(static answer => answer is null));
+            await Session.UntilAsync(() => watchers.All(watcher => watcher.Revision >= last || watcher.HasEnded), Session.Patience, cancellation);
+            cost = Turns.CostSince(before, system, session.Leader, watchers.Sum(static watcher => watcher.Events));
+        }
+
+        return new Turn(
+            watchers.Sum(static watcher => watcher.Events), watchers.Sum(watcher => watcher.Skipped + Math.Max(0, last - watcher.Revision)),
+            watchers.Sum(static watcher => watcher.Disordered), failed, Turns.Percentiles(delays), cost);
+    }
+
+    /// <summary>Each value begins with the time at which it was sent.</summary>
+    private static async Task<PutResponse?[]> WriteAsync(VersusSpec spec, Session writer, double seconds, CancellationToken cancellation)
+    {
+        var puts = new Task<PutResponse?>[Math.Max(1, (int)(seconds * spec.Changes))];
+        var value = Session.Value(spec.ValueBytes);
+        var start = Stopwatch.GetTimestamp();
+        for (var index = 0; index < puts.Length; index++)
+        {
+            var early = TimeSpan.FromSeconds((double)index / spec.Changes) - Stopwatch.GetElapsedTime(start);
+            await Task.Delay(early > TimeSpan.Zero ? early : TimeSpan.Zero, cancellation);
+            BinaryPrimitives.WriteInt64LittleEndian(value, Stopwatch.GetTimestamp());
+            puts[index] = writer.PutAsync(0, Session.Key(Prefix, index % spec.Keys), ByteString.CopyFrom(value));
+        }
+
+        var all = Task.WhenAll(puts);
+        return await Session.UntilAsync(() => all.IsCompleted, Session.Patience, cancellation)
+            ? await all
+            : throw new BenchException($"a Put was not answered for {Session.Patience.TotalSeconds} s");
+    }
+
+    /// <param name="revision">The last before its first change.</param>
+    /// <param name="delays">Shared by the watchers of one connection.</param>
+    internal sealed class Watcher(long revision, LongHistogram delays) : GrpcCall
+    {
+        public bool IsCreated { get; private set; }
+
+        public bool HasEnded { get; private set; }
+
+        /// <summary>The highest that it has seen.</summary>
+        public long Revision { get; private set; } = revision;
+
+        public long Events { get; private set; }
+
+        public long Skipped { get; private set; }
+
+        /// <summary>Changes that came again, or behind a later one.</summary>
+        public long Disordered { get; private set; }
+
+        public override void End() => HasEnded = true;
+
+        protected override void Hear(ReadOnlySpan<byte> message)
+        {
+            var response = WatchResponse.Parser.ParseFrom(message);
+            (IsCreated, HasEnded) = (IsCreated || response.Created, HasEnded || response.Canceled);
+            foreach (var change in response.Events)
+            {
+                delays.RecordSince(BinaryPrimitives.ReadInt64LittleEndian(change.Kv.Value.Span));
+                Events++;
+                Disordered += change.Kv.ModRevision <= Revision ? 1 : 0;
+                Skipped += Math.Max(0, change.Kv.ModRevision - Revision - 1);
+                Revision = Math.Max(Revision, change.Kv.ModRevision);
+            }
+        }
+    }
+
+    private sealed record Turn(long Events, long Missing, long Disordered, long Failed, (double P50, double P99, double Max) Delay, Cost Cost);
+
+    private sealed record Finding(
+        string System, long Events, long Missing, long Disordered, long Failed, Spread P50Ms, Spread P99Ms, double MaxMs, Cost ProcessorUs) : IFinding
+    {
+        public bool IsSound => Missing + Disordered + Failed == 0;
+    }
+}

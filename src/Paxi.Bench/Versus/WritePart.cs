@@ -1,0 +1,79 @@
+using System.Diagnostics;
+using Google.Protobuf;
+using HdrHistogram;
+using Paxi.Bench.Measurement;
+
+namespace Paxi.Bench.Versus;
+
+/// <summary>Clients that each put one key after the other.</summary>
+internal static class WritePart
+{
+    public static async Task<List<IFinding>> RunAsync(VersusSpec spec, List<Contender> systems, TextWriter output, CancellationToken cancellation)
+    {
+        output.WriteLine($"writes: Put of {spec.ValueBytes} bytes to {spec.Keys:N0} keys; medians (least to most) of {spec.Turns} turns of {spec.Seconds} s");
+        output.WriteLine($"  clients system {"writes/s",-28} {"p50 ms",7} {"p99 ms",7} failed  µs a write: {Cost.Heading}  times etcd");
+        await Turns.TakeAsync(systems, 1, system => TurnAsync(spec, system, spec.Clients.Max(), spec.WarmUp, cancellation));
+        var findings = new List<IFinding>();
+        foreach (var clients in spec.Clients)
+        {
+            var all = await Turns.TakeAsync(systems, spec.Turns, system => TurnAsync(spec, system, clients, spec.Seconds, cancellation));
+            foreach (var (system, turns) in systems.Zip(all))
+            {
+                var isCompared = system.Name == Contender.Paxi && all.Length > 1 && all[1].All(static turn => turn.Rate > 0);
+                var found = new Finding(
+                    system.Name, clients, Spread.Of(turns.Select(static turn => turn.Rate)),
+                    Spread.Of(turns.Select(static turn => turn.P50)).Median, Spread.Of(turns.Select(static turn => turn.P99)).Median,
+                    turns.Sum(static turn => turn.Failed), Cost.MedianOf([.. turns.Select(static turn => turn.Cost)]),
+                    isCompared ? Spread.Of(turns.Zip(all[1], static (ours, theirs) => ours.Rate / theirs.Rate)) : null);
+                findings.Add(found);
+                output.WriteLine($"  {clients,7} {found.System,-6} {found.PerSecond.Show("N0"),-28} {found.P50Ms,7:0.00} {found.P99Ms,7:0.00} "
+                    + $"{found.Failed,6} {"",12} {found.ProcessorUs}  {found.TimesEtcd?.Show("0.00")}".TrimEnd());
+            }
+        }
+
+        return findings;
+    }
+
+    private static async Task<Turn> TurnAsync(VersusSpec spec, Contender system, int clients, double seconds, CancellationToken cancellation)
+    {
+        var connections = Math.Min(clients, spec.Connections);
+        await using var session = await system.ConnectAsync(connections, cancellation);
+        var value = ByteString.CopyFrom(Session.Value(spec.ValueBytes));
+        LongHistogram[] latencies = [.. Enumerable.Range(0, connections).Select(static _ => Turns.NewHistogram())];
+        long done = 0, failed = 0;
+        var before = Turns.Sample(system);
+        var start = Stopwatch.GetTimestamp();
+        await Session.LoopAsync(clients, async (client, step) =>
+        {
+            var sent = Stopwatch.GetTimestamp();
+            if (await session.PutAsync(client, Session.Key('k', step % spec.Keys), value) is null)
+            {
+                Interlocked.Increment(ref failed);
+            }
+            else
+            {
+                Interlocked.Increment(ref done);
+                var histogram = latencies[client % connections];
+                lock (histogram)
+                {
+                    histogram.RecordSince(sent);
+                }
+            }
+
+            return Stopwatch.GetElapsedTime(start).TotalSeconds < seconds;
+        }, cancellation);
+        var rate = done / Stopwatch.GetElapsedTime(start).TotalSeconds;
+        var cost = Turns.CostSince(before, system, session.Leader, done);
+        var (p50, p99, _) = Turns.Percentiles(latencies);
+        return new Turn(rate, p50, p99, failed, cost);
+    }
+
+    private sealed record Turn(double Rate, double P50, double P99, long Failed, Cost Cost);
+
+    /// <param name="TimesEtcd">Of each turn to etcd's in the same round.</param>
+    private sealed record Finding(
+        string System, int Clients, Spread PerSecond, double P50Ms, double P99Ms, long Failed, Cost ProcessorUs, Spread? TimesEtcd) : IFinding
+    {
+        public bool IsSound => Failed == 0;
+    }
+}
