@@ -26,7 +26,7 @@ internal static class VersusEtcdCommand
         var without = BenchOptions.Choice("--without", "leave a system out", Contender.Etcd, Contender.Paxi);
         var connections = BenchOptions.Whole("--connections", "connections that the clients share", 8, 1, 1024);
         var valueBytes = BenchOptions.Whole("--value-bytes", "length of each value", 100, sizeof(long), 8192);
-        var warmUp = BenchOptions.Real("--warmup", "writes, watches: seconds of load on each system before the first turn", 12, 0, 3600);
+        var warmUp = BenchOptions.Real("--warm-up", "writes, watches: seconds of load on each system before the first turn", 25, 0, 3600);
         var turns = BenchOptions.Whole("--turns", "writes, watches: turns of each system", 5, 1, 100);
         var seconds = BenchOptions.Real("--seconds", "writes, watches: of each turn", 3, 0.1, 3600);
         var keys = BenchOptions.Whole("--K", "writes, watches: keys", 1000, 1, 99_999_999);
@@ -133,7 +133,7 @@ internal static class VersusEtcdCommand
     private static async Task<string> EtcdVersionAsync(string program, CancellationToken cancellation)
     {
         const string Label = "etcd Version: ";
-        var advice = "install it (Debian: etcd-server), name it with --program, or give --without etcd";
+        const string Advice = "install it (Debian: etcd-server), name it with --program, or give --without etcd";
         try
         {
             await using var etcd = ChildProcess.Start("etcd", program, ["--version"]);
@@ -146,9 +146,9 @@ internal static class VersusEtcdCommand
         }
         catch (UsageException)
         {
-            throw new UsageException($"there is no program '{program}'{(program.Contains('/') ? "" : " on the PATH")}; {advice}");
+            throw new UsageException($"there is no program '{program}'{(program.Contains('/') ? "" : " on the PATH")}; {Advice}");
         }
 
-        throw new UsageException($"'{program} --version' does not answer as etcd does; {advice}");
+        throw new UsageException($"'{program} --version' does not answer as etcd does; {Advice}");
     }
 }

@@ -51,7 +51,7 @@ internal static class MemoryPart
         return new Finding(system.Name, keys, loaded, empty, resident, anonymous, peak, keys == spec.MemoryKeys);
     }
 
-    /// <summary>As Linux tells it; 0 where it does not.</summary>
+    /// <summary>As Linux tells it.</summary>
     private static Spread Mebibytes(Contender system, string field) => Spread.Of(system.Processes.Select(member =>
         File.ReadLines($"/proc/{member.Id}/status").FirstOrDefault(line => line.StartsWith(field, StringComparison.Ordinal)) is { } found
             ? double.Parse(found[field.Length..^"kB".Length], CultureInfo.InvariantCulture) / 1024
