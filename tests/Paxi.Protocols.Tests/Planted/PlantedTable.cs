@@ -12,16 +12,21 @@ internal static class PlantedTable
     private const string Intro = """
         # Planted bugs: what the simulator is known to find
 
-        A simulator that finds nothing may be looking at correct code, or not looking. So here are bugs, put into a protocol one at a time, each the re-creation of one that was made
-        in earnest or that a paper warns of, and for each the first seed of the swarm that finds it and the check that says so. `dotnet test tests/Paxi.Protocols.Tests --filter Planted`
-        verifies every row: at the row's seed the named check must report what stands there, the seeds just before it must report nothing, and the correct code must pass all of them.
+        A simulator that finds nothing may be looking at correct code, or not looking. So bugs are put into the protocols, one
+        at a time. Each re-creates one that was really made or that a paper warns of. The table gives the first seed of the
+        swarm that finds each, and the check that reports it. `dotnet test tests/Paxi.Protocols.Tests --filter Planted` verifies
+        every row: at the row's seed the named check must report what stands there, the seeds just before it must report
+        nothing, and the correct code must pass all of them.
 
-        - **Runs**: their size, as on the command line of `paxi simulate`, and what is not left to the seed. Where a bug needs a rare coincidence, seeds that lack it are counted and not run.
-        - **Seed**: counted from 1, in such runs, so it is also the number of seeds that the swarm needs. `of` is the number that the row allows.
+        - **Runs**: their size, as on the command line of `paxi simulate`, and what is not left to the seed. Where a bug needs a
+          rare coincidence, seeds that lack it are counted and not run.
+        - **Seed**: counted from 1, in such runs, so it is also the number of seeds that the swarm needs. `of` is the number
+          that the row allows.
         - **Violation**: what the check reported, at which virtual time of the run.
 
-        A bug sits in test code (`tests/Paxi.Protocols.Tests/Planted`), never behind a switch in the product: either in what a role is handed (its settings, its journal, its links), or in
-        an actor in front of the role that changes its messages. The rest is the code that runs live.
+        A bug sits in test code (`tests/Paxi.Protocols.Tests/Planted`), never behind a switch in the product: either in what a
+        role is handed (its settings, its journal, its links), or in an actor in front of the role that changes its messages.
+        The rest is the code that runs live.
 
         To repeat a row, with the banner of its run, or to look for it in other seeds, name the bug and a range:
 
@@ -29,14 +34,16 @@ internal static class PlantedTable
         PAXI_SEEDS=1..100 dotnet test tests/Paxi.Protocols.Tests --filter "DisplayName~no_session_table" --logger "console;verbosity=detailed"
         ```
 
-        To add a row, add a `PlantedBug` to one of the lists in that folder: a name, what is wrong, where that comes from, the checks of which one must catch it, and the roles that it
-        replaces. Then let the seeds be found and this file be written; the same command brings it up to date after a change of the protocol or of the simulator that changes its runs:
+        To add a row, add a `PlantedBug` to one of the lists in that folder: a name, what is wrong, where that comes from, the
+        checks of which one must catch it, and the roles that it replaces. Then let the seeds be found and this file be written;
+        the same command brings it up to date after a change of the protocol or of the simulator that changes its runs:
 
         ```
         PAXI_PLANTED=write dotnet test tests/Paxi.Protocols.Tests -c Release --filter Planted
         ```
 
-        A bug that the allowed seeds do not find fails its test. Give such a row more seeds or larger runs if it is rare, and doubt the swarm if it should not be.
+        A bug that the allowed seeds do not find fails its test. Give such a row more seeds or larger runs if it is rare, and
+        doubt the swarm if it should not be.
 
 
         """;

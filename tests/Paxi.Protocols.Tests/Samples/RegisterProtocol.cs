@@ -19,7 +19,8 @@ public sealed class RegisterProtocol(RegisterBug bug = RegisterBug.None) : IProt
 
     public string Name => "register";
 
-    public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log], Transactions: false) { Order = CommandOrder.None, CompareAndSet = false };
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log], Transactions: false) { Order = CommandOrder.None, CompareAndSet = false };
 
     public IReadOnlyList<RoleDefinition> Roles => [new RoleDefinition(Role, context => RegisterActor.Props(context, bug))];
 
