@@ -12,7 +12,7 @@ namespace Paxi.Actors.Rounds;
 /// <param name="role">The actor that owns the table; it hands <see cref="RoundsDue"/> to <see cref="Repeat"/>.</param>
 /// <param name="name">The role's; seeds the numbers.</param>
 /// <param name="interval">A member that is silent is asked again after half of this to all of it, and later where answers take longer.</param>
-/// <param name="patience">A question that is open for so long is given up; at least the interval.</param>
+/// <param name="patience">A question that is open for so long is given up, once all were asked; at least the interval.</param>
 public sealed class RoundTable(ReplicaContext context, IWithTimers role, string name, TimeSpan interval, TimeSpan patience)
 {
     /// <summary>However long a question was open, a lost message is made up for after two intervals.</summary>
@@ -69,7 +69,8 @@ public sealed class RoundTable(ReplicaContext context, IWithTimers role, string 
     /// <returns>The questions that were open for too long, in the order in which they began; they are over.</returns>
     public IReadOnlyList<Round> Repeat()
     {
-        var givenUp = _open.GiveUp(round => round.Age >= _mostAge);
+        // Not before all were asked: the next question would go to the same few, who may be dead.
+        var givenUp = _open.GiveUp(round => round.Age >= _mostAge && (round.First is null || round.AskedAt > 0));
         foreach (var round in _open.All)
         {
             if (++round.Age - round.AskedAt >= 2 + _usualAge)

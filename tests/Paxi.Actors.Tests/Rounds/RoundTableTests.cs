@@ -21,7 +21,9 @@ public sealed class RoundTableTests
     private readonly Ticking _role = new();
     private readonly RoundTable _rounds;
 
-    public RoundTableTests() => _rounds = new RoundTable(new ReplicaContext
+    public RoundTableTests() => _rounds = Table(TimeSpan.FromMilliseconds(500));
+
+    private RoundTable Table(TimeSpan patience) => new(new ReplicaContext
     {
         Self = s_first,
         Quorums = QuorumSystem.Majority([s_first, s_second, s_third]),
@@ -31,7 +33,23 @@ public sealed class RoundTableTests
         Settings = Reference.Section(Akka.Configuration.Config.Empty),
         StateMachine = static () => new KeyValueStore(),
         Random = static _ => new SeededRandom(3),
-    }, _role, "test", TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(500));
+    }, _role, "test", TimeSpan.FromMilliseconds(100), patience);
+
+    [Fact]
+    public void A_question_to_a_few_goes_to_all_before_it_is_given_up()
+    {
+        var rounds = Table(TimeSpan.FromMilliseconds(100));
+        var slow = new Question(rounds.Next());
+        rounds.Begin(slow);
+        rounds.Repeat();
+        rounds.End(slow);
+        _sent.Take();
+
+        rounds.Begin(new Question(rounds.Next()) { First = VoteSet.Empty.With(0) });
+        Assert.Equal([s_first], _sent.Take());
+        Assert.Contains(Enumerable.Range(0, 10), _ => rounds.Repeat().Count > 0);
+        Assert.Equal([s_first, s_second, s_third], _sent.Take());
+    }
 
     [Fact]
     public void Each_member_is_counted_once_and_strangers_never()
