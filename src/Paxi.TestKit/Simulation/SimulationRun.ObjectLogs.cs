@@ -111,6 +111,9 @@ public sealed partial class SimulationRun
             _cluster.Node(victim).Crash();
         }
 
+        // A beat that is seconds late would make the zone seem alive, and no replica can tell.
+        _cluster.Network.CutOneWay([.. _broken.Select(static dead => $"{dead}")], [.. Whole.Select(static living => $"{living}")]);
+
         // Until its silence is noticed an object may be handed over, which cannot end.
         Advance(static () => false, 3 * _cluster.Settings.GetTimeSpan("election-timeout"));
         var owned = Keys.Where(HasLivingOwner).ToArray();

@@ -89,6 +89,11 @@ public sealed class WPaxosSwarmTests
     public void A_replica_that_has_missed_a_steal_learns_the_way_to_the_owner() =>
         Run("m2paxos", new RunOptions { Seed = 1605, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16 });
 
+    /// <summary>Messages are late by seconds, and a zone dies: its silence begins with the last one that arrives.</summary>
+    [Fact]
+    public void Owners_outlive_a_zone_whose_last_beats_are_on_their_way() =>
+        Run("wpaxos", new RunOptions { Seed = 1176, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 0" });
+
     /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
     private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)
         .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.DrawPlan(ProtocolList.Find(algorithm), run)));
