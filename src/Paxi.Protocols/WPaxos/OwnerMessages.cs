@@ -25,7 +25,8 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="Asked">The replica whose gateway the client asked.</param>
 /// <param name="Hops">How often they were passed on.</param>
 /// <param name="IsRead">None of them changes anything.</param>
-internal readonly record struct OwnedRequest(Batch Batch, ReplicaId Asked, byte Hops, bool IsRead = false);
+/// <param name="Losses">How often this replica has lost the object while it had them.</param>
+internal readonly record struct OwnedRequest(Batch Batch, ReplicaId Asked, byte Hops, bool IsRead = false, byte Losses = 0);
 
 /// <summary>What an owner actor may do for a request when it does not own the object.</summary>
 internal enum ServeMode : byte

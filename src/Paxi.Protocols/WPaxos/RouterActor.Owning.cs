@@ -12,6 +12,12 @@ internal sealed partial class RouterActor
     /// <summary>One in so many times a replica takes an unsettled object that another one should settle: that one may be unable to.</summary>
     private const int OthersShare = 16;
 
+    /// <summary>
+    /// So often a replica takes an object back for one request. Two that each have a copy which may not be passed on any more
+    /// would do so for ever, long after its client has given up.
+    /// </summary>
+    private const int MostLosses = 6;
+
     /// <summary>Every phase 1 passes here, so no ballot leaves without quorums. The owner actor asks again, for a while.</summary>
     private void OnSolicit(Solicit solicit)
     {
@@ -101,7 +107,14 @@ internal sealed partial class RouterActor
 
         foreach (var request in lost.Requests)
         {
-            _routes.Route(lost.Object, request, hasLost: true);
+            if (request.Losses < MostLosses)
+            {
+                _routes.Route(lost.Object, request with { Losses = (byte)(request.Losses + 1) }, hasLost: true);
+            }
+            else
+            {
+                _router.Counts.Dropped.Add(request.Batch.Count);
+            }
         }
 
         _coordinator.LoseReserved(lost.Object);

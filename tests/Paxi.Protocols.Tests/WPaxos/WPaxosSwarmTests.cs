@@ -94,6 +94,11 @@ public sealed class WPaxosSwarmTests
     public void Owners_outlive_a_zone_whose_last_beats_are_on_their_way() =>
         Run("wpaxos", new RunOptions { Seed = 1176, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 0" });
 
+    /// <summary>Two voters far apart, each a phase-1 quorum, and each with a copy of a write that has no hop left.</summary>
+    [Fact]
+    public void Rivals_give_up_a_request_for_which_they_keep_taking_the_object() =>
+        Run("wpaxos", new RunOptions { Seed = 4801, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 1" });
+
     /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
     private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)
         .Select(seed => options with { Seed = (ulong)seed }).Where(run => has(SimulationRun.DrawPlan(ProtocolList.Find(algorithm), run)));
