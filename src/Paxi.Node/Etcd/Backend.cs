@@ -12,7 +12,8 @@ namespace Paxi.Node.Etcd;
 /// <param name="client">Asks this node's replica first.</param>
 /// <param name="local">Asks it alone.</param>
 /// <param name="roster">Who is where now.</param>
-internal sealed class Backend(IPaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<Handout> roster)
+internal sealed class Backend(
+    IPaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<Handout> roster)
     : IDisposable
 {
     /// <summary>At a stop, commands that are under way get so long to be answered.</summary>
@@ -87,7 +88,8 @@ internal sealed class Backend(IPaxiClient client, IPaxiClient local, ReplicaAcce
 
     /// <exception cref="RpcException">It is not done.</exception>
     public async Task<T> ReadAsync<T>(StoreCommand command, ServerCallContext call) where T : StoreResult =>
-        (T)Done(await SendAsync(command.Mode is null ? command with { Mode = Linearizable } : command, call), isRepeatable: true).Store!;
+        (T)Done(await SendAsync(command.Mode is null ? command with { Mode = Linearizable } : command, call), isRepeatable: true)
+            .Store!;
 
     /// <exception cref="RpcException">It is not done.</exception>
     public async Task<T> WriteAsync<T>(StoreCommand command, ServerCallContext call) where T : StoreResult =>

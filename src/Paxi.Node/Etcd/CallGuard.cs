@@ -8,7 +8,9 @@ using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>Who a call is from, by its token or the connection's certificate, and whether it may. Idle without access control.</summary>
+/// <summary>
+/// Who a call is from, by its token or the connection's certificate, and whether it may. Idle without access control.
+/// </summary>
 internal sealed class CallGuard(RestSecurity security)
 {
     private const string Bearer = "Bearer ";
@@ -54,7 +56,8 @@ internal sealed class CallGuard(RestSecurity security)
     /// <exception cref="RpcException">The caller lacks one of them.</exception>
     public void Require(ServerCallContext call, Rights rights)
     {
-        if (IsOn && call.GetHttpContext() is var context && context.Features.GetRequiredFeature<Caller>() is var caller && !caller.May(rights))
+        if (IsOn && call.GetHttpContext() is var context && context.Features.GetRequiredFeature<Caller>() is var caller
+            && !caller.May(rights))
         {
             throw Deny(context, caller, rights);
         }
@@ -74,7 +77,8 @@ internal sealed class CallGuard(RestSecurity security)
     }
 
     /// <summary>Calls under way are finished, no others begin.</summary>
-    private static void Dismiss(HttpContext context) => context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
+    private static void Dismiss(HttpContext context) =>
+        context.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
 
     /// <summary>Null for a token that nobody has.</summary>
     private Caller? Identify(HttpContext context)

@@ -13,7 +13,8 @@ internal sealed class CallLog(ILoggerProvider node) : ILoggerProvider, ILogger
 
     public bool IsEnabled(LogLevel logLevel) => _log.IsEnabled(logLevel);
 
-    public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    public void Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
         if (exception is not (IOException or InvalidDataException or OperationCanceledException))
         {

@@ -11,16 +11,15 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
     public override async Task<CampaignResponse> Campaign(CampaignRequest request, ServerCallContext context)
     {
         var entry = await locks.WaitAsync(Requests.Key(request.Name), request.Lease, Requests.Value(request.Value), context);
-        return new CampaignResponse
-        {
-            Header = backend.Header(entry.ModRevision),
-            Leader = new LeaderKey { Name = request.Name, Key = Responses.Bytes(entry.Key), Revision = entry.CreateRevision, Lease = entry.Lease },
-        };
+        var key = Responses.Bytes(entry.Key);
+        var leader = new LeaderKey { Name = request.Name, Key = key, Revision = entry.CreateRevision, Lease = entry.Lease };
+        return new CampaignResponse { Header = backend.Header(entry.ModRevision), Leader = leader };
     }
 
     public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
     {
-        var result = await AsLeaderAsync(request.Leader, key => new Put(key, Requests.Value(request.Value)) { KeepsLease = true }, context);
+        var result = await AsLeaderAsync(
+            request.Leader, key => new Put(key, Requests.Value(request.Value)) { KeepsLease = true }, context);
         return result.Succeeded ? backend.HeaderAlone(result.Revision) : throw Errors.Of(StatusCode.Unknown, "election: not leader");
     }
 
@@ -36,7 +35,8 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
             : throw Errors.Of(StatusCode.Unknown, "election: no leader");
     }
 
-    public override Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context) =>
+    public override Task Observe(
+        LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>
         {
             await foreach (var leader in backend.Client.ObserveLeaderAsync(Requests.Key(request.Name), cancellation))

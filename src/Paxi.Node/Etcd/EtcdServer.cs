@@ -45,14 +45,17 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         var (backend, guard) = (node(), new CallGuard(security));
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         // While its hosting has any level, ASP.NET makes an activity and a scope for each call.
-        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Microsoft.AspNetCore.Hosting", LogLevel.None).AddProvider(new CallLog(log));
+        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Microsoft.AspNetCore.Hosting", LogLevel.None)
+            .AddProvider(new CallLog(log));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(backend).AddSingleton(guard)
             .AddSingleton<KvService>().AddSingleton<WatchService>().AddSingleton<LeaseService>().AddSingleton<LockService>()
-            .AddSingleton<ElectionService>().AddSingleton<ClusterService>().AddSingleton<MaintenanceService>().AddSingleton<AuthService>()
+            .AddSingleton<ElectionService>().AddSingleton<ClusterService>().AddSingleton<MaintenanceService>()
+            .AddSingleton<AuthService>()
             .AddGrpc(static grpc => (grpc.MaxReceiveMessageSize, grpc.IgnoreUnknownServices) = (MaxRequestBytes, true));
         if (guard.IsOn)
         {
-            builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.MaxReadBufferSize = RestServer.GuardedReadAheadBytes);
+            builder.Services.Configure<SocketTransportOptions>(
+                static sockets => sockets.MaxReadBufferSize = RestServer.GuardedReadAheadBytes);
         }
 
         builder.WebHost.UseKestrelCore().ConfigureKestrel(Configure);

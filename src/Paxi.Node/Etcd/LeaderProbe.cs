@@ -67,5 +67,6 @@ internal sealed class LeaderProbe(ReplicaAccess access)
         }
     }
 
-    private async Task<bool> IsReadyAsync() => await StatusAsync() is { } status && status.WhyNotReady(!access.ProposesAnywhere) is null;
+    private async Task<bool> IsReadyAsync() =>
+        await StatusAsync() is { } status && status.WhyNotReady(!access.ProposesAnywhere) is null;
 }

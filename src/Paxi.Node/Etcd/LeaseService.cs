@@ -31,11 +31,13 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
         backend.HeaderAlone((await backend.WriteAsync<StoreResult>(new RevokeLease(request.Id), context)).Revision);
 
     public override Task LeaseKeepAlive(
-        IAsyncStreamReader<LeaseRequest> requestStream, IServerStreamWriter<LeaseTimeResponse> responseStream, ServerCallContext context) =>
+        IAsyncStreamReader<LeaseRequest> requestStream, IServerStreamWriter<LeaseTimeResponse> responseStream,
+        ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var unanswered = Channel.CreateBounded<Renewal>(new BoundedChannelOptions(MaxUnanswered) { SingleReader = true, SingleWriter = true });
+            var unanswered = Channel.CreateBounded<Renewal>(
+                new BoundedChannelOptions(MaxUnanswered) { SingleReader = true, SingleWriter = true });
             var reading = ReadAsync(requestStream, unanswered.Writer, end.Token);
             try
             {
@@ -50,7 +52,8 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
 
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
-        var reply = await backend.SendAsync(new GetLease(request.Id) { WantsKeys = request.Keys, Mode = backend.Linearizable }, context);
+        var reply = await backend.SendAsync(
+            new GetLease(request.Id) { WantsKeys = request.Keys, Mode = backend.Linearizable }, context);
         if (reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease } refusal)
         {
             return new LeaseTimeToLiveResponse { Header = backend.Header(refusal.Revision), Id = request.Id, Seconds = -1 };
@@ -87,7 +90,8 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
     private static long Seconds(TimeSpan time) => time.Ticks / TimeSpan.TicksPerSecond;
 
     /// <summary>However it ends, that is told through the channel, behind what was read.</summary>
-    private async Task ReadAsync(IAsyncStreamReader<LeaseRequest> requests, ChannelWriter<Renewal> unanswered, CancellationToken cancellation)
+    private async Task ReadAsync(
+        IAsyncStreamReader<LeaseRequest> requests, ChannelWriter<Renewal> unanswered, CancellationToken cancellation)
     {
         try
         {
@@ -113,9 +117,8 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
             // The answers of one command leave together.
             var isMoreReady = unanswered.TryPeek(out var next) && next.Reply == renewal.Reply;
             responses.WriteOptions = isMoreReady ? Buffered : null;
-            await responses.WriteAsync(
-                new LeaseTimeResponse { Header = backend.Header(result.Revision), Id = renewal.Id, Seconds = Seconds(result.TimesToLive[renewal.Index]) },
-                cancellation);
+            var (header, seconds) = (backend.Header(result.Revision), Seconds(result.TimesToLive[renewal.Index]));
+            await responses.WriteAsync(new LeaseTimeResponse { Header = header, Id = renewal.Id, Seconds = seconds }, cancellation);
         }
     }
 }

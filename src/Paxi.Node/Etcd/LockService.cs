@@ -30,7 +30,8 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
         guard.Require(call, Rights.Read);
         lease = lease != 0 ? lease : (await backend.WriteAsync<LeaseResult>(new GrantLease(OwnLease), call)).Id;
         StoreEntry? first = null;
-        await backend.HoldAsync(call, async cancellation => first = await LockQueue.WaitAsync(backend.Client, name, lease, value, cancellation));
+        await backend.HoldAsync(
+            call, async cancellation => first = await LockQueue.WaitAsync(backend.Client, name, lease, value, cancellation));
         return first!;
     }
 }

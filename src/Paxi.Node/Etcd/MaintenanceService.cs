@@ -18,8 +18,10 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     /// <summary>Of this replica alone, so that it answers without a quorum too.</summary>
     public override async Task<StatusResponse> Status(Nothing request, ServerCallContext context)
     {
-        var reading = backend.Local.SendAsync(new GetStoreStatus { Mode = backend.Serializable, Timeout = Patience }, context.CancellationToken);
-        var replica = await backend.Leader.StatusAsync() ?? throw Errors.Of(StatusCode.Unavailable, "paxi: the replica does not answer");
+        var reading = backend.Local.SendAsync(
+            new GetStoreStatus { Mode = backend.Serializable, Timeout = Patience }, context.CancellationToken);
+        var replica = await backend.Leader.StatusAsync()
+            ?? throw Errors.Of(StatusCode.Unavailable, "paxi: the replica does not answer");
         var reply = await reading;
         var store = reply.Store as StoreStatus;
         var header = backend.Header(store?.Revision ?? 0);
@@ -49,8 +51,11 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
             ? throw Errors.Unimplemented("there are no alarms; paxi status shows what a replica lacks")
             : Task.FromResult(backend.HeaderAlone(0));
 
-    /// <summary>What it would give back is given back already: the store is in memory, and the journal is cut at each snapshot.</summary>
-    public override Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context) => Task.FromResult(backend.HeaderAlone(0));
+    /// <summary>
+    /// What it would give back is given back already: the store is in memory, and the journal is cut at each snapshot.
+    /// </summary>
+    public override Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context) =>
+        Task.FromResult(backend.HeaderAlone(0));
 
     public override Task Snapshot(Nothing request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>

@@ -7,7 +7,9 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>From requests of etcd to commands of the store. Each method throws an <see cref="RpcException"/> for a wrong one.</summary>
+/// <summary>
+/// From requests of etcd to commands of the store. Each method throws an <see cref="RpcException"/> for a wrong one.
+/// </summary>
 internal static class Requests
 {
     /// <summary>Of each list of a transaction; a nested one has what its parent's longest list leaves.</summary>
@@ -46,7 +48,8 @@ internal static class Requests
             KeepsLease = request.IgnoreLease,
         };
 
-    public static DeleteRange Of(DeleteRangeRequest request) => new(Range(request.Key, request.RangeEnd)) { WantsPrevious = request.PrevKv };
+    public static DeleteRange Of(DeleteRangeRequest request) =>
+        new(Range(request.Key, request.RangeEnd)) { WantsPrevious = request.PrevKv };
 
     public static Conditional Of(TxnRequest request, int room = MaxOperations)
     {
@@ -74,7 +77,8 @@ internal static class Requests
     public static KeyRange Range(ByteString key, ByteString end) => key.IsEmpty ? throw Errors.EmptyKey : new(Bound(key), Bound(end));
 
     /// <summary>No key is so long that it could tell the bound from its beginning.</summary>
-    private static ReadOnlyMemory<byte> Bound(ByteString bound) => bound.Memory[..Math.Min(bound.Length, KeyValueStore.MaxKeyBytes + 1)];
+    private static ReadOnlyMemory<byte> Bound(ByteString bound) =>
+        bound.Memory[..Math.Min(bound.Length, KeyValueStore.MaxKeyBytes + 1)];
 
     private static StoreOperation Of(RequestOp operation, int room) => operation.RequestCase switch
     {

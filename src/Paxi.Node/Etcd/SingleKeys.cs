@@ -14,7 +14,8 @@ internal static class SingleKeys
     {
         Scan { Revision: 0, MinModRevision: 0, MaxModRevision: 0, MinCreateRevision: 0, MaxCreateRevision: 0 } scan
             when Key(scan.Range) is { } key => new Get(key) { Mode = scan.Mode },
-        Put { Lease: 0, KeepsValue: false, KeepsLease: false } put when knowsPrevious || !put.WantsPrevious => new Set(put.Key, put.Value),
+        Put { Lease: 0, KeepsValue: false, KeepsLease: false } put when knowsPrevious || !put.WantsPrevious =>
+            new Set(put.Key, put.Value),
         DeleteRange delete when (knowsPrevious || !delete.WantsPrevious) && Key(delete.Range) is { } key => new Delete(key),
         _ => null,
     };

@@ -5,7 +5,9 @@ using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>Sends what is written to it as the responses of Snapshot, and ends it so that <c>etcdctl snapshot save</c> believes it.</summary>
+/// <summary>
+/// Sends what is written to it as the responses of Snapshot, and ends it so that <c>etcdctl snapshot save</c> believes it.
+/// </summary>
 internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> responses) : Stream
 {
     /// <summary>A file has a checksum for etcdctl when its length is that of one more than a multiple of this.</summary>

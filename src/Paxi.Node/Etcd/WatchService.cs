@@ -12,7 +12,8 @@ internal sealed class WatchService(Backend backend) : Watch.WatchBase
     private int _watchers;
 
     public override Task Watch(
-        IAsyncStreamReader<WatchRequest> requestStream, IServerStreamWriter<WatchResponse> responseStream, ServerCallContext context) =>
+        IAsyncStreamReader<WatchRequest> requestStream, IServerStreamWriter<WatchResponse> responseStream,
+        ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>
         {
             using var stream = new WatchStream(backend, this, responseStream, context, cancellation);

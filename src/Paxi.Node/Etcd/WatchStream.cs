@@ -103,7 +103,8 @@ internal sealed class WatchStream(
         }
 
         response.WatchId = request.WatchId != 0 ? request.WatchId : NextId();
-        var watcher = new Watcher(backend, this, request, response.WatchId, request.StartRevision > 0 ? request.StartRevision : now + 1, _end.Token);
+        var watcher = new Watcher(
+            backend, this, request, response.WatchId, request.StartRevision > 0 ? request.StartRevision : now + 1, _end.Token);
         var created = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _watchers[watcher.Id] = (watcher, RunAsync(watcher, range, created.Task));
         try

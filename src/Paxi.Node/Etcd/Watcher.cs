@@ -6,7 +6,8 @@ namespace Paxi.Node.Etcd;
 
 /// <summary>One watch of a stream, on one of the node's client, which reads the changes once for all that keep up.</summary>
 /// <param name="from">The first revision that it tells of.</param>
-internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRequest request, long id, long from, CancellationToken end)
+internal sealed class Watcher(
+    Backend backend, WatchStream stream, WatchCreateRequest request, long id, long from, CancellationToken end)
 {
     /// <summary>As in etcd.</summary>
     private const int FragmentBytes = 3 << 19;
@@ -54,8 +55,8 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
         }
         catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.Compacted } refusal)
         {
-            await stream.WriteAsync(
-                new WatchResponse { Header = backend.Header(0), WatchId = id, Canceled = true, CompactRevision = refusal.OldestRevision });
+            var (header, oldest) = (backend.Header(0), refusal.OldestRevision);
+            await stream.WriteAsync(new WatchResponse { Header = header, WatchId = id, Canceled = true, CompactRevision = oldest });
         }
         finally
         {
@@ -83,7 +84,7 @@ internal sealed class Watcher(Backend backend, WatchStream stream, WatchCreateRe
                 }
             }
 
-            // After a break clients go on behind the last event's revision, so one that is larger than a page is sent when it is whole.
+            // After a break clients go on behind the last event's revision, so that is sent when it is whole.
             var last = response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : 0;
             if (last > batch.Revision && bytes <= LargeResponses.MaxBytes)
             {

@@ -4,7 +4,10 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>Clients of etcd expect a range in one response, and the store gives pages: this reads the others, at the first one's revision.</summary>
+/// <summary>
+/// Clients of etcd expect a range in one response, and the store gives pages: this reads the others, at the first one's
+/// revision.
+/// </summary>
 internal sealed class WholeRanges(Backend backend)
 {
     private const long MaxBytes = LargeResponses.MaxBytes;
@@ -64,7 +67,8 @@ internal sealed class WholeRanges(Backend backend)
             if (operation is Scan scan)
             {
                 var pinned = scan with { Revision = scan.Revision == 0 ? revision : scan.Revision, Mode = null };
-                return await (scan.SortBy == EntryField.Key ? FollowAsync(pinned, (ScanResult)first) : SortAsync(pinned, (ScanResult)first));
+                var start = (ScanResult)first;
+                return await (scan.SortBy == EntryField.Key ? FollowAsync(pinned, start) : SortAsync(pinned, start));
             }
 
             var (transaction, result, parts) = ((Conditional)operation, (ConditionalResult)first, new List<StoreResult>());
@@ -87,7 +91,7 @@ internal sealed class WholeRanges(Backend backend)
                 if (_bytes > MaxBytes)
                 {
                     throw Errors.Of(StatusCode.ResourceExhausted,
-                        $"paxi: a response has at most {MaxBytes >> 20} MiB, and this range has more; read it in parts by key, with a limit");
+                        $"paxi: a response has at most {MaxBytes >> 20} MiB; read this range in parts by key, with a limit");
                 }
 
                 if (!IsCut(scan, page))
@@ -107,14 +111,12 @@ internal sealed class WholeRanges(Backend backend)
         /// <summary>Only the order of keys can be taken up where a page has ended.</summary>
         private async Task<ScanResult> SortAsync(Scan scan, ScanResult first)
         {
-            var byKey = scan with { SortBy = EntryField.Key, Descending = false, Limit = 0, KeysOnly = scan.KeysOnly && scan.SortBy != EntryField.Value };
+            var keysOnly = scan.KeysOnly && scan.SortBy != EntryField.Value;
+            var byKey = scan with { SortBy = EntryField.Key, Descending = false, Limit = 0, KeysOnly = keysOnly };
             var all = await FollowAsync(byKey, await backend.ReadAsync<ScanResult>(byKey, call));
             var kept = scan.Limit == 0 ? all.Entries.Count : (int)Math.Min(scan.Limit, all.Entries.Count);
-            return first with
-            {
-                Entries = [.. Sort(all.Entries, scan).Take(kept).Select(entry => scan.KeysOnly ? entry with { Value = default } : entry)],
-                HasMore = kept < all.Entries.Count,
-            };
+            var sorted = Sort(all.Entries, scan).Take(kept).Select(entry => scan.KeysOnly ? entry with { Value = default } : entry);
+            return first with { Entries = [.. sorted], HasMore = kept < all.Entries.Count };
         }
     }
 }

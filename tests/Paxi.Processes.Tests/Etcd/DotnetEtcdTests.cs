@@ -50,10 +50,13 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
         Assert.Equal(new Dictionary<string, string> { ["n/a"] = "1", ["n/b"] = "2" }, await _client.GetRangeValAsync("n/"));
         var counted = await _client.GetAsync(new RangeRequest { Key = Bytes("n/"), RangeEnd = Bytes("n0"), CountOnly = true });
         Assert.Equal((2, 0), (counted.Count, counted.Kvs.Count));
-        var later = await _client.GetAsync(new RangeRequest { Key = Bytes("n/"), RangeEnd = Bytes("n0"), MinModRevision = first + 1 });
+        var later = await _client.GetAsync(
+            new RangeRequest { Key = Bytes("n/"), RangeEnd = Bytes("n0"), MinModRevision = first + 1 });
         Assert.Equal(Bytes("n/b"), Assert.Single(later.Kvs).Key);
         Assert.Equal(2, (await _client.DeleteRangeAsync("n/")).Deleted);
-        Assert.Equal(["Put n/a", "Put n/b", "Delete n/a", "Delete n/b"], await heard.Reader.ReadAllAsync(_patience.Token).Take(4).ToListAsync());
+        Assert.Equal(
+            ["Put n/a", "Put n/b", "Delete n/a", "Delete n/b"],
+            await heard.Reader.ReadAllAsync(_patience.Token).Take(4).ToListAsync());
     }
 
     [Fact]
@@ -66,9 +69,14 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
 
         var all = new RangeRequest { Key = Bytes("big/"), RangeEnd = Bytes("big0") };
         Assert.Equal("01234 of 5", Keys(await _client.GetAsync(all)));
-        Assert.Equal("4321 of 5, more", Keys(await _client.GetAsync(new RangeRequest(all) { SortOrder = RangeRequest.Types.SortOrder.Descend, Limit = 4 })));
-        Assert.Equal("31402 of 5", Keys(await _client.GetAsync(new RangeRequest(all) { SortTarget = RangeRequest.Types.SortTarget.Create })));
-        Assert.Equal("432 of 5, more", Keys(await _client.GetAsync(new RangeRequest(all) { SortTarget = RangeRequest.Types.SortTarget.Value, Limit = 3 })));
+        Assert.Equal(
+            "4321 of 5, more",
+            Keys(await _client.GetAsync(new RangeRequest(all) { SortOrder = RangeRequest.Types.SortOrder.Descend, Limit = 4 })));
+        Assert.Equal(
+            "31402 of 5", Keys(await _client.GetAsync(new RangeRequest(all) { SortTarget = RangeRequest.Types.SortTarget.Create })));
+        Assert.Equal(
+            "432 of 5, more",
+            Keys(await _client.GetAsync(new RangeRequest(all) { SortTarget = RangeRequest.Types.SortTarget.Value, Limit = 3 })));
         var read = await _client.TransactionAsync(new TxnRequest { Success = { new RequestOp { RequestRange = all } } });
         Assert.Equal("01234 of 5", Keys(read.Responses[0].ResponseRange));
 
@@ -79,10 +87,12 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
         Assert.Equal(5, (await NextAsync(call)).Events.Count);
         create.CreateRequest.Fragment = true;
         Assert.True((await AskAsync(call, create)).Created);
-        Assert.Equal([true, true, true, true, false], await call.ResponseStream.ReadAllAsync().Take(5).Select(static part => part.Fragment).ToListAsync());
+        Assert.Equal(
+            [true, true, true, true, false],
+            await call.ResponseStream.ReadAllAsync().Take(5).Select(static part => part.Fragment).ToListAsync());
 
-        static string Keys(RangeResponse range) =>
-            $"{string.Concat(range.Kvs.Select(static entry => entry.Key.ToStringUtf8()[4..]))} of {range.Count}{(range.More ? ", more" : "")}";
+        static string Keys(RangeResponse range) => string.Concat(range.Kvs.Select(static entry => entry.Key.ToStringUtf8()[4..]))
+            + $" of {range.Count}{(range.More ? ", more" : "")}";
     }
 
     [Fact]
@@ -100,7 +110,8 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
         await _client.PutAsync("v/a", "1");
         await _client.DeleteAsync("v/a");
         Assert.True(await NextAsync(call) is { WatchId: 7, Events: [{ Type: Mvccpb.Event.Types.EventType.Delete }] });
-        Assert.True(await AskAsync(call, new WatchRequest { CancelRequest = new WatchCancelRequest() }) is { Canceled: true, WatchId: 0 });
+        Assert.True(
+            await AskAsync(call, new WatchRequest { CancelRequest = new WatchCancelRequest() }) is { Canceled: true, WatchId: 0 });
 
         var later = (await _client.PutAsync("elsewhere", "1")).Header.Revision;
         var progress = await AskAsync(call, new WatchRequest { ProgressRequest = new WatchProgressRequest() });
@@ -112,7 +123,8 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
     {
         var lease = await _client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600, ID = -5 });
         await FailsAsync(
-            () => _client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600, ID = -5 }), StatusCode.FailedPrecondition, "etcdserver: lease already exists");
+            () => _client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 600, ID = -5 }), StatusCode.FailedPrecondition,
+            "etcdserver: lease already exists");
         long[] ids = [.. Enumerable.Range(1, 3000).Select(at => at % 7 == 0 ? lease.ID : -100L - at)];
         using var call = new Lease.LeaseClient(_channel).LeaseKeepAlive(cancellationToken: _patience.Token);
         var answers = call.ResponseStream.ReadAllAsync().Select(static answer => (answer.ID, answer.TTL)).ToListAsync();
@@ -132,7 +144,8 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
     {
         var held = await _client.LockAsync(new LockRequest { Name = Bytes("door"), Lease = await GrantAsync() });
         using var impatience = new CancellationTokenSource();
-        var leaving = _client.LockAsync(new LockRequest { Name = Bytes("door"), Lease = await GrantAsync() }, cancellationToken: impatience.Token);
+        var leaving = _client.LockAsync(
+            new LockRequest { Name = Bytes("door"), Lease = await GrantAsync() }, cancellationToken: impatience.Token);
         await UntilQueuedAsync("door/", 2);
         var next = _client.LockAsync(new LockRequest { Name = Bytes("door") }, cancellationToken: _patience.Token);
         await UntilQueuedAsync("door/", 3);
@@ -152,16 +165,20 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
     {
         var name = new LeaderRequest { Name = Bytes("chief") };
         await FailsAsync(() => _client.LeaderAsync(name), StatusCode.Unknown, "election: no leader");
-        var won = await _client.CampaignAsync(new CampaignRequest { Name = name.Name, Lease = await GrantAsync(), Value = Bytes("one") });
+        var won = await _client.CampaignAsync(
+            new CampaignRequest { Name = name.Name, Lease = await GrantAsync(), Value = Bytes("one") });
         using var observer = new Election.ElectionClient(_channel).Observe(name, cancellationToken: _patience.Token);
         Assert.True(await observer.ResponseStream.MoveNext());
 
         await _client.ProclaimAsync(new ProclaimRequest { Leader = won.Leader, Value = Bytes("again") });
 
         Assert.True(await observer.ResponseStream.MoveNext());
-        Assert.Equal((Bytes("again"), won.Leader.Lease), (observer.ResponseStream.Current.Kv.Value, (await _client.LeaderAsync(name)).Kv.Lease));
+        Assert.Equal(
+            (Bytes("again"), won.Leader.Lease),
+            (observer.ResponseStream.Current.Kv.Value, (await _client.LeaderAsync(name)).Kv.Lease));
         await _client.ResignAsync(new ResignRequest { Leader = won.Leader });
-        await FailsAsync(() => _client.ProclaimAsync(new ProclaimRequest { Leader = won.Leader }), StatusCode.Unknown, "election: not leader");
+        await FailsAsync(
+            () => _client.ProclaimAsync(new ProclaimRequest { Leader = won.Leader }), StatusCode.Unknown, "election: not leader");
     }
 
     [Fact]
@@ -169,12 +186,16 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
     {
         var put = new RequestOp { RequestPut = Put("r", Bytes("1")) };
         await InvalidAsync(() => _client.PutAsync(new PutRequest()), "etcdserver: key is not provided");
-        await InvalidAsync(() => _client.PutAsync(Put("r", ByteString.CopyFrom(new byte[1_100_000]))), "etcdserver: request is too large");
         await InvalidAsync(
-            () => _client.PutAsync(new PutRequest { Key = ByteString.CopyFrom(0xff) }), "paxi: a key has 1 to 1024 bytes of UTF-8; this one is not UTF-8");
-        await InvalidAsync(() => _client.TransactionAsync(new TxnRequest { Failure = { put, put } }), "etcdserver: duplicate key given in txn request");
+            () => _client.PutAsync(Put("r", ByteString.CopyFrom(new byte[1_100_000]))), "etcdserver: request is too large");
         await InvalidAsync(
-            () => _client.TransactionAsync(new TxnRequest { Success = { Enumerable.Repeat(put, 129) } }), "etcdserver: too many operations in txn request");
+            () => _client.PutAsync(new PutRequest { Key = ByteString.CopyFrom(0xff) }),
+            "paxi: a key has 1 to 1024 bytes of UTF-8; this one is not UTF-8");
+        await InvalidAsync(() =>
+            _client.TransactionAsync(new TxnRequest { Failure = { put, put } }), "etcdserver: duplicate key given in txn request");
+        await InvalidAsync(
+            () => _client.TransactionAsync(new TxnRequest { Success = { Enumerable.Repeat(put, 129) } }),
+            "etcdserver: too many operations in txn request");
 
         static Task InvalidAsync(Func<Task> call, string text) => FailsAsync(call, StatusCode.InvalidArgument, text);
     }
@@ -187,7 +208,8 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
         using var channel = cluster.Channel(left);
         await client.PutAsync("q", "0");
         PaxiProcess[] others = [cluster.Processes[(left + 1) % 3], cluster.Processes[(left + 2) % 3]];
-        using var watch = new Watch.WatchClient(channel).Watch(new Metadata { { "hasleader", "true" } }, cancellationToken: _patience.Token);
+        using var watch = new Watch.WatchClient(channel)
+            .Watch(new Metadata { { "hasleader", "true" } }, cancellationToken: _patience.Token);
         Assert.True((await AskAsync(watch, Create("q/", 0))).Created);
         Array.ForEach(others, static other => other.Pause());
         try
@@ -195,7 +217,9 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
             var stubs = new KV.KVClient(channel);
             await Task.WhenAll(
                 FailsAsync(() => client.PutAsync("q", "1"), StatusCode.Unknown, "etcdserver: request timed out"),
-                FailsAsync(() => stubs.RangeAsync(new RangeRequest { Key = Bytes("q") }).ResponseAsync, StatusCode.Unavailable, "etcdserver: request timed out"),
+                FailsAsync(
+                    () => stubs.RangeAsync(new RangeRequest { Key = Bytes("q") }).ResponseAsync,
+                    StatusCode.Unavailable, "etcdserver: request timed out"),
                 FailsAsync(() => NextAsync(watch), StatusCode.Unavailable, "etcdserver: no leader"));
             Assert.NotEqual(0, (await stubs.RangeAsync(new RangeRequest { Key = Bytes("q"), Serializable = true })).Header.Revision);
         }
@@ -220,7 +244,8 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
     private static WatchRequest Create(string prefix, long from) =>
         new() { CreateRequest = new WatchCreateRequest { Key = Bytes(prefix), RangeEnd = Bytes($"{prefix[..^1]}0"), StartRevision = from } };
 
-    private static async Task<WatchResponse> AskAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, WatchRequest request)
+    private static async Task<WatchResponse> AskAsync(
+        AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, WatchRequest request)
     {
         await call.RequestStream.WriteAsync(request);
         return await NextAsync(call);

@@ -12,13 +12,15 @@ internal sealed class Etcdctl : IDisposable
 
     public Etcdctl(string endpoints, IEnumerable<string> arguments, string input = "")
     {
-        var start = new ProcessStartInfo(Program!, ["--endpoints", endpoints, "--command-timeout", "30s", "--dial-timeout", "30s", .. arguments])
+        var start = new ProcessStartInfo(
+            Program!, ["--endpoints", endpoints, "--command-timeout", "30s", "--dial-timeout", "30s", .. arguments])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        foreach (var name in start.Environment.Keys.Where(static name => name.StartsWith("ETCDCTL_", StringComparison.Ordinal)).ToList())
+        foreach (var name in start.Environment.Keys.Where(
+            static name => name.StartsWith("ETCDCTL_", StringComparison.Ordinal)).ToList())
         {
             start.Environment.Remove(name);
         }
@@ -39,7 +41,8 @@ internal sealed class Etcdctl : IDisposable
         var read = new List<string>();
         while (read.Count < lines)
         {
-            read.Add(await _process.StandardOutput.ReadLineAsync(_patience.Token) ?? throw new IOException($"it has ended: {await _errors}"));
+            read.Add(await _process.StandardOutput.ReadLineAsync(_patience.Token)
+                ?? throw new IOException($"it has ended: {await _errors}"));
         }
 
         return string.Join(' ', read);

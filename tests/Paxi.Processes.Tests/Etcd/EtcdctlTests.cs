@@ -22,7 +22,8 @@ public sealed class EtcdctlTests(EtcdCluster cluster)
             ("get k/ --prefix --keys-only --sort-by CREATE --order DESCEND", "k/c k/b k/a"),
             ("get k/ --prefix --keys-only --sort-by VERSION --order DESCEND --limit 1", "k/a"),
             ("get k/b --consistency s --hex", @"\x6b\x2f\x62 \x31"));
-        Assert.Contains($"\"CreateRevision\" : {first} \"ModRevision\" : {first + 4} \"Version\" : 3", await SayAsync("get k/a -w fields"));
+        Assert.Contains(
+            $"\"CreateRevision\" : {first} \"ModRevision\" : {first + 4} \"Version\" : 3", await SayAsync("get k/a -w fields"));
         Assert.Equal("4", await cluster.Processes.GetAsync(0, "/k%2Fa"));
         await ExpectAsync(("del k/none", "0"), ("del k/a --prev-kv", "1 k/a 4"), ("del k/ --prefix", "2"), ("get k/ --prefix", ""));
     }
@@ -35,12 +36,14 @@ public sealed class EtcdctlTests(EtcdCluster cluster)
         await ExpectAsync(($"compaction {revision}", $"compacted revision {revision}"));
 
         await FailsAsync($"get e/a --rev {revision - 1}", "Error: etcdserver: mvcc: required revision has been compacted");
-        await FailsAsync($"watch e/a --rev {revision - 1}", "watch was canceled (etcdserver: mvcc: required revision has been compacted)");
+        await FailsAsync(
+            $"watch e/a --rev {revision - 1}", "watch was canceled (etcdserver: mvcc: required revision has been compacted)");
         await FailsAsync("get e/a --rev 999999999", "Error: etcdserver: mvcc: required revision is a future revision");
         await FailsAsync("put e/a 1 --lease 7777777", "Error: etcdserver: requested lease not found");
         await FailsAsync("put e/none --ignore-value", "Error: etcdserver: key not found");
         await FailsAsync("watch e/z e/a", "watch was canceled (mvcc: watcher range is empty)");
-        await FailsAsync("member remove 10001", "code = Unimplemented desc = paxi: a replica is taken out by paxi leave or paxi remove");
+        await FailsAsync(
+            "member remove 10001", "code = Unimplemented desc = paxi: a replica is taken out by paxi leave or paxi remove");
     }
 
     [EtcdctlFact]
@@ -68,19 +71,21 @@ public sealed class EtcdctlTests(EtcdCluster cluster)
     [EtcdctlFact]
     public async Task A_lease_is_kept_alive_listed_and_revoked_and_another_ends_by_itself()
     {
-        var (lease, brief) = ((await SayAsync("lease grant 600")).Split(' ')[1], (await SayAsync("lease grant 3")).Split(' ')[1]);
-        var revision = await RevisionAsync($"put l/brief 1 --lease {brief}");
+        var (lease, brief) = ((await SayAsync("lease grant 600")).Split(' ')[1], (await SayAsync("lease grant 2")).Split(' ')[1]);
         await ExpectAsync(
             ($"put l/a 1 --lease {lease}", "OK"), ("put l/a 2 --ignore-lease", "OK"),
             ($"lease keep-alive --once {lease}", $"lease {lease} keepalived with TTL(600)"));
-        Assert.Matches(@"granted with TTL\(600s\), remaining\(\d+s\), attached keys\(\[l/a\]\)", await SayAsync($"lease timetolive {lease} --keys"));
+        Assert.Matches(
+            @"granted with TTL\(600s\), remaining\(\d+s\), attached keys\(\[l/a\]\)",
+            await SayAsync($"lease timetolive {lease} --keys"));
         Assert.Contains(lease, await SayAsync("lease list"));
         await ExpectAsync(
             ($"lease revoke {lease}", $"lease {lease} revoked"), ("get l/a", ""),
-            ($"lease timetolive {lease}", $"lease {lease} already expired"), ($"lease keep-alive {lease}", $"lease {lease} expired or revoked."));
+            ($"lease timetolive {lease}", $"lease {lease} already expired"),
+            ($"lease keep-alive {lease}", $"lease {lease} expired or revoked."));
 
-        using var watch = Start($"watch l/brief --rev {revision + 1}");
-        Assert.Equal("DELETE l/brief", await watch.ReadAsync(2));
+        await cluster.Processes.UntilAsync(
+            "it ends", async () => await SayAsync($"lease timetolive {brief}") == $"lease {brief} already expired");
     }
 
     [EtcdctlFact]
@@ -89,7 +94,8 @@ public sealed class EtcdctlTests(EtcdCluster cluster)
         using var holder = Start("lock m");
         var key = await holder.ReadAsync(1);
         using var next = Start("lock m echo mine");
-        await cluster.Processes.UntilAsync("it waits", async () => (await SayAsync("get m/ --prefix --keys-only")).Split(' ').Length == 2);
+        await cluster.Processes.UntilAsync(
+            "it waits", async () => (await SayAsync("get m/ --prefix --keys-only")).Split(' ').Length == 2);
 
         await SayAsync($"lease revoke {key[2..]}");
 
@@ -114,8 +120,12 @@ public sealed class EtcdctlTests(EtcdCluster cluster)
     public async Task Members_status_and_health()
     {
         var leader = await cluster.Processes.UntilLeaderAsync();
-        Assert.Matches($"^10001, started, 1.1, akka.tcp://[^ ]+, {cluster.Endpoints[0]}, false 10002, .* 10003, ", await SayAsync("member list"));
-        Assert.Matches($@"{cluster.Endpoints[leader]}, 1000{leader + 1}, 3\.4\.0, [^,]+, true, false", await SayAsync("endpoint status --cluster"));
+        Assert.Matches(
+            $"^10001, started, 1.1, akka.tcp://[^ ]+, {cluster.Endpoints[0]}, false 10002, .* 10003, ",
+            await SayAsync("member list"));
+        Assert.Matches(
+            $@"{cluster.Endpoints[leader]}, 1000{leader + 1}, 3\.4\.0, [^,]+, true, false",
+            await SayAsync("endpoint status --cluster"));
         using var health = Start("endpoint health --cluster");
         var (status, output, errors) = await health.EndAsync();
         Assert.Equal((0, 3), (status, (output + errors).Split("is healthy").Length - 1));

@@ -31,7 +31,8 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var (request, names) = (new CertificateRequest("CN=operator", key, HashAlgorithmName.SHA256), new SubjectAlternativeNameBuilder());
+        var (request, names) = (new CertificateRequest(
+            "CN=operator", key, HashAlgorithmName.SHA256), new SubjectAlternativeNameBuilder());
         names.AddIpAddress(IPAddress.Loopback);
         request.CertificateExtensions.Add(names.Build());
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, true));
@@ -76,7 +77,8 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         await RightsHoldAsync(new KV.KVClient(channel));
         await SingleKeysWorkAsync();
         var login = await Assert.ThrowsAsync<RpcException>(() =>
-            new Auth.AuthClient(channel).AuthenticateAsync(new AuthenticateRequest { Password = new string('x', 5000) }).ResponseAsync);
+            new Auth.AuthClient(channel).AuthenticateAsync(new AuthenticateRequest { Password = new string('x', 5000) })
+                .ResponseAsync);
         Assert.DoesNotContain("authentication failed", login.Status.Detail);
         if (Etcdctl.Program is not null)
         {
@@ -123,12 +125,15 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
     private static async Task RightsHoldAsync(KV.KVClient store)
     {
         var put = new PutRequest { Key = Bytes("k"), Value = Bytes("1") };
-        await FailsAsync(() => store.PutAsync(put, As("wrong")).ResponseAsync, StatusCode.Unauthenticated, "etcdserver: invalid auth token");
+        await FailsAsync(
+            () => store.PutAsync(put, As("wrong")).ResponseAsync, StatusCode.Unauthenticated, "etcdserver: invalid auth token");
         await store.PutAsync(put, As("writes"));
         await DeniedAsync(store.PutAsync(new PutRequest(put) { PrevKv = true }, As("writes")).ResponseAsync);
-        await DeniedAsync(store.DeleteRangeAsync(new DeleteRangeRequest { Key = put.Key, PrevKv = true }, As("writes")).ResponseAsync);
+        await DeniedAsync(
+            store.DeleteRangeAsync(new DeleteRangeRequest { Key = put.Key, PrevKv = true }, As("writes")).ResponseAsync);
         var nested = new TxnRequest { Failure = { new RequestOp { RequestPut = put } } };
-        await DeniedAsync(store.TxnAsync(new TxnRequest { Failure = { new RequestOp { RequestTxn = nested } } }, As("reads")).ResponseAsync);
+        await DeniedAsync(
+            store.TxnAsync(new TxnRequest { Failure = { new RequestOp { RequestTxn = nested } } }, As("reads")).ResponseAsync);
 
         static Task DeniedAsync(Task call) => FailsAsync(() => call, StatusCode.PermissionDenied, "etcdserver: permission denied");
     }
@@ -145,7 +150,8 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             Compare = { new Compare { Key = Bytes("k"), Target = Compare.Types.CompareTarget.Version, Version = 0 } },
             Success = { new RequestOp { RequestPut = new PutRequest { Key = Bytes("k"), Value = Bytes("2") } } },
         };
-        Assert.Equal((true, false), ((await client.TransactionAsync(create)).Succeeded, (await client.TransactionAsync(create)).Succeeded));
+        Assert.Equal(
+            (true, false), ((await client.TransactionAsync(create)).Succeeded, (await client.TransactionAsync(create)).Succeeded));
         foreach (var call in (Task[])[client.GetRangeAsync("k"), client.LeaseGrantAsync(new LeaseGrantRequest { TTL = 9 })])
         {
             var fault = await Assert.ThrowsAsync<RpcException>(() => call);
