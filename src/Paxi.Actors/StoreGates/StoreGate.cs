@@ -224,9 +224,10 @@ internal sealed class StoreGate(
             {
                 waiting.Add((reader.Sequence, body));
             }
-            else if (StoreBodies.CodeOf(Admitted(body).Span) == StoreCode.Status)
+            else if (batch.Mode == ReadMode.Any && StoreBodies.CodeOf(Admitted(body).Span) == StoreCode.Status)
             {
-                // It needs no revisions; but in a log, versions would differ in whether it is a read.
+                // It needs no revisions; but in a log, versions would differ in whether it is a read. And what this replica
+                // holds may be stale, which no other mode allows.
                 local.Add((reader.Sequence, Admitted(body)));
             }
             else

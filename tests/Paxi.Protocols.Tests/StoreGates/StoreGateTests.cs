@@ -101,7 +101,7 @@ public sealed class StoreGateTests
     {
         using var store = new StoreCluster("paxos", new ClusterOptions { Settings = "store.revisions = off" });
         Assert.EndsWith("has paxi.store.revisions = off", store.Refused(PutOne, StoreFault.NotBegun), StringComparison.Ordinal);
-        Assert.Equal(0, store.Do<StoreStatus>(new GetStoreStatus()).Revision);
+        Assert.Equal(0, store.Do<StoreStatus>(new GetStoreStatus { Mode = ReadMode.Any }).Revision);
     }
 
     [Fact]

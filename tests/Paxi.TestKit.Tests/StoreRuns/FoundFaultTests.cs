@@ -1,5 +1,6 @@
 using System.Buffers;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -42,6 +43,21 @@ public sealed class FoundFaultTests
         var refusal = Assert.IsType<StoreRefusal>(cluster.AddClient().Execute(new GetLease(lease.Id)).Store);
         Assert.Equal(StoreFault.NoSuchLease, refusal.Fault);
         cluster.ThrowIfFailed();
+    }
+
+    [Fact]
+    public void A_replica_that_is_alone_tells_its_stale_status_only_to_who_asks_for_any()
+    {
+        using var cluster = new SimulatedCluster(ProtocolList.Find("paxos"));
+        cluster.Start();
+        cluster.Node("1.3").Crash();
+        Assert.Equal(Outcome.Done, cluster.AddClient().Execute(new Set("k", new byte[1])).Outcome);
+        cluster.Node("1.1").Crash();
+        cluster.Node("1.2").Crash();
+        cluster.Node("1.3").Start();
+        var client = cluster.AddClient([cluster.Replicas[2]]);
+        Assert.NotEqual(Outcome.Done, client.Execute(new GetStoreStatus()).Outcome);
+        Assert.Equal(0, Assert.IsType<StoreStatus>(client.Execute(new GetStoreStatus { Mode = ReadMode.Any }).Store).Keys);
     }
 
     private static void Execute(KeyValueStore store, StoreCommand command)
