@@ -7,7 +7,9 @@ using Xunit.Abstractions;
 
 namespace Paxi.Processes.Tests;
 
-/// <summary>What one client carries of watches and leases, against three replicas. It runs with PAXI_MEASURE set, and prints.</summary>
+/// <summary>
+/// What one client carries of watches and leases, against three replicas. It runs with PAXI_MEASURE set, and prints.
+/// </summary>
 public sealed class CoordinationMeasurement(ITestOutputHelper output)
 {
     [Measurement]
@@ -18,7 +20,8 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
         var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
         await using var client = PaxiClient.Connect(settings);
         await using var writer = PaxiClient.Connect(settings);
-        await cluster.UntilAsync("revisions begin", async () => (await writer.SendAsync(new Scan(KeyRange.All))).Outcome == Outcome.Done);
+        await cluster.UntilAsync(
+            "revisions begin", async () => (await writer.SendAsync(new Scan(KeyRange.All))).Outcome == Outcome.Done);
         await WatchAsync(client, writer);
         await RenewAsync(client);
     }
@@ -26,7 +29,8 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
     private async Task WatchAsync(PaxiClient client, PaxiClient writer)
     {
         const int changes = 1000;
-        var watches = Enumerable.Range(0, 1000).Select(_ => client.WatchBatchesAsync(KeyRange.Prefix("w/"), new()).GetAsyncEnumerator()).ToArray();
+        var watches = Enumerable.Range(0, 1000)
+            .Select(_ => client.WatchBatchesAsync(KeyRange.Prefix("w/"), new()).GetAsyncEnumerator()).ToArray();
         await Task.WhenAll(watches.Select(static watch => watch.MoveNextAsync().AsTask()));
         var heard = Task.WhenAll(watches.Select(static watch => Task.Run(async () =>
         {
@@ -60,13 +64,15 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
         var (leases, memory) = (new List<ILease>(), GC.GetTotalMemory(forceFullCollection: true));
         while (leases.Count < 100_000)
         {
-            leases.AddRange(await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => client.GrantLeaseAsync(TimeSpan.FromSeconds(15)))));
+            leases.AddRange(
+                await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => client.GrantLeaseAsync(TimeSpan.FromSeconds(15)))));
         }
 
         var bytes = (GC.GetTotalMemory(forceFullCollection: true) - memory) / leases.Count;
         var before = Environment.CpuUsage.TotalTime;
         await Task.Delay(TimeSpan.FromSeconds(30));
-        output.WriteLine($"leases of 15 s: {bytes} bytes each, {(Environment.CpuUsage.TotalTime - before).TotalSeconds / 30:P1} of a core");
+        output.WriteLine(
+            $"leases of 15 s: {bytes} bytes each, {(Environment.CpuUsage.TotalTime - before).TotalSeconds / 30:P1} of a core");
         Assert.DoesNotContain(leases, static lease => lease.Lost.IsCancellationRequested);
         Assert.Equal(leases.Count, ((StoreStatus)(await client.SendAsync(new GetStoreStatus())).Store!).Leases);
     }

@@ -17,7 +17,8 @@ public sealed class LockFailureTests
         await cluster.StartAllAsync();
         await using var client = PaxiClient.Connect(PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None));
         using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
-        await cluster.UntilAsync("revisions begin", async () => (await client.SendAsync(new Scan(KeyRange.All))).Outcome == Outcome.Done);
+        await cluster.UntilAsync(
+            "revisions begin", async () => (await client.SendAsync(new Scan(KeyRange.All))).Outcome == Outcome.Done);
         var (changes, leaders) = (new ConcurrentQueue<KeyChange>(), new ConcurrentQueue<StoreEntry>());
         var listening = Task.WhenAll(
             KeepAsync(client.WatchAsync(KeyRange.All, 1, patience.Token), changes),
@@ -35,7 +36,8 @@ public sealed class LockFailureTests
         cluster.Start(leader);
 
         // A holder is paused until another has taken over. Its command holds its output open, so that has ended too.
-        await using var eve = Holder("eve", "--", "sh", "-c", "trap 'kill $!; exit 42' INT; sleep 120 & echo $PAXI_LOCK_FENCE; wait");
+        await using var eve = Holder(
+            "eve", "--", "sh", "-c", "trap 'kill $!; exit 42' INT; sleep 120 & echo $PAXI_LOCK_FENCE; wait");
         await UntilInLineAsync("eve");
         bob.Pause();
         var eveFence = await FenceAsync(eve);
@@ -61,7 +63,8 @@ public sealed class LockFailureTests
         Assert.Equal(fences.Distinct().Order(), fences);
         Assert.Equal(
             fences.Zip(["ann", "bob", "eve", "own"]),
-            leaders.Select(static entry => (entry.CreateRevision, entry.Text)).IntersectBy(fences, static told => told.CreateRevision));
+            leaders.Select(static entry => (entry.CreateRevision, entry.Text))
+                .IntersectBy(fences, static told => told.CreateRevision));
 
         // Each revision has one change here, so the watch has missed none and repeated none.
         await own.DisposeAsync();

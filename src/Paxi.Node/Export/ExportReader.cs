@@ -45,7 +45,8 @@ internal sealed class ExportReader(Stream source)
         }
     }
 
-    private static long ReadHeader(JsonElement line) => line.GetProperty("paxi_export").GetInt64() is var format and not ExportFile.Format
+    private static long ReadHeader(JsonElement line) =>
+        line.GetProperty("paxi_export").GetInt64() is var format and not ExportFile.Format
         ? throw new InvalidDataException($"it has format {format}, and this version reads {ExportFile.Format}")
         : line.GetProperty("revision").GetInt64();
 
@@ -55,7 +56,9 @@ internal sealed class ExportReader(Stream source)
         if (line.TryGetProperty("end", out _))
         {
             var count = line.GetProperty("count").GetInt64();
-            return count == before ? null : throw new InvalidDataException($"its last line counts {count} keys, and it has {before}");
+            return count == before
+                ? null
+                : throw new InvalidDataException($"its last line counts {count} keys, and it has {before}");
         }
 
         var key = line.GetProperty("key").GetString() ?? "";
@@ -92,7 +95,8 @@ internal sealed class ExportReader(Stream source)
 
         if (_unread.IsEmpty)
         {
-            throw new InvalidDataException(_line == 1 ? "it is empty" : $"it is cut: the last line is missing behind line {_line - 1}");
+            throw new InvalidDataException(
+                _line == 1 ? "it is empty" : $"it is cut: the last line is missing behind line {_line - 1}");
         }
 
         var line = end < 0 ? _unread : _unread[..(end + 1)];
@@ -125,7 +129,8 @@ internal sealed class ExportReader(Stream source)
         var hashed = source.Length - SHA256.HashSizeInBytes;
         if (hashed % Block != 0 || hashed - end is < 0 or > Block)
         {
-            throw new InvalidDataException($"{source.Length - end} bytes follow its last line, which are not the checksum of a snapshot");
+            throw new InvalidDataException(
+                $"{source.Length - end} bytes follow its last line, which are not the checksum of a snapshot");
         }
 
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -13,7 +13,8 @@ internal sealed class ReplacedFile : IDisposable
     public ReplacedFile(string path)
     {
         _path = path;
-        var options = new FileStreamOptions { Mode = FileMode.Open, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 };
+        var options =
+            new FileStreamOptions { Mode = FileMode.Open, Access = FileAccess.Write, Share = FileShare.ReadWrite, BufferSize = 0 };
         if (File.Exists(path))
         {
             _stream = new FileStream(path, options);

@@ -64,7 +64,8 @@ public sealed class LeaseRenewalTests : IDisposable
     public async Task Many_are_renewed_by_few_commands_while_the_callback_of_a_revoked_one_blocks()
     {
         var leases = await Task.WhenAll(Enumerable.Range(0, 5000).Select(_ => _store.Client.GrantLeaseAsync(Ten)));
-        var (called, release) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
+        var (called, release) =
+            (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new TaskCompletionSource());
         leases[0].Lost.Register(() =>
         {
             called.SetResult();

@@ -68,7 +68,8 @@ public sealed class LockTests : IDisposable
             await (command is Conditional ? impatience.CancelAsync() : Task.CompletedTask);
             return command is Conditional ? UnsteadyClient.Silence : reply;
         };
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => Client.AcquireLockAsync("job", cancellation: impatience.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(
+            () => Client.AcquireLockAsync("job", cancellation: impatience.Token));
         Assert.Empty(_store.Keys());
     }
 
@@ -165,7 +166,9 @@ public sealed class LockTests : IDisposable
         await using var leader = await Client.ElectAsync("chair", "0");
         Func<Reply>? late = null;
         _store.Network = (command, execute) => Task.FromResult(
-            command is Conditional && Interlocked.CompareExchange(ref late, execute, null) is null ? UnsteadyClient.Silence : execute());
+            command is Conditional && Interlocked.CompareExchange(ref late, execute, null) is null
+                ? UnsteadyClient.Silence
+                : execute());
         await leader.ProclaimAsync("1");
         await leader.ProclaimAsync("2");
         late!();
@@ -175,7 +178,9 @@ public sealed class LockTests : IDisposable
         {
             var reply = execute();
             return Task.FromResult(
-                command is Conditional && _store.Do<DeleteResult>(new DeleteRange(KeyRange.All)).Deleted > 0 ? UnsteadyClient.Silence : reply);
+                command is Conditional && _store.Do<DeleteResult>(new DeleteRange(KeyRange.All)).Deleted > 0
+                    ? UnsteadyClient.Silence
+                    : reply);
         };
         await Assert.ThrowsAsync<PaxiUnknownOutcomeException>(() => leader.ProclaimAsync("3"));
     }

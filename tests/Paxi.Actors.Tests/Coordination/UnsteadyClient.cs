@@ -10,7 +10,9 @@ using Xunit;
 
 namespace Paxi.Actors.Tests.Coordination;
 
-/// <summary>A real store behind a <c>SendAsync</c> that loses what a test wants lost. Nobody ticks, so no lease ends by itself.</summary>
+/// <summary>
+/// A real store behind a <c>SendAsync</c> that loses what a test wants lost. Nobody ticks, so no lease ends by itself.
+/// </summary>
 internal sealed class UnsteadyClient : IPaxiClient, IDisposable
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -74,7 +76,9 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
     {
         Sent.Enqueue(command);
         await Task.Yield();
-        return cancellation.IsCancellationRequested ? Replies.Failed(Replies.CancelledUnsent) : await Network(command, () => Execute(command));
+        return cancellation.IsCancellationRequested
+            ? Replies.Failed(Replies.CancelledUnsent)
+            : await Network(command, () => Execute(command));
     }
 
     public void Dispose() => StoreClient.Of(this).Close();
@@ -138,7 +142,9 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
     private static NotSupportedException Unused() => new();
 }
 
-/// <summary>A clock that only the test moves. Waits of up to a second end at once, so that whoever waits looks at it again.</summary>
+/// <summary>
+/// A clock that only the test moves. Waits of up to a second end at once, so that whoever waits looks at it again.
+/// </summary>
 internal sealed class HandClock : TimeProvider
 {
     private long _ticks;
@@ -150,5 +156,6 @@ internal sealed class HandClock : TimeProvider
     public override long GetTimestamp() => Interlocked.Read(ref _ticks);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => base.CreateTimer(
-        callback, state, dueTime > TimeSpan.Zero && dueTime <= TimeSpan.FromSeconds(1) ? TimeSpan.FromMilliseconds(1) : dueTime, period);
+        callback, state, dueTime > TimeSpan.Zero && dueTime <= TimeSpan.FromSeconds(1) ? TimeSpan.FromMilliseconds(1) : dueTime,
+        period);
 }

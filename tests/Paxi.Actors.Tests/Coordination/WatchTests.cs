@@ -24,7 +24,8 @@ public sealed class WatchTests : IDisposable
     {
         var random = new Random(seed);
         string[] keys = ["a", "a/1", "a/2", "b", "b/1", "é", "\uffff", "😀"];
-        KeyRange[] ranges = [KeyRange.All, KeyRange.Of("a"), KeyRange.Prefix("a/"), KeyRange.Between("a/2", "é"), KeyRange.From("\uffff")];
+        KeyRange[] ranges =
+            [KeyRange.All, KeyRange.Of("a"), KeyRange.Prefix("a/"), KeyRange.Between("a/2", "é"), KeyRange.From("\uffff")];
         var (log, large) = (new List<(long Revision, string Key)>(), new byte[800_000]);
         var watches = new List<(KeyRange Range, long From, Task<List<(long, string)>> Seen)>();
         _store.LoseHalf(seed);
@@ -45,7 +46,8 @@ public sealed class WatchTests : IDisposable
         Write(keys, "end"u8.ToArray());
         foreach (var (range, from, seen) in watches)
         {
-            Assert.Equal(log.Where(change => change.Revision >= from && range.Contains(KeyRange.Of(change.Key).Start.Span)), await seen);
+            Assert.Equal(
+                log.Where(change => change.Revision >= from && range.Contains(KeyRange.Of(change.Key).Start.Span)), await seen);
         }
 
         Assert.All(_store.Sent, static command => Assert.Equal(ReadMode.Log, command.Mode));
@@ -106,7 +108,8 @@ public sealed class WatchTests : IDisposable
     [Fact]
     public async Task A_watch_from_the_future_tells_of_its_progress_and_of_nothing_before_its_time()
     {
-        await using var watch = await BeginAsync(KeyRange.All, new WatchOptions { FromRevision = 4, ProgressInterval = TimeSpan.FromSeconds(1) });
+        await using var watch = await BeginAsync(
+            KeyRange.All, new WatchOptions { FromRevision = 4, ProgressInterval = TimeSpan.FromSeconds(1) });
         Assert.Equal(1, watch.Current.Revision);
         _store.Put("early");
         _store.Put("early");

@@ -34,7 +34,8 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         Assert.Equal("a/1\n", await OutAsync("get a/ --prefix --keys-only --limit 1"));
         Assert.Equal("3\n", (await RunAsync("get", "", "--prefix", "--count")).Out);
         var entries = (await RunAsync("get a/ --prefix --json")).Json.GetProperty("entries");
-        Assert.Equal((first, "G/8="), (entries[0].GetProperty("mod_revision").GetInt64(), entries[1].GetProperty("value").GetString()));
+        Assert.Equal(
+            (first, "G/8="), (entries[0].GetProperty("mod_revision").GetInt64(), entries[1].GetProperty("value").GetString()));
 
         Assert.Equal("deleted 2\n", await OutAsync("delete a/ --prefix"));
         Assert.Equal("one\n", await OutAsync($"get a/1 --revision {first}"));
@@ -53,7 +54,8 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         await Client.SetAsync("a/2", "z");
         Assert.Equal($"{first}\tput\ta/1\tx\\ny\n{first + 1}\tdelete\ta/1\n{first + 2}\tput\ta/2\tz\n", await watching);
         var lines = (await OutAsync($"watch a/1 --from {first} --limit 2 --json")).TrimEnd().Split('\n');
-        Assert.Equal(["put", "delete"], lines.Select(static line => JsonDocument.Parse(line).RootElement.GetProperty("change").GetString()));
+        Assert.Equal(
+            ["put", "delete"], lines.Select(static line => JsonDocument.Parse(line).RootElement.GetProperty("change").GetString()));
     }
 
     [Fact]
@@ -73,9 +75,11 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     [Fact]
     public async Task Lock_runs_a_command_with_its_fence_and_returns_its_status()
     {
-        var ran = await RunAsync("lock", "job", "--json", "--", "sh", "-c", "echo $PAXI_LOCK_FENCE > \"$0\"; exit 7", PathOf("fence"));
+        var ran = await RunAsync(
+            "lock", "job", "--json", "--", "sh", "-c", "echo $PAXI_LOCK_FENCE > \"$0\"; exit 7", PathOf("fence"));
         Assert.Equal((7, $"{ran.Json.GetProperty("fence")}\n"), (ran.Status, await File.ReadAllTextAsync(PathOf("fence"))));
-        Assert.Contains("COMMAND must be a program", await ErrorOfAsync("lock", "job", "--", PathOf("none")), StringComparison.Ordinal);
+        Assert.Contains(
+            "COMMAND must be a program", await ErrorOfAsync("lock", "job", "--", PathOf("none")), StringComparison.Ordinal);
 
         await using var held = await Client.TryAcquireLockAsync("job");
         Assert.Equal("paxi lock: not acquired: another holds 'job'\n", (await RunAsync("lock job --try -- true")).Error);
@@ -86,7 +90,8 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     [Fact]
     public async Task The_command_and_its_children_are_ended_when_the_lock_is_lost()
     {
-        var running = RunAsync("lock", "job", "--", "sh", "-c", "sleep 120 & echo $! > \"$0.new\"; mv \"$0.new\" \"$0\"; wait", PathOf("child"));
+        var running = RunAsync(
+            "lock", "job", "--", "sh", "-c", "sleep 120 & echo $! > \"$0.new\"; mv \"$0.new\" \"$0\"; wait", PathOf("child"));
         await UntilAsync(() => File.Exists(PathOf("child")));
         await Client.DeleteRangeAsync(KeyRange.All);
         Assert.Equal(3, (await running).Status);
@@ -99,8 +104,10 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     {
         (string Key, byte[] Value)[] stored =
         [
-            ("big/1", RandomNumberGenerator.GetBytes(1 << 20)), ("big/2", new byte[1 << 20]), ("big/3", new byte[1 << 20]), ("empty", []),
-            ("é\n\"😀", "\ufeff\u2028"u8.ToArray()), .. Enumerable.Range(0, 200).Select(static number => ($"n/{number}", (byte[])[(byte)number])),
+            ("big/1", RandomNumberGenerator.GetBytes(1 << 20)), ("big/2", new byte[1 << 20]), ("big/3", new byte[1 << 20]),
+            ("empty", []),
+            ("é\n\"😀", "\ufeff\u2028"u8.ToArray()),
+            .. Enumerable.Range(0, 200).Select(static number => ($"n/{number}", (byte[])[(byte)number])),
         ];
         await Task.WhenAll(stored.Select(entry => PutAsync(entry.Key, entry.Value)));
         await OutAsync("put leased v --ttl 600");
@@ -127,7 +134,8 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         foreach (var bytes in cuts.Select(length => snapshot[..length]).Append(damaged))
         {
             Input = bytes;
-            Assert.StartsWith("paxi import: FILE must be a whole export; -: ", await ErrorOfAsync("import", "-"), StringComparison.Ordinal);
+            Assert.StartsWith(
+                "paxi import: FILE must be a whole export; -: ", await ErrorOfAsync("import", "-"), StringComparison.Ordinal);
         }
 
         Assert.Equal(0, await Client.CountAsync(KeyRange.All));

@@ -2,7 +2,9 @@ using Paxi.Actors.Scheduling;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>The system's timers with the <see cref="MachineClock"/>, by which a lease also ends while the machine is suspended.</summary>
+/// <summary>
+/// The system's timers with the <see cref="MachineClock"/>, by which a lease also ends while the machine is suspended.
+/// </summary>
 internal sealed class MachineTime : TimeProvider
 {
     public static MachineTime Instance { get; } = new();

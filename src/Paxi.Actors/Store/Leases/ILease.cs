@@ -16,6 +16,8 @@ public interface ILease : IAsyncDisposable
     /// Cancelled before the store can end the lease: at nine tenths of the time to live after the last renewal that is done was
     /// sent. Also when it is found revoked, and when it or the client is disposed of. It is not renewed afterwards.
     /// </summary>
-    /// <remarks>Reading this property looks at the clock, so it is right even in the first moment after a pause of the process.</remarks>
+    /// <remarks>
+    /// Reading this property looks at the clock, so it is right even in the first moment after a pause of the process.
+    /// </remarks>
     CancellationToken Lost { get; }
 }

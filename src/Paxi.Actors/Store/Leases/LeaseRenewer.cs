@@ -145,7 +145,8 @@ internal sealed class LeaseRenewer(StoreClient store)
     private async Task RenewAsync(HeldLease[] leases)
     {
         // Soon enough to try again, and long enough for the client to turn to another replica.
-        var patience = Math.Clamp(leases.Min(static lease => lease.TimeToLive.Ticks) / 4, 2 * TimeSpan.TicksPerSecond, 10 * TimeSpan.TicksPerSecond);
+        var patience = Math.Clamp(
+            leases.Min(static lease => lease.TimeToLive.Ticks) / 4, 2 * TimeSpan.TicksPerSecond, 10 * TimeSpan.TicksPerSecond);
         var command = new RenewLeases([.. leases.Select(static lease => lease.Id)]) { Timeout = TimeSpan.FromTicks(patience) };
         var sentAt = store.Now;
         Reply? reply = null;

@@ -59,7 +59,8 @@ internal sealed class HeldLock : ILeadership
             while (true)
             {
                 // On the last write and not on the fence, so that a late copy cannot undo a later proclamation.
-                var write = new Conditional([Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
+                var write = new Conditional(
+                    [Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
                 var result = await _store.InsistAsync<ConditionalResult>(write, ended.Token, reply => doubt = reply)
                     .ConfigureAwait(false);
                 if (result.Succeeded)

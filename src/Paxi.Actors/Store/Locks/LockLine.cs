@@ -17,9 +17,11 @@ internal sealed class LockLine(StoreClient store, string name)
         var key = KeyOf(lease);
         var (put, own) = (new Put(key, value) { Lease = lease }, new Scan(KeyRange.Of(key)));
         var count = new Scan(_range) { CountOnly = true };
-        StoreOperation[] again = value.IsEmpty ? [own, count] : [new Conditional([Condition.Holds(key, value)], [], [put]), own, count];
-        var result = await store.InsistAsync<ConditionalResult>(new Conditional([Condition.Absent(key)], [put, own, count], again), cancellation)
-            .ConfigureAwait(false);
+        StoreOperation[] again = value.IsEmpty
+            ? [own, count]
+            : [new Conditional([Condition.Holds(key, value)], [], [put]), own, count];
+        var enqueue = new Conditional([Condition.Absent(key)], [put, own, count], again);
+        var result = await store.InsistAsync<ConditionalResult>(enqueue, cancellation).ConfigureAwait(false);
         return new Place(((ScanResult)result.Results[^2]).Entries[0], ((ScanResult)result.Results[^1]).Count == 1, result.Revision);
     }
 
@@ -64,7 +66,8 @@ internal sealed class LockLine(StoreClient store, string name)
     /// What a key is written to after that revision. It ends when the key is deleted, or may have been: where the history does
     /// not reach back.
     /// </summary>
-    public async IAsyncEnumerable<StoreEntry> FollowAsync(string key, long revision, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<StoreEntry> FollowAsync(
+        string key, long revision, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var changes = Watch.ChangesAsync(store, KeyRange.Of(key), revision + 1, cancellation).GetAsyncEnumerator(cancellation);
         await using (changes.ConfigureAwait(false))
@@ -128,10 +131,14 @@ internal sealed class LockLine(StoreClient store, string name)
 
     private bool Counts(string key) => key.IndexOf('/', name.Length + 1) < 0;
 
-    /// <summary>Of the keys of a scan that count, the one that was created first or last, and a revision in which it was there.</summary>
-    private async Task<(StoreEntry? Entry, long Revision)> FindAsync(Scan scan, bool isLast, CancellationToken cancellation, bool insists = true)
+    /// <summary>
+    /// Of the keys of a scan that count, the one that was created first or last, and a revision in which it was there.
+    /// </summary>
+    private async Task<(StoreEntry? Entry, long Revision)> FindAsync(
+        Scan scan, bool isLast, CancellationToken cancellation, bool insists = true)
     {
-        var page = await ReadAsync(scan with { SortBy = EntryField.CreateRevision, Descending = isLast, Limit = 1 }).ConfigureAwait(false);
+        var page = await ReadAsync(scan with { SortBy = EntryField.CreateRevision, Descending = isLast, Limit = 1 })
+            .ConfigureAwait(false);
         if (page.Entries is not [var found] || Counts(found.Key))
         {
             return (page.Entries.Count == 0 ? null : page.Entries[0], page.Revision);

@@ -90,7 +90,9 @@ internal sealed class WatchGroup(bool wantsPrevious)
         while (first < past)
         {
             var middle = (first + past) / 2;
-            (first, past) = byKey[middle].Key.AsSpan().SequenceCompareTo(range.Start.Span) < 0 ? (middle + 1, past) : (first, middle);
+            (first, past) = byKey[middle].Key.AsSpan().SequenceCompareTo(range.Start.Span) < 0
+                ? (middle + 1, past)
+                : (first, middle);
         }
 
         while (past < byKey.Length && range.Contains(byKey[past].Key))

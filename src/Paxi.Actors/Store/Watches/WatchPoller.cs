@@ -89,7 +89,9 @@ internal sealed class WatchPoller(StoreClient store)
             }
             else if (found != Found.More)
             {
-                interval = found == Found.Changes ? ShortestInterval : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, IdleInterval.Ticks));
+                interval = found == Found.Changes
+                    ? ShortestInterval
+                    : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, IdleInterval.Ticks));
                 await _wake.WaitAsync(interval, store.Closed).ConfigureAwait(false);
                 await store.SleepAsync(TimeSpan.FromTicks(Math.Max(0, soonest - store.Now)), store.Closed).ConfigureAwait(false);
             }

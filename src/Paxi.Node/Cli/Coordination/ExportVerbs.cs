@@ -31,7 +31,8 @@ internal static class ExportVerbs
             var path = parsed.GetValue(file) is { } given and not "-" ? given : null;
             if (path is "" || (path is null && common.IsJson(parsed)))
             {
-                throw new UsageException(path is null ? "--json needs FILE, since the export takes standard output" : "FILE must not be empty");
+                throw new UsageException(
+                    path is null ? "--json needs FILE, since the export takes standard output" : "FILE must not be empty");
             }
 
             if (path is not null)
@@ -40,7 +41,8 @@ internal static class ExportVerbs
             }
 
             var range = KeyRange.Prefix(parsed.GetValue(prefix) ?? "");
-            return StoreCall.RunAsync(context, common, parsed, cluster, call => ExportAsync(context, call, range, path, cancellation), cancellation);
+            return StoreCall.RunAsync(
+                context, common, parsed, cluster, call => ExportAsync(context, call, range, path, cancellation), cancellation);
         });
         return verb;
     }
@@ -67,7 +69,8 @@ internal static class ExportVerbs
             {
                 await using var source = await Files.LoadAsync(() => Open(context, path), cancellation);
                 var summary = await Files.LoadAsync(() => new ExportReader(source).Check(), cancellation);
-                return await StoreCall.RunAsync(context, common, parsed, cluster, call => ImportAsync(call, source, summary), cancellation);
+                return await StoreCall.RunAsync(
+                    context, common, parsed, cluster, call => ImportAsync(call, source, summary), cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
@@ -77,7 +80,8 @@ internal static class ExportVerbs
         return verb;
     }
 
-    private static async Task<int> ExportAsync(CliContext context, StoreCall call, KeyRange range, string? path, CancellationToken cancellation)
+    private static async Task<int> ExportAsync(
+        CliContext context, StoreCall call, KeyRange range, string? path, CancellationToken cancellation)
     {
         var scan = new Scan(range) { Timeout = call.Timeout };
         if (path is null)

@@ -29,7 +29,8 @@ internal static class LeaseVerb
         verb.Add(what);
         common.AddTo(verb);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
-            StoreCall.RunAsync(context, common, parsed, cluster, Choose(parsed.GetRequiredValue(action), parsed.GetValue(what)), cancellation));
+            StoreCall.RunAsync(
+                context, common, parsed, cluster, Choose(parsed.GetRequiredValue(action), parsed.GetValue(what)), cancellation));
         return verb;
     }
 
@@ -72,11 +73,14 @@ internal static class LeaseVerb
 
         if (action == "grant")
         {
-            return LeaseText.TryTimeToLive(what ?? "", out var time) ? call => GrantAsync(call, time) : throw Wrong(LeaseText.TimeToLive);
+            return LeaseText.TryTimeToLive(what ?? "", out var time)
+                ? call => GrantAsync(call, time)
+                : throw Wrong(LeaseText.TimeToLive);
         }
 
         var id = LeaseText.TryId(what ?? "", out var given) ? given : throw Wrong(LeaseText.Id);
-        return call => action switch { "renew" => RenewAsync(call, id), "revoke" => RevokeAsync(call, id), _ => ShowAsync(call, id) };
+        return call =>
+            action switch { "renew" => RenewAsync(call, id), "revoke" => RevokeAsync(call, id), _ => ShowAsync(call, id) };
 
         UsageException Wrong(string mayBe) => new($"{action} needs {mayBe}{(what is null ? "" : $"; got {Inputs.Quote(what)}")}");
     }
@@ -92,7 +96,8 @@ internal static class LeaseVerb
         var time = (await call.DoAsync<RenewResult>(new RenewLeases([id]))).TimesToLive[0];
         return time > TimeSpan.Zero
             ? call.Done("ok", json => WriteLease(json, id, time))
-            : call.NotDone(new Reply { Outcome = Outcome.Failed, Error = $"the lease {LeaseText.Show(id)} has ended, or never was" });
+            : call.NotDone(
+                new Reply { Outcome = Outcome.Failed, Error = $"the lease {LeaseText.Show(id)} has ended, or never was" });
     }
 
     private static async Task<int> RevokeAsync(StoreCall call, long id)

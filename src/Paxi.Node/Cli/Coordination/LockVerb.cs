@@ -11,7 +11,11 @@ internal static class LockVerb
     public static Verb Create(CliContext context)
     {
         var name = Inputs.Text("NAME", "the lock; its keys are NAME/<lease>");
-        var command = new Argument<string[]>("COMMAND") { Description = "what to run, behind a lone --", Arity = ArgumentArity.ZeroOrMore };
+        var command = new Argument<string[]>("COMMAND")
+        {
+            Description = "what to run, behind a lone --",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var timeToLive = StoreInputs.TimeToLive("how long others wait when this process dies, in seconds (default: 10)");
         var value = Inputs.Word("--value", "V", "what others read as the holder's value");
         var once = StoreInputs.Flag("--try", "do not wait when another holds it");
@@ -41,7 +45,8 @@ internal static class LockVerb
             var options = new LockOptions { Value = parsed.GetValue(value) ?? "" };
             options = options with { TimeToLive = parsed.GetValue(timeToLive) ?? options.TimeToLive };
             return StoreCall.RunAsync(
-                context, common, parsed, cluster, call => RunAsync(call, wanted, options, parsed.GetValue(once), words, cancellation), cancellation);
+                context, common, parsed, cluster,
+                call => RunAsync(call, wanted, options, parsed.GetValue(once), words, cancellation), cancellation);
         });
         return verb;
     }
@@ -61,7 +66,8 @@ internal static class LockVerb
         }
         catch (OperationCanceledException) when (!command.Interrupted.IsCancellationRequested)
         {
-            return call.NotDone(Outcome.Failed, "not acquired", $"{Inputs.Quote(name)} was not to be had within {call.Timeout?.TotalSeconds} s");
+            return call.NotDone(
+                Outcome.Failed, "not acquired", $"{Inputs.Quote(name)} was not to be had within {call.Timeout?.TotalSeconds} s");
         }
         catch (PaxiException fault)
         {
@@ -103,7 +109,8 @@ internal static class LockVerb
     }
 
     private static int Lost(StoreCall call, IHeldLock held, string what) => call.NotDone(
-        Outcome.Unknown, what, $"the lease of {Inputs.Quote(held.Name)} was not renewed in time, or its key was deleted", json => Write(json, held));
+        Outcome.Unknown, what, $"the lease of {Inputs.Quote(held.Name)} was not renewed in time, or its key was deleted",
+        json => Write(json, held));
 
     private static void Write(Utf8JsonWriter json, IHeldLock held)
     {

@@ -6,7 +6,9 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli.Coordination;
 
-/// <summary>The command of <c>paxi lock</c>, and the signals: they go to the command while it runs, and else end the waiting.</summary>
+/// <summary>
+/// The command of <c>paxi lock</c>, and the signals: they go to the command while it runs, and else end the waiting.
+/// </summary>
 internal sealed class LockedCommand : IDisposable
 {
     private readonly Lock _gate = new();

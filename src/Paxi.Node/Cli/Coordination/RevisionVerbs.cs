@@ -40,7 +40,7 @@ internal static class RevisionVerbs
         var common = new CommonOptions();
         var verb = new Verb("compact", VerbGroup.Store, "Forget the history before a revision", "paxi compact 1000")
         {
-            Notes = ["The store also does so by itself when its history is full. No key that is there changes.", StoreVerbs.Outcomes],
+            Notes = ["The store also does so by itself when its history is full. No key changes.", StoreVerbs.Outcomes],
         };
         verb.Add(revision);
         common.AddTo(verb);
@@ -74,7 +74,8 @@ internal static class RevisionVerbs
         patience.CancelAfter(call.Timeout ?? TimeSpan.FromSeconds(10));
         try
         {
-            await using var batches = call.Client.WatchBatchesAsync(range, options, patience.Token).GetAsyncEnumerator(patience.Token);
+            await using var batches = call.Client.WatchBatchesAsync(range, options, patience.Token)
+                .GetAsyncEnumerator(patience.Token);
             await batches.MoveNextAsync();
             patience.CancelAfter(Timeout.InfiniteTimeSpan);
             context.Error.WriteLine($"watching from revision {Math.Max(from, batches.Current.Revision + 1)}");
@@ -105,7 +106,8 @@ internal static class RevisionVerbs
             var kind = entry is null ? "delete" : "put";
             if (!isJson)
             {
-                lines.WriteLine($"{revision}\t{kind}\t{ValueText.Escape(key)}{(entry is null ? "" : $"\t{ValueText.Show(entry.Value.Span)}")}");
+                lines.WriteLine(
+                    $"{revision}\t{kind}\t{ValueText.Escape(key)}{(entry is null ? "" : $"\t{ValueText.Show(entry.Value.Span)}")}");
                 continue;
             }
 

@@ -8,7 +8,9 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli.Coordination;
 
-/// <summary><c>get --prefix</c> and <c>get --revision</c>. Entries are printed page by page, so a range may be of any size.</summary>
+/// <summary>
+/// <c>get --prefix</c> and <c>get --revision</c>. Entries are printed page by page, so a range may be of any size.
+/// </summary>
 internal sealed class ScanOptions
 {
     private readonly Option<bool> _prefix = StoreInputs.Flag("--prefix", "all keys that begin with KEY, which may be ''");
@@ -26,7 +28,8 @@ internal sealed class ScanOptions
         StoreInputs.CheckNeeded(parsed, _prefix, _keysOnly, _count, _limit);
         StoreInputs.CheckApart(parsed, _prefix, file);
         StoreInputs.CheckApart(parsed, _count, _keysOnly, _limit);
-        return !parsed.GetValue(_prefix) && parsed.GetValue(_revision) is null ? null : new Scan(StoreInputs.Range(key, parsed.GetValue(_prefix)))
+        var isPrefix = parsed.GetValue(_prefix);
+        return !isPrefix && parsed.GetValue(_revision) is null ? null : new Scan(StoreInputs.Range(key, isPrefix))
         {
             KeysOnly = parsed.GetValue(_keysOnly),
             CountOnly = parsed.GetValue(_count),
@@ -57,7 +60,8 @@ internal sealed class ScanOptions
             var lines = new StringBuilder();
             foreach (var entry in page)
             {
-                lines.Append(ValueText.Escape(entry.Key)).Append(scan.KeysOnly ? "" : $"\t{ValueText.Show(entry.Value.Span)}").Append('\n');
+                lines.Append(ValueText.Escape(entry.Key));
+                lines.Append(scan.KeysOnly ? "" : $"\t{ValueText.Show(entry.Value.Span)}").Append('\n');
             }
 
             context.Out.Write(lines.ToString());
@@ -89,7 +93,9 @@ internal sealed class ScanOptions
         }
     }
 
-    /// <summary>When a later page fails the line ends unfinished, so nobody takes it for all, and the outcome follows as the last line.</summary>
+    /// <summary>
+    /// When a later page fails the line ends unfinished, so nobody takes it for all, and the outcome follows as the last line.
+    /// </summary>
     private static async Task PrintJsonAsync(
         CliContext context, IAsyncEnumerable<IReadOnlyList<StoreEntry>> pages, bool hasValues, Action<Utf8JsonWriter> totals)
     {

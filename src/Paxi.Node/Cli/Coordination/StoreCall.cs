@@ -26,12 +26,15 @@ internal sealed class StoreCall
     /// <summary>Whether a command that changes something was sent: only then is there an effect to be unsure of.</summary>
     private bool Writes { get; set; }
 
-    /// <summary>Connects and runs <paramref name="action"/>; a command that is not done ends it with a line and its exit status.</summary>
+    /// <summary>
+    /// Connects and runs <paramref name="action"/>; a command that is not done ends it with a line and its exit status.
+    /// </summary>
     public static async Task<int> RunAsync(
         CliContext context, CommonOptions common, ParseResult parsed, IClusterAccess cluster, Func<StoreCall, Task<int>> action,
         CancellationToken cancellation)
     {
-        var call = new StoreCall(context, parsed.CommandResult.Command.Name, common.IsJson(parsed), common.TimeoutOf(parsed), cancellation);
+        var call = new StoreCall(
+            context, parsed.CommandResult.Command.Name, common.IsJson(parsed), common.TimeoutOf(parsed), cancellation);
         try
         {
             call._client = await cluster.ConnectAsync(common.FirstOf(parsed, cluster), cancellation);
@@ -96,7 +99,8 @@ internal sealed class StoreCall
     public int NotDone(Reply reply)
     {
         var hasFailed = reply.Outcome == Outcome.Failed;
-        var status = NotDone(reply.Outcome, hasFailed ? "failed, without effect" : Writes ? "unknown whether it took effect" : "not answered", reply.Error);
+        var status = NotDone(reply.Outcome,
+            hasFailed ? "failed, without effect" : Writes ? "unknown whether it took effect" : "not answered", reply.Error);
         var changesNothing = hasFailed || _verb == "get";
         return _cancellation.IsCancellationRequested && changesNothing ? ExitStatus.Interrupted : status;
     }
