@@ -75,7 +75,7 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
     public async Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
         Sent.Enqueue(command);
-        await Task.Yield();
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         return cancellation.IsCancellationRequested
             ? Replies.Failed(Replies.CancelledUnsent)
             : await Network(command, () => Execute(command));

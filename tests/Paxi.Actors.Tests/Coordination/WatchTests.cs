@@ -26,13 +26,13 @@ public sealed class WatchTests : IDisposable
         string[] keys = ["a", "a/1", "a/2", "b", "b/1", "é", "\uffff", "😀"];
         KeyRange[] ranges =
             [KeyRange.All, KeyRange.Of("a"), KeyRange.Prefix("a/"), KeyRange.Between("a/2", "é"), KeyRange.From("\uffff")];
-        var (log, large) = (new List<(long Revision, string Key)>(), new byte[800_000]);
+        var (log, large) = (new List<(long Revision, string Key)>(), new byte[600_000]);
         var watches = new List<(KeyRange Range, long From, Task<List<(long, string)>> Seen)>();
         _store.LoseHalf(seed);
         for (var step = 0; step < 100; step++)
         {
-            // Some revisions are larger than a page.
-            var isLarge = step % 40 == 0;
+            // With their previous values some revisions are larger than a page.
+            var isLarge = step % 40 < 2;
             var some = keys.Where(_ => random.Next(3) == 0).Take(3).DefaultIfEmpty("a").ToArray();
             var revision = Write(isLarge ? keys[..3] : some, isLarge ? large : []);
             if (step % 4 == 1)
