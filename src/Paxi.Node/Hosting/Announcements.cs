@@ -55,7 +55,8 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         output.Highlight((seen.Leader, needsLeader) switch
         {
             _ when !hasVote => $"started after {time} s, without a vote",
-            _ when seen is { Waiting: { } what } && seen.Running == replicas.Count => $"after {time} s a replica still catches up: {what}",
+            _ when seen.Waiting is { } what => $"after {time} s a replica is not ready yet: {what}",
+            _ when seen.Running < replicas.Count => "not ready yet",
             (_, false) when !deployment.Protocol.NeedsLeader => $"ready after {time} s: every replica proposes",
             (null, false) => $"ready after {time} s",
             ({ } leader, _) => $"ready after {time} s: the leader is {leader} with ballot {seen.Ballot}{(IsSingle ? "" : $", all {seen.Running} agree")}",
@@ -65,8 +66,8 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         EtcdAddresses();
     }
 
-    /// <summary>A node that came without a vote has caught up and got one.</summary>
-    public void Voting(TimeSpan after) => output.Highlight($"ready after {Seconds(after)} s");
+    /// <summary>What was missing at first has come: a vote, a leader, or the state.</summary>
+    public void ReadyAtLast(TimeSpan after) => output.Highlight($"ready after {Seconds(after)} s");
 
     public void Joined(int members, TimeSpan after)
     {

@@ -59,6 +59,7 @@ public static class NodeHost
         announce.Starting();
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         var nodes = replicas.Select((replica, index) => new ReplicaNode(deployment, replica, stores[index], arrival, output)).ToList();
+        using var serving = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
             await StartAsync(nodes, deployment.Settings, cancellation);
@@ -67,6 +68,11 @@ public static class NodeHost
             var seen = await WaitAsync(nodes, needsLeader, cancellation);
             var hasVote = nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
+            if (hasVote && !seen.IsReady(nodes.Count, needsLeader))
+            {
+                _ = WhenReadyAsync([.. nodes], needsLeader, () => announce.ReadyAtLast(clock.Elapsed), serving.Token);
+            }
+
             announce.Joined(await Readiness.WaitForMembersAsync(nodes, Patience, cancellation), clock.Elapsed);
             _ = Task.Run(HyperionSerializer.CompileAhead, CancellationToken.None);
             _ = StartupMemory.ReturnAsync(cancellation);
@@ -87,7 +93,7 @@ public static class NodeHost
                 await asking.CancelAsync();
                 if (!hasVote && nodes[0].Epoch.Voters.Contains(nodes[0].Id))
                 {
-                    announce.Voting(clock.Elapsed);
+                    announce.ReadyAtLast(clock.Elapsed);
                 }
             }
 
@@ -99,6 +105,7 @@ public static class NodeHost
         }
         finally
         {
+            await serving.CancelAsync();
             announce.Stopping();
             await Task.WhenAll(nodes.Select(static node => node.StopAsync()));
             foreach (var node in nodes)
@@ -108,6 +115,18 @@ public static class NodeHost
 
             announce.Stopped();
         }
+    }
+
+    /// <summary>After a slow start: a script waits for the line that says so, and the others may be started much later.</summary>
+    private static async Task WhenReadyAsync(List<ReplicaNode> nodes, bool needsLeader, Action announce, CancellationToken cancellation)
+    {
+        do
+        {
+            await Task.Delay(Pause, cancellation);
+        }
+        while (!(await Readiness.WaitForLeaderAsync(nodes, needsLeader, TimeSpan.Zero, cancellation)).IsReady(nodes.Count, needsLeader));
+
+        announce();
     }
 
     /// <summary>A replica alone in its process may have to wait for others, or for the operator, before it may answer anything; it is ready when that is over.</summary>

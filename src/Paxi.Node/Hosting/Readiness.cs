@@ -17,6 +17,8 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
 
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
 
+    public bool IsReady(int replicas, bool needsLeader) => Running == replicas && Waiting is null && (Leader is not null || !needsLeader);
+
     /// <summary>Asks until all run, have caught up and agree on a leader, or the time is up.</summary>
     /// <param name="needsLeader">False for a protocol whose replicas all propose.</param>
     public static async Task<Readiness> WaitForLeaderAsync(
@@ -26,7 +28,7 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
         while (true)
         {
             var seen = await AskAsync(nodes, cancellation);
-            if ((seen.Running == nodes.Count && seen.Waiting is null && (seen.Leader is not null || !needsLeader)) || clock.Elapsed > patience)
+            if (seen.IsReady(nodes.Count, needsLeader) || clock.Elapsed > patience)
             {
                 return seen;
             }
