@@ -137,6 +137,9 @@ public sealed class LogKeeper : LogStore
             case CatchUp { FirstSlot: > 0 } question:
                 Answer(question);
                 return true;
+            case KeysQuery keys:
+                ListKeys(keys);
+                return true;
             case SnapshotDurable snapshot:
                 CutBehind(snapshot.Slot);
                 return true;
@@ -262,4 +265,23 @@ public sealed class LogKeeper : LogStore
     /// <summary>Goes to the journal and back.</summary>
     /// <param name="LearnedBytes">Of <see cref="Learned"/>, all that it had; 0 when the log was cut.</param>
     private sealed record Kept(List<LogEntry> Entries, long LearnedBytes);
+
+    /// <summary>Those of the entries that the learner had not executed when it listed its own.</summary>
+    private void ListKeys(KeysQuery query)
+    {
+        if (Truncated > query.Executed)
+        {
+            query.Refuse("it takes in a snapshot");
+        }
+
+        for (var slot = query.Executed + 1; query is { WantsKeys: true, Refusal: null } && slot <= Last; slot++)
+        {
+            if (TryGet(slot, out var entry))
+            {
+                query.Add(entry.Batch);
+            }
+        }
+
+        query.Needs(_context.Quorums);
+    }
 }

@@ -129,6 +129,11 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
             case LearnerQuery:
                 Sender.Tell(new LearnedTo(_executed), Self);
                 break;
+            case KeysQuery keys:
+                _state.ListKeys(keys);
+                keys.Executed = _executed;
+                _context.Role(_options.Roles.Keeper).Forward(keys);
+                break;
             case CatchUpEntries entries when IsMember(entries.From):
                 OnEntries(entries);
                 break;

@@ -45,6 +45,9 @@ public interface IProtocol
     /// <summary>The role that takes <see cref="ReadRequests"/>.</summary>
     string ReaderRole { get; }
 
+    /// <summary>The role that takes a <see cref="KeysQuery"/> first; null: a backup needs a store that can be scanned.</summary>
+    string? KeysRole => null;
+
     /// <summary>
     /// True when the voters may change: the roles then bear it that their replica is no voter, and tell the epochs by <see cref="Epochs.Synced"/> when they hold what the epoch asks for.
     /// </summary>

@@ -104,6 +104,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(null, Ballot.Zero));
                 break;
+            case KeysQuery keys:
+                ListKeys(keys);
+                break;
             case RoleFailed failed when _state == ReplicaState.Running || _next is not null || _isWaiting:
                 Restart(failed.Reason);
                 break;
@@ -135,6 +138,25 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Unhandled(message);
                 break;
         }
+    }
+
+    private void ListKeys(KeysQuery query)
+    {
+        query.Epoch = _epoch;
+        if (_start.Protocol.KeysRole is not { } role)
+        {
+            query.Refuse($"{_start.Protocol.Name} lists no keys");
+        }
+        else if (_state != ReplicaState.Running)
+        {
+            query.Refuse("the replica is not running");
+        }
+        else
+        {
+            query.AlsoAsk(_context!.Role(role));
+        }
+
+        query.PassOn(Sender);
     }
 
     /// <summary>An empty commit: when it is done, so is everything that roles before a restart had handed to the store.</summary>

@@ -91,6 +91,15 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         _keys.Replace(key.Span, versions.Versions);
     }
 
+    /// <summary>Copies of all keys; to be read before the next command.</summary>
+    internal IEnumerable<ObjectKey> Keys()
+    {
+        for (var walk = _keys.Between([], [], isEndless: true); walk.TryNext(descends: false, out var number);)
+        {
+            yield return new ObjectKey(_keys.KeyOf(number));
+        }
+    }
+
     /// <inheritdoc/>
     public void OrderEachObject() => (_mostContentBytes, _hasNoOrder) = (long.MaxValue, true);
 }

@@ -60,6 +60,9 @@ public class ReplicatedState
 
     internal IStateMachine Machine { get; }
 
+    /// <summary>Adds the keys that the state holds.</summary>
+    public virtual void ListKeys(KeysQuery query) => query.Add(Machine);
+
     internal MachineWatch? Watch => _guard?.Watch;
 
     /// <summary>Whether a snapshot is being read in parts.</summary>

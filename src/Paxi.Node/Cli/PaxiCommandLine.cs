@@ -5,6 +5,7 @@ using System.Reflection;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
+using Paxi.Node.Backups;
 using Paxi.Node.Cli.Shell;
 using Paxi.Node.Configuration;
 
@@ -113,6 +114,7 @@ internal static class PaxiCommandLine
         [
             .. RunVerbs.Create(context), .. StoreVerbs.Create(context), ShellVerb.Create(context), .. StatusVerbs.Create(context), .. HistoryVerbs.Create(context),
             .. MemberVerbs.Create(context), .. FaultVerbs.Create(context), .. ProofVerbs.Create(context),
+            BackupVerbs.Backup(context), BackupVerbs.Restore(context),
         ])
         {
             if (verb.InShell || !context.InShell)

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Export;
 
 namespace Paxi.Node.Etcd;
 
@@ -10,9 +11,6 @@ namespace Paxi.Node.Etcd;
 /// </summary>
 internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> responses) : Stream
 {
-    /// <summary>A file has a checksum for etcdctl when its length is that of one more than a multiple of this.</summary>
-    private const int BlockBytes = 512;
-
     private const int MaxResponseBytes = 256 << 10;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -31,9 +29,7 @@ internal sealed class SnapshotStream(IServerStreamWriter<SnapshotResponse> respo
     /// <summary>Newlines up to a whole block, then the SHA-256 of all before.</summary>
     public async Task SealAsync(CancellationToken cancellation)
     {
-        var padding = new byte[(BlockBytes - (_written % BlockBytes)) % BlockBytes];
-        padding.AsSpan().Fill((byte)'\n');
-        await WriteAsync(padding, cancellation);
+        await WriteAsync(ExportFile.Padding(_written), cancellation);
         await WriteAsync(_hash.GetHashAndReset(), cancellation);
     }
 

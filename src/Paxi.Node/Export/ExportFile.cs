@@ -20,6 +20,9 @@ internal static class ExportFile
 {
     public const int Format = 1;
 
+    /// <summary>A file has a checksum for etcdctl when its length is that of one more than a multiple of this.</summary>
+    public const int BlockBytes = 512;
+
     private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Writes page by page, and only by the stream's asynchronous methods.</summary>
@@ -30,78 +33,120 @@ internal static class ExportFile
     /// <summary>The same, with the timeout of a scan for each page.</summary>
     public static async Task<ExportSummary> WriteAsync(IPaxiClient client, Scan scan, Stream to, CancellationToken cancellation)
     {
-        var lines = new ArrayBufferWriter<byte>();
-        var (count, leased) = (0L, 0L);
-        while (true)
+        var page = await client.ScanPageAsync(scan, cancellation);
+        var file = new Lines(to, page.Revision);
+        for (scan = scan with { Revision = page.Revision }; ; page = await client.ScanPageAsync(scan, cancellation))
         {
-            var page = await client.ScanPageAsync(scan, cancellation);
-            if (scan.Revision == 0)
-            {
-                scan = scan with { Revision = page.Revision };
-                Line(lines, json =>
-                {
-                    json.WriteNumber("paxi_export", Format);
-                    json.WriteNumber("revision", page.Revision);
-                });
-            }
-
             foreach (var entry in page.Entries)
             {
-                Line(lines, json => Write(json, entry));
-                (count, leased) = (count + 1, leased + (entry.Lease == 0 ? 0 : 1));
+                await file.AddAsync(entry.Key, entry.Value, entry.Lease, cancellation);
             }
 
             if (!page.HasMore)
             {
-                break;
+                return await file.EndAsync(cancellation);
             }
 
-            await to.WriteAsync(lines.WrittenMemory, cancellation);
-            lines.ResetWrittenCount();
             scan = scan with { Range = scan.Range.After(page.Entries[^1].Key) };
         }
-
-        Line(lines, json =>
-        {
-            json.WriteBoolean("end", true);
-            json.WriteNumber("count", count);
-        });
-        await to.WriteAsync(lines.WrittenMemory, cancellation);
-        await to.FlushAsync(cancellation);
-        return new ExportSummary(scan.Revision, count, leased);
     }
 
-    private static void Write(Utf8JsonWriter json, StoreEntry entry)
+    /// <summary>Keys that are of no one instant; the header has revision 0.</summary>
+    public static async Task<ExportSummary> WriteAsync(IAsyncEnumerable<ExportedKey> entries, Stream to, CancellationToken cancellation)
     {
-        json.WriteString("key", entry.Key);
-        if (Utf8.IsValid(entry.Value.Span))
+        var file = new Lines(to, 0);
+        await foreach (var entry in entries.WithCancellation(cancellation))
         {
-            json.WriteString("value", entry.Value.Span);
-        }
-        else
-        {
-            json.WriteBase64String("value_base64", entry.Value.Span);
+            await file.AddAsync(entry.Key, entry.Value, 0, cancellation);
         }
 
-        if (entry.Lease != 0)
-        {
-            json.WriteString("lease", $"{entry.Lease:x}");
-        }
+        return await file.EndAsync(cancellation);
     }
 
-    private static void Line(ArrayBufferWriter<byte> lines, Action<Utf8JsonWriter> members)
+    /// <summary>What stands between so many bytes and their checksum.</summary>
+    public static byte[] Padding(long written) => [.. Enumerable.Repeat((byte)'\n', (int)((BlockBytes - (written % BlockBytes)) % BlockBytes))];
+
+    private sealed class Lines
     {
-        using (var json = new Utf8JsonWriter(lines, Plain))
+        private const int FlushBytes = 256 << 10;
+
+        private readonly ArrayBufferWriter<byte> _unwritten = new();
+        private readonly Stream _to;
+        private readonly long _revision;
+        private long _count;
+        private long _leased;
+        private long _bytes;
+
+        public Lines(Stream to, long revision)
         {
-            json.WriteStartObject();
-            members(json);
-            json.WriteEndObject();
+            (_to, _revision) = (to, revision);
+            Line(json =>
+            {
+                json.WriteNumber("paxi_export", Format);
+                json.WriteNumber("revision", revision);
+            });
         }
 
-        lines.Write("\n"u8);
+        public Task AddAsync(string key, ReadOnlyMemory<byte> value, long lease, CancellationToken cancellation)
+        {
+            Line(json =>
+            {
+                json.WriteString("key", key);
+                if (Utf8.IsValid(value.Span))
+                {
+                    json.WriteString("value", value.Span);
+                }
+                else
+                {
+                    json.WriteBase64String("value_base64", value.Span);
+                }
+
+                if (lease != 0)
+                {
+                    json.WriteString("lease", $"{lease:x}");
+                }
+            });
+            (_count, _leased) = (_count + 1, _leased + (lease == 0 ? 0 : 1));
+            return _unwritten.WrittenCount < FlushBytes ? Task.CompletedTask : WriteAsync(cancellation);
+        }
+
+        public async Task<ExportSummary> EndAsync(CancellationToken cancellation)
+        {
+            Line(json =>
+            {
+                json.WriteBoolean("end", true);
+                json.WriteNumber("count", _count);
+            });
+            await WriteAsync(cancellation);
+            await _to.FlushAsync(cancellation);
+            return new ExportSummary(_revision, _count, _leased) { Bytes = _bytes };
+        }
+
+        private async Task WriteAsync(CancellationToken cancellation)
+        {
+            await _to.WriteAsync(_unwritten.WrittenMemory, cancellation);
+            _bytes += _unwritten.WrittenCount;
+            _unwritten.ResetWrittenCount();
+        }
+
+        private void Line(Action<Utf8JsonWriter> members)
+        {
+            using (var json = new Utf8JsonWriter(_unwritten, Plain))
+            {
+                json.WriteStartObject();
+                members(json);
+                json.WriteEndObject();
+            }
+
+            _unwritten.Write("\n"u8);
+        }
     }
 }
 
 /// <param name="Keys">All in the file.</param>
 /// <param name="Leased">Those of them that had a lease.</param>
-internal sealed record ExportSummary(long Revision, long Keys, long Leased);
+internal sealed record ExportSummary(long Revision, long Keys, long Leased)
+{
+    /// <summary>How many were written, up to and with the last line.</summary>
+    public long Bytes { get; init; }
+}

@@ -12,7 +12,7 @@ namespace Paxi.Node.Export;
 /// <param name="source">It must be able to seek.</param>
 internal sealed class ExportReader(Stream source)
 {
-    private const int Block = 512;
+    private const int Block = ExportFile.BlockBytes;
 
     /// <summary>A byte takes at most six in JSON.</summary>
     private const int MaxLineBytes = (6 * (KeyValueStore.MaxValueBytes + KeyValueStore.MaxKeyBytes)) + 1024;

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Security;
+using Paxi.Node.Backups;
 using Paxi.Node.Live;
 using Paxi.Node.Monitoring;
 using Paxi.Protocols;
@@ -14,7 +15,7 @@ namespace Paxi.Node.Rest;
 /// <param name="rights">Null when everybody may do everything.</param>
 internal sealed class RestHandler(
     KeyValueEndpoint store, AdminEndpoint admin, MembersEndpoint members, OwnerEndpoint owner, StatusEndpoint status, BrowserGuard guard,
-    AccessGuard? rights)
+    KeysEndpoint lists, AccessGuard? rights)
 {
     /// <param name="access">The replica behind it.</param>
     /// <param name="settings">The deployment's.</param>
@@ -33,6 +34,7 @@ internal sealed class RestHandler(
         new OwnerEndpoint(access),
         new StatusEndpoint(access, metrics),
         BrowserGuard.Of(settings),
+        new KeysEndpoint(access),
         security.Guard);
 
     /// <summary>Set by a node before the first request.</summary>
@@ -110,6 +112,7 @@ internal sealed class RestHandler(
             Route.Health or Route.Status => status.HandleAsync(context, path),
             Route.Members when Handout is not null && HandoutEndpoint.Serves(context.Request, path) => Handout.HandleAsync(context),
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
+            Route.Keys => lists.HandleAsync(context, path),
             Route.Owner => owner.HandleAsync(context, path),
             Route.History or Route.Fault => admin.HandleAsync(context, path),
             Route.Page => PageFiles.SendAsync(context, path),

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
+using Paxi.Node.Backups;
 
 namespace Paxi.Node.Rest;
 
@@ -14,6 +15,7 @@ internal enum Route
     ChangeMembers,
     Owner,
     History,
+    Keys,
     Fault,
 
     /// <summary>A file of the live page. It is served before any right is asked for.</summary>
@@ -30,6 +32,7 @@ internal static class Routes
         : MembersEndpoint.Serves(path.Segment) ? (MembersEndpoint.Changes(path) ? Route.ChangeMembers : Route.Members)
         : OwnerEndpoint.Serves(path.Segment) ? Route.Owner
         : AdminEndpoint.Serves(path.Segment) ? (AdminEndpoint.Changes(path) ? Route.Fault : Route.History)
+        : path.Segment == KeysEndpoint.Path ? Route.Keys
         : Route.Key;
 
     /// <summary>The rights of which a caller needs one. A route that is not named here has none, and is served to nobody.</summary>
@@ -41,6 +44,7 @@ internal static class Routes
         Route.Health or Route.Status or Route.Owner or Route.History or Route.PageState => Rights.Read,
         // Every verb of paxi begins by asking who the replicas are.
         Route.Members => Rights.All,
+        Route.Keys => Rights.Read,
         Route.ChangeMembers => Rights.Members,
         Route.Fault or Route.PageFault => Rights.Faults,
         _ => Rights.None,

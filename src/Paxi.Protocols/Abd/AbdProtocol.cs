@@ -46,6 +46,8 @@ public sealed class AbdProtocol : IProtocol
 
     public string ReaderRole => Registers;
 
+    public string KeysRole => Registers;
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry)

@@ -47,6 +47,9 @@ internal sealed class RegisterTable
     /// <summary>All registers in the order of their names, deletions among them.</summary>
     public IEnumerable<Register> All => _registers.Values.OrderBy(static register => register.Object);
 
+    /// <summary>Of all registers, in no order.</summary>
+    public IEnumerable<ObjectKey> Keys => _registers.Keys;
+
     public int Count => _registers.Count;
 
     /// <summary>Those whose last version is a deletion, in the order of their names.</summary>

@@ -89,6 +89,15 @@ internal sealed partial class RegistersActor : UntypedActor, IWithTimers
             case Refresh refresh:
                 OnRefresh(refresh.Objects);
                 break;
+            case KeysQuery keys when _table.Generation == 0:
+                keys.Refuse("it is new, and has not caught up");
+                keys.PassOn(Sender);
+                break;
+            case KeysQuery keys:
+                keys.Add(_table.Keys);
+                keys.Needs(_context.Quorums);
+                keys.PassOn(Sender);
+                break;
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(null, Ballot.Zero));
                 break;

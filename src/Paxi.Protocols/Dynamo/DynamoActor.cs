@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
@@ -89,6 +90,12 @@ internal sealed partial class DynamoActor : UntypedActor, IWithTimers
                 Timers.StartPeriodicTimer(nameof(Tick), new Tick(), _options.SuspectAfter / Peers.TicksToSuspect);
                 Timers.StartPeriodicTimer(nameof(RepairDue), new RepairDue(), _options.RepairInterval);
                 FollowChange();
+                break;
+            case KeysQuery keys:
+                // Any replica may stand in for the owners of a key.
+                keys.Add(_table.Keys);
+                keys.Needs(QuorumSystem.Flexible(_context.Members, _context.Members.Length, 1));
+                keys.PassOn(Sender);
                 break;
             case OwnerQuery query:
                 var first = _placement.New(Ring.PartitionOf(query.Object)).Members[0];

@@ -41,6 +41,8 @@ public sealed class DynamoProtocol : IProtocol
 
     public string ReaderRole => Registers;
 
+    public string KeysRole => Registers;
+
     /// <summary>Those by which the members change; reads and writes count R and W.</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 

@@ -80,6 +80,9 @@ internal sealed class RowTable
 
     public long HintBytes { get; private set; }
 
+    /// <summary>Of all rows, hints too, in no order.</summary>
+    public IEnumerable<ObjectKey> Keys => _rows.Keys;
+
     public Row? Find(ObjectKey key) => _rows.GetValueOrDefault(key);
 
     public Versions Durable(ObjectKey key) => Find(key)?.Durable ?? Versions.None;

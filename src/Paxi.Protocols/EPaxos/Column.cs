@@ -29,6 +29,9 @@ internal sealed class Column(ReplicaId owner)
 
     public int Count => _states.Count;
 
+    /// <summary>In no order.</summary>
+    public IEnumerable<InstanceState> States => _states.Values;
+
     public InstanceState? this[long index] => _states.GetValueOrDefault(index);
 
     public void See(long index) => Seen = Math.Max(Seen, index);

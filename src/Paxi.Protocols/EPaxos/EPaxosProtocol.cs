@@ -32,6 +32,8 @@ public sealed class EPaxosProtocol : IProtocol
 
     public string ReaderRole => Learner;
 
+    public string KeysRole => Instances;
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry) => EPaxosWire.Register(registry);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
@@ -71,10 +72,23 @@ internal sealed class InstancesActor : UntypedActor, IWithTimers
             case Replay replay: _parts.OnReplay(replay); break;
             case SnapshotStored snapshot: _parts.OnSnapshot(snapshot); break;
             case RolesStarted: OnStarted(); break;
+            case KeysQuery keys: ListKeys(keys); break;
             case OwnerQuery: Sender.Tell(new OwnerAnswer(null, Ballot.Zero)); break;
             case StatusQuery: Sender.Tell(_parts.Status()); break;
             default: Unhandled(message); break;
         }
+    }
+
+    /// <summary>Before the learner does: an instance is forgotten here only when the state there has it.</summary>
+    private void ListKeys(KeysQuery query)
+    {
+        foreach (var state in _parts.Table.Columns.SelectMany(static column => column.States))
+        {
+            query.Add(state.Proposal?.Batch ?? Batch.NoOp);
+        }
+
+        query.Needs(_context.Epoch.Majority());
+        _context.Role(EPaxosProtocol.Learner).Forward(query);
     }
 
     private void OnStarted()

@@ -103,6 +103,7 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
             case PeerCatchesUp: _snapshots.Stay(); break;
             case Tick: _snapshots.AskAgain(); break;
             case RolesStarted: OnStarted(); break;
+            case KeysQuery keys: _state.ListKeys(keys); keys.PassOn(Sender); break;
             case StatusQuery: Sender.Tell(Status()); break;
             case var _ when _snapshots.Handle(message) || _hasher?.Handle(message) == true: break;
             default: Unhandled(message); break;

@@ -102,6 +102,10 @@ internal sealed partial class AcceptorActor : RoleActor
             case DurableQuery query when _votes.Decided >= query.Slot:
                 OnDurableQuery(query);
                 break;
+            case KeysQuery keys:
+                _votes.Handle(keys);
+                keys.PassOn(Sender);
+                break;
             case LeaseEnded:
                 Undefer();
                 break;

@@ -37,6 +37,8 @@ public sealed class PaxosProtocol : IProtocol
 
     public string ReaderRole => PaxosRoles.Reader;
 
+    public string KeysRole => PaxosRoles.Learner;
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings)
     {
         var majority = (members.Length / 2) + 1;

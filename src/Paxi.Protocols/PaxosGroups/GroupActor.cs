@@ -111,6 +111,13 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
             case GroupLed led:
                 OnLed(led);
                 break;
+            case KeysQuery keys when _isMember:
+                _roles.Role(PaxosRoles.Learner).Forward(keys);
+                break;
+            case KeysQuery keys:
+                keys.Needs(_roles.Quorums);
+                keys.PassOn(Sender);
+                break;
             case RolesStarted:
                 StartRoles();
                 break;

@@ -81,6 +81,10 @@ internal sealed class GroupsActor : UntypedActor
             case GroupStarted started:
                 (_groups[started.Group].Links, _groups[started.Group].Learner) = (started.Links, started.Context.Role(PaxosRoles.Learner));
                 break;
+            case KeysQuery keys:
+                Array.ForEach(_groups, one => keys.AlsoAsk(one.Actor));
+                keys.PassOn(Sender);
+                break;
             case OwnerQuery query:
                 var group = _groups[_map.GroupOf(query.Object)];
                 Sender.Tell(new OwnerAnswer(group.Leader, group.Ballot));

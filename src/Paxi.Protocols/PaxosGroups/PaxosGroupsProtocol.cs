@@ -29,6 +29,8 @@ public sealed class PaxosGroupsProtocol : IProtocol
 
     public string ReaderRole => PaxosGroupsRoles.Groups;
 
+    public string KeysRole => PaxosGroupsRoles.Groups;
+
     /// <summary>Of the replicas as a whole; a group has quorums of its own (<see cref="GroupMap.QuorumsOf"/>).</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 

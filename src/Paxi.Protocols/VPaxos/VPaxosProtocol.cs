@@ -51,6 +51,8 @@ public sealed class VPaxosProtocol : IProtocol
 
     public string ReaderRole => ZoneOwnersActor.Role;
 
+    public string KeysRole => ZoneOwnersActor.Role;
+
     /// <summary>Of the master; a zone decides by its majority.</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
         ZoneOptions.WideQuorums(members, Own, settings);

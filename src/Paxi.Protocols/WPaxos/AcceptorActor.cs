@@ -133,6 +133,11 @@ internal sealed partial class AcceptorActor : RoleActor
                 var known = _table.Find(query.Object);
                 Sender.Tell(new ObjectKnown(query.Object, known.Ballot, known.Decided));
                 break;
+            case KeysQuery keys:
+                keys.Add(Enumerable.Range(0, _table.Objects).Select(_table.KeyAt));
+                keys.Needs(_context.Quorums);
+                keys.PassOn(Sender);
+                break;
             case OrphansQuery query:
                 Sender.Tell(FindOrphans(query.Index));
                 break;

@@ -52,6 +52,8 @@ public sealed class WPaxosProtocol : IProtocol
 
     public string ReaderRole => WPaxosRoles.Learner;
 
+    public string KeysRole => WPaxosRoles.Acceptor;
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => _quorums(members, WPaxosOptions.Create(settings));
 
     public void RegisterMessages(WireRegistry registry) => WPaxosWire.Register(registry);

@@ -55,6 +55,8 @@ public sealed class WanKeeperProtocol : IProtocol
 
     public string ReaderRole => ZoneOwnersActor.Role;
 
+    public string KeysRole => ZoneOwnersActor.Role;
+
     /// <summary>Of the broker; a zone decides by its majority.</summary>
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
         ZoneOptions.WideQuorums(members, Own, settings);

@@ -68,6 +68,8 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return [];
     }
 
+    public override void ListKeys(KeysQuery query) => query.Add(table.Keys);
+
     private static Batch Alone(in BatchReader command) =>
         BatchWriter.Block(command.Session, command.Lowest, [(command.Sequence, command.Body)]);
 

@@ -33,6 +33,9 @@ internal sealed partial class GroupTable : IPartedStateMachine
         _absent = _writer.ToArray();
     }
 
+    /// <summary>Of all objects that were ever written or placed here.</summary>
+    public IEnumerable<ObjectKey> Keys => _byKey.Keys;
+
     public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
 
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Apply(command.ToArray());

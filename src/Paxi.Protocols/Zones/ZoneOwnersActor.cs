@@ -145,6 +145,10 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
             case RolesStarted:
                 _byNumber.ForEach(group => group.Actor.Tell(message, Self));
                 break;
+            case KeysQuery keys:
+                _byNumber.ForEach(group => keys.AlsoAsk(group.Actor));
+                keys.PassOn(Sender);
+                break;
             case OwnerQuery query:
                 Sender.Tell(OwnerOf(_views[query.Object].Wide));
                 break;

@@ -8,7 +8,7 @@ public sealed class HelpTests : CommandLineSpec
     private static readonly string[] Names =
     [
         "up", "server", "get", "put", "delete", "cas", "history", "consensus", "owner", "status", "crash", "drop", "slow", "flaky", "partition", "shell", "simulate", "check",
-        "watch", "lease", "compact", "export", "import",
+        "watch", "lease", "compact", "export", "import", "backup", "restore",
     ];
 
     public static TheoryData<string> Verbs { get; } = [.. Names];
@@ -37,7 +37,7 @@ public sealed class HelpTests : CommandLineSpec
         Terminal = true;
         var lines = System.Text.RegularExpressions.Regex.Replace((await RunAsync("--help")).Out, "\u001b\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= 80, line));
-        Assert.True(lines.Length <= 46, $"{lines.Length} lines");
+        Assert.True(lines.Length <= 48, $"{lines.Length} lines");
     }
 
     [Fact]

@@ -11,6 +11,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
+using Paxi.Node.Backups;
 using Paxi.Node.Live;
 using Paxi.Node.Rest;
 using Xunit;
@@ -96,7 +97,7 @@ public sealed class RestFixture : IAsyncLifetime
         var access = Access(admin);
         var handler = new RestHandler(
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
-            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), security.Guard)
+            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => new AdminEndpoint(access, client)),
         };
@@ -180,6 +181,7 @@ internal sealed class FakeReplica : ReceiveActor
             Sender.Tell(new FaultInjected(inject.Fault));
         });
         Receive<EpochRequest>(_ => Sender.Tell(Epoch(3)));
+        Receive<KeysQuery>(_ => Sender.Tell(new KeysQuery(wantsKeys: true) { Epoch = Epoch(3).ToEpoch() }));
         Receive<ChangeMembers>(change =>
         {
             log.Add(change);

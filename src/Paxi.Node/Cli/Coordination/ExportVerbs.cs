@@ -110,7 +110,7 @@ internal static class ExportVerbs
     }
 
     /// <summary>It is read twice, so a pipe is copied first.</summary>
-    private static FileStream Open(CliContext context, string path)
+    public static FileStream Open(CliContext context, string path)
     {
         var file = path == "-" ? null : File.OpenRead(path);
         if (file is { CanSeek: true })
@@ -134,7 +134,8 @@ internal static class ExportVerbs
         {
             foreach (var batch in Batches(new ExportReader(source).Entries().Where(static entry => !entry.IsLeased)))
             {
-                await call.DoAsync<ConditionalResult>(new Conditional([], batch, []));
+                await call.DoAsync<ConditionalResult>(
+                    new Conditional([], [.. batch.Select(static entry => new Put(entry.Key, entry.Value))], []));
                 written += batch.Length;
             }
         }
@@ -160,20 +161,21 @@ internal static class ExportVerbs
     }
 
     /// <summary>By key, since a transaction writes none twice; in a file that was edited the later line wins.</summary>
-    private static IEnumerable<StoreOperation[]> Batches(IEnumerable<ExportedKey> entries)
+    public static IEnumerable<ExportedKey[]> Batches(
+        IEnumerable<ExportedKey> entries, int mostKeys = KeysOfBatch, int mostBytes = BytesOfBatch)
     {
-        var batch = new OrderedDictionary<string, StoreOperation>(StringComparer.Ordinal);
+        var batch = new OrderedDictionary<string, ExportedKey>(StringComparer.Ordinal);
         var bytes = 0;
         foreach (var entry in entries)
         {
-            if (batch.Count == KeysOfBatch || (batch.Count > 0 && bytes + entry.Value.Length > BytesOfBatch))
+            if (batch.Count == mostKeys || (batch.Count > 0 && bytes + entry.Value.Length > mostBytes))
             {
                 yield return [.. batch.Values];
                 batch.Clear();
                 bytes = 0;
             }
 
-            batch[entry.Key] = new Put(entry.Key, entry.Value);
+            batch[entry.Key] = entry;
             bytes += entry.Value.Length;
         }
 

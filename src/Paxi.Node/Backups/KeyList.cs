@@ -1,0 +1,116 @@
+using System.Net.Sockets;
+using System.Text;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.StateMachines;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>What one replica has answered at <see cref="KeysEndpoint"/>, kept in a temporary file without a name.</summary>
+internal sealed class KeyList(ReplicaAddress replica) : IDisposable
+{
+    /// <summary>For the next bytes. The replica may wait for its turn, and then for its roles.</summary>
+    private static readonly TimeSpan Patience = 2 * KeysEndpoint.Patience;
+
+    private FileStream? _file;
+
+    public ReplicaAddress Replica => replica;
+
+    /// <summary>Null unless the whole answer is there.</summary>
+    public string? Epoch { get; private set; }
+
+    /// <summary>Why it is not.</summary>
+    public string Problem { get; private set; } = "no answer in time";
+
+    public bool IsDenied { get; private set; }
+
+    /// <summary>The keys of all lists in the order of their bytes, each once.</summary>
+    public static IEnumerable<string> Merge(IEnumerable<KeyList> lists)
+    {
+        var heads = new PriorityQueue<BinaryReader, ObjectKey>();
+        foreach (var list in lists)
+        {
+            list._file!.Position = 0;
+            Advance(new BinaryReader(list._file));
+        }
+
+        for (var last = default(ObjectKey); heads.TryDequeue(out var reader, out var key); last = key)
+        {
+            Advance(reader);
+            if (key != last)
+            {
+                yield return Encoding.UTF8.GetString(key.Span);
+            }
+        }
+
+        void Advance(BinaryReader reader)
+        {
+            if (reader.ReadUInt16() is > 0 and var length)
+            {
+                heads.Enqueue(reader, new ObjectKey(reader.ReadBytes(length)));
+            }
+        }
+    }
+
+    /// <summary>Throws nothing for a replica that is down, nor when it is cancelled.</summary>
+    /// <param name="query">Empty, or with its question mark.</param>
+    public async Task FetchAsync(HttpClient http, string query, CancellationToken cancellation)
+    {
+        if (replica.Rest is null)
+        {
+            Problem = "has no http-address in the configuration";
+            return;
+        }
+
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        patience.CancelAfter(Patience);
+        try
+        {
+            var address = new Uri(replica.Rest, $"/{KeysEndpoint.Path}{query}");
+            using var response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, patience.Token);
+            if (!response.IsSuccessStatusCode)
+            {
+                await response.Content.LoadIntoBufferAsync(64 << 10, patience.Token);
+                var body = await response.Content.ReadAsStringAsync(patience.Token);
+                var denial = RestClient.Denial(response, body);
+                (Problem, IsDenied) = (denial ?? ValueText.Show(Encoding.UTF8.GetBytes(body.Trim()), 200), denial is not null);
+            }
+            else if (Header(response, KeysEndpoint.ReplicaHeader) is var named && named != replica.Id.ToString())
+            {
+                Problem = named is null ? "is of an earlier version, which lists no keys" : $"{ValueText.Escape(named)} answers at its address";
+            }
+            else
+            {
+                await SaveAsync(await response.Content.ReadAsStreamAsync(patience.Token), patience);
+                Epoch = Header(response, KeysEndpoint.EpochHeader);
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            // Problem says so.
+        }
+        catch (Exception problem) when (problem is HttpRequestException or SocketException or IOException or UnauthorizedAccessException)
+        {
+            Problem = ReplicaApi.Reason(problem);
+        }
+    }
+
+    public void Dispose() => _file?.Dispose();
+
+    private static string? Header(HttpResponseMessage response, string name) =>
+        response.Headers.TryGetValues(name, out var values) ? values.First() : null;
+
+    private async Task SaveAsync(Stream body, CancellationTokenSource patience)
+    {
+        _file = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, 64 << 10);
+        File.Delete(_file.Name);
+        var buffer = new byte[64 << 10];
+        for (int length; (length = await body.ReadAsync(buffer, patience.Token)) > 0; patience.CancelAfter(Patience))
+        {
+            await _file.WriteAsync(buffer.AsMemory(0, length), patience.Token);
+        }
+
+        await _file.FlushAsync(patience.Token);
+    }
+}

@@ -1,0 +1,144 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.IO.Pipelines;
+using System.Text.Unicode;
+using Akka.Actor;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>
+/// <c>/_paxi/keys</c>: this replica's answer to a <see cref="KeysQuery"/>. With <c>?of=1.1,1.2</c> it has no keys, and says by 200 or
+/// 409 whether the answers of those replicas are enough.
+/// <code>
+/// body := (length u16, key){in the order of their bytes, each once}, 0 u16
+/// </code>
+/// </summary>
+internal sealed class KeysEndpoint(ReplicaAccess access)
+{
+    public const string Path = "_paxi/keys";
+    public const string ReplicaHeader = "Paxi-Replica";
+
+    /// <summary>The epoch's number and the deployment: only answers with the same one count together.</summary>
+    public const string EpochHeader = "Paxi-Epoch";
+
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
+    private const int FlushBytes = 256 << 10;
+
+    /// <summary>One list at a time is in the memory of a process.</summary>
+    private static readonly SemaphoreSlim Turn = new(1);
+
+    public async Task HandleAsync(HttpContext context, RestPath path)
+    {
+        if (!Answers.IsLook(context.Request.Method))
+        {
+            await Answers.NotAKeyAsync(context, path.Segment);
+        }
+        else if (path.Parameter("of") is { } of)
+        {
+            await JudgeAsync(context, of);
+        }
+        else if (await Turn.WaitAsync(Patience, context.RequestAborted))
+        {
+            try
+            {
+                await ListAsync(context);
+            }
+            finally
+            {
+                Turn.Release();
+            }
+        }
+        else
+        {
+            await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, "it lists its keys for somebody else");
+        }
+    }
+
+    private async Task JudgeAsync(HttpContext context, string of)
+    {
+        var ids = new List<ReplicaId>();
+        foreach (var word in of.Split(','))
+        {
+            if (!ReplicaId.TryParse(word, out var id))
+            {
+                await Answers.TextAsync(context, StatusCodes.Status400BadRequest, $"write /{Path}?of=ID,ID with ids of the form zone.node");
+                return;
+            }
+
+            ids.Add(id);
+        }
+
+        if (await AskAsync(context, wantsKeys: false) is { } query)
+        {
+            await (query.AreEnough(ids)
+                ? Answers.TextAsync(context, StatusCodes.Status200OK, "enough")
+                : Answers.TextAsync(context, StatusCodes.Status409Conflict,
+                    $"{access.Algorithm} needs more of them; missing are {string.Join(", ", query.Epoch!.Members.Except(ids))}"));
+        }
+    }
+
+    private async Task ListAsync(HttpContext context)
+    {
+        if (await AskAsync(context, wantsKeys: true) is not { } query)
+        {
+            return;
+        }
+
+        query.Keys.Sort();
+        context.Response.ContentType = "application/octet-stream";
+        var (body, last, unflushed) = (context.Response.BodyWriter, default(ObjectKey), 0);
+        foreach (var key in query.Keys.Where(static key => key.Length is > 0 and <= KeyValueStore.MaxKeyBytes && Utf8.IsValid(key.Span)))
+        {
+            unflushed += key == last ? 0 : Write(body, last = key);
+            if (unflushed >= FlushBytes)
+            {
+                unflushed = 0;
+                await body.FlushAsync(context.RequestAborted);
+            }
+        }
+
+        Write(body, default);
+        await body.FlushAsync(context.RequestAborted);
+    }
+
+    private static int Write(PipeWriter body, ObjectKey key)
+    {
+        BinaryPrimitives.WriteUInt16LittleEndian(body.GetSpan(sizeof(ushort)), (ushort)key.Length);
+        body.Advance(sizeof(ushort));
+        body.Write(key.Span);
+        return sizeof(ushort) + key.Length;
+    }
+
+    /// <returns>Null when the request has its answer.</returns>
+    private async Task<KeysQuery?> AskAsync(HttpContext context, bool wantsKeys)
+    {
+        string refusal;
+        try
+        {
+            var query = await access.Replica.Ask<KeysQuery>(new KeysQuery(wantsKeys), Patience, context.RequestAborted);
+            // What follows may take long, and must not take the thread of the roles.
+            await Task.Yield();
+            if (query is { Refusal: null, Epoch: { } epoch })
+            {
+                context.Response.Headers[ReplicaHeader] = access.Self.ToString();
+                context.Response.Headers[EpochHeader] = $"{epoch.Number} {epoch.Identity}".TrimEnd();
+                return query;
+            }
+
+            refusal = query.Refusal!;
+        }
+        catch (AskTimeoutException)
+        {
+            refusal = "the replica does not answer";
+        }
+
+        await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, refusal);
+        return null;
+    }
+}

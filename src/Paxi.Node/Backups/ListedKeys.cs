@@ -1,0 +1,133 @@
+using System.Runtime.CompilerServices;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+using Paxi.Node.Export;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>All keys of a store that has no scan: enough replicas list what they know, and each of those is read as any client would.</summary>
+internal sealed class ListedKeys : IDisposable
+{
+    private const int Attempts = 3;
+
+    /// <summary>Each may bring a value of 1 MiB.</summary>
+    private const int ReadsAtOnce = 128;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+
+    private readonly KeyList[] _all;
+    private KeyList[] _enough = [];
+
+    private ListedKeys(PaxiSettings settings) => _all = [.. settings.Replicas.Select(static replica => new KeyList(replica))];
+
+    /// <exception cref="PaxiFailedException">Too few replicas have listed theirs.</exception>
+    /// <exception cref="DeniedException">The caller may not read.</exception>
+    public static async Task<ListedKeys> FetchAsync(PaxiSettings settings, CancellationToken cancellation)
+    {
+        using var http = RestClient.Create(new SocketsHttpHandler { ConnectTimeout = ReplicaApi.Patience }, settings.Access, settings.Tls);
+        for (var attempt = 1; ; attempt++)
+        {
+            var keys = new ListedKeys(settings);
+            if (await keys.FetchAsync(http, cancellation) is not { } problem)
+            {
+                return keys;
+            }
+
+            keys.Dispose();
+            cancellation.ThrowIfCancellationRequested();
+            if (keys._all.FirstOrDefault(static list => list.IsDenied) is { } denied)
+            {
+                throw new DeniedException(denied.Problem);
+            }
+
+            if (attempt == Attempts)
+            {
+                throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = problem });
+            }
+
+            await Task.Delay(Pause, cancellation);
+        }
+    }
+
+    /// <summary>Those that have a value when they are read, in the order of their bytes.</summary>
+    /// <exception cref="PaxiException">One was not read.</exception>
+    public async IAsyncEnumerable<ExportedKey> ReadAsync(
+        IPaxiClient client, TimeSpan? timeout, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var reads = new Queue<Task<ExportedKey?>>();
+        using var names = KeyList.Merge(_enough).GetEnumerator();
+        while (true)
+        {
+            while (reads.Count < ReadsAtOnce && names.MoveNext())
+            {
+                reads.Enqueue(ReadAsync(client, new Get(names.Current) { Mode = ReadMode.Log, Timeout = timeout }, cancellation));
+            }
+
+            if (!reads.TryDequeue(out var read))
+            {
+                yield break;
+            }
+
+            if (await read is { } entry)
+            {
+                yield return entry;
+            }
+        }
+    }
+
+    public void Dispose() => Array.ForEach(_all, static list => list.Dispose());
+
+    private static async Task<ExportedKey?> ReadAsync(IPaxiClient client, Get get, CancellationToken cancellation)
+    {
+        for (var attempt = 1; ; attempt++)
+        {
+            var reply = await client.SendAsync(get, cancellation);
+            if (reply.Outcome == Outcome.Done)
+            {
+                return reply.Value is { } value ? new ExportedKey(get.Key, value.ToArray(), IsLeased: false) : null;
+            }
+
+            cancellation.ThrowIfCancellationRequested();
+            if (attempt == Attempts)
+            {
+                throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = $"key '{get.Key}' was not read: {reply.Error}" });
+            }
+        }
+    }
+
+    /// <summary>Until enough have answered, so that one which stands still holds up nothing.</summary>
+    /// <returns>Why there are not enough; null when there are.</returns>
+    private async Task<string?> FetchAsync(HttpClient http, CancellationToken cancellation)
+    {
+        using var rest = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        Task[] fetches = [.. _all.Select(list => list.FetchAsync(http, "", rest.Token))];
+        var verdict = "none has answered";
+        await foreach (var fetch in Task.WhenEach(fetches))
+        {
+            if (_all[Array.IndexOf(fetches, fetch)] is not { Epoch: { } epoch } last)
+            {
+                continue;
+            }
+
+            KeyList[] together = [.. _all.Where(list => list.Epoch == epoch)];
+            using var judge = new KeyList(last.Replica);
+            await judge.FetchAsync(http, $"?of={string.Join(',', together.Select(static list => list.Replica.Id))}", cancellation);
+            if (judge.Epoch == epoch)
+            {
+                _enough = together;
+                break;
+            }
+
+            verdict = judge.Epoch is null ? judge.Problem : "the members change";
+        }
+
+        await rest.CancelAsync();
+        await Task.WhenAll(fetches);
+        var silent = _all.Where(static list => list.Epoch is null).GroupBy(static list => list.Problem)
+            .Select(static same => $"; {string.Join(", ", same.Select(static list => list.Replica.Id))}: {same.Key}");
+        return _enough.Length > 0 ? null : $"too few replicas list their keys: {verdict}{string.Concat(silent)}";
+    }
+}
