@@ -58,11 +58,14 @@ public static class NodeHost
         var announce = new Announcements(deployment, replicas, output);
         announce.Starting();
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
+        await using var supervisor = new Supervisor(output);
+        cancellation = supervisor.Until(cancellation);
         var nodes = replicas.Select((replica, index) => new ReplicaNode(deployment, replica, stores[index], arrival, output)).ToList();
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
             await StartAsync(nodes, deployment.Settings, cancellation);
+            supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
             var seen = await WaitAsync(nodes, needsLeader, cancellation);
@@ -97,15 +100,17 @@ public static class NodeHost
                 }
             }
 
-            return await ServeAsync(nodes, deployment.Settings, output, cancellation);
+            var status = await ServeAsync(nodes, deployment.Settings, output, cancellation);
+            return supervisor.HasFailed ? 1 : status;
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
-            return 0;
+            return supervisor.HasFailed ? 1 : 0;
         }
         finally
         {
             await serving.CancelAsync();
+            await supervisor.StopAsync();
             announce.Stopping();
             await Task.WhenAll(nodes.Select(static node => node.StopAsync()));
             foreach (var node in nodes)

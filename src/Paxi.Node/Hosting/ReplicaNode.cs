@@ -111,6 +111,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
     /// <summary>The epoch in which the replica acts.</summary>
     public Epoch Epoch => _observer.Epoch ?? _first ?? new Epoch(1, _deployment.Quorums.Members);
 
+    /// <summary>False until its actors have started.</summary>
+    public bool HasReplica => _replica is not null;
+
     /// <summary>Whether the replica acts in an epoch without a vote.</summary>
     public bool HasNoVote => _observer.Epoch is { } epoch && !epoch.Members.Contains(_self.Id);
 

@@ -1,0 +1,24 @@
+# One replica. The base images are Microsoft's dotnet/sdk and dotnet/aspnet, both 10.0; docs/operate.md has the steps.
+ARG SDK_IMAGE
+ARG RUNTIME_IMAGE
+
+FROM ${SDK_IMAGE} AS build
+# The history of git, which gives the version elsewhere, is not in the context.
+ARG VERSION=0.2.0-image
+WORKDIR /source
+COPY . .
+RUN dotnet publish src/Paxi.Node -c Release -o /opt/paxi --use-current-runtime --no-self-contained \
+    -p:PublishReadyToRun=true -p:RunAnalyzers=false -p:MinVerVersionOverride=${VERSION}
+
+FROM ${RUNTIME_IMAGE}
+COPY --from=build /opt/paxi /opt/paxi
+RUN install -d -o 1654 -g 1654 -m 0700 /var/lib/paxi
+ENV PATH=/opt/paxi:${PATH} PAXI_EXIT_ON_FAILURE=1 PAXI_READY_FILE=/tmp/paxi.ready
+# The user app of the base image, as a number, by which an orchestrator sees that it is not root.
+USER 1654:1654
+WORKDIR /var/lib/paxi
+VOLUME /var/lib/paxi
+# The replica writes that file each second while it takes requests. So the check needs no client, address, certificate or token.
+HEALTHCHECK --interval=5s --start-period=2m CMD test -n "$(find "$PAXI_READY_FILE" -newermt '15 seconds ago')"
+ENTRYPOINT ["paxi"]
+CMD ["--help"]

@@ -1,0 +1,136 @@
+using System.Net.Sockets;
+using System.Text;
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Monitoring;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>
+/// What started this process, as systemd or a container engine, is told how its replicas are. It asks for that by the environment:
+/// <list type="bullet">
+/// <item><c>NOTIFY_SOCKET</c>: datagrams as of sd_notify(3), <c>READY=1</c> when the replicas take requests.</item>
+/// <item><c>PAXI_READY_FILE</c>: written each second while they do, and absent while they do not.</item>
+/// <item><c>PAXI_EXIT_ON_FAILURE=1</c>: the process ends with status 1 when a replica has failed for good.</item>
+/// </list>
+/// </summary>
+internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
+
+    private readonly string? _socket = Variable("NOTIFY_SOCKET");
+    private readonly string? _readyFile = Variable("PAXI_READY_FILE");
+    private readonly bool _exitsOnFailure = Variable("PAXI_EXIT_ON_FAILURE") == "1";
+    private CancellationTokenSource? _end;
+    private Task _watching = Task.CompletedTask;
+    private string? _told;
+    private bool _hasWarned;
+
+    /// <summary>Whether the end has come because a replica has failed.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <summary>Cancelled when <paramref name="cancellation"/> is, or when the process is to end with a failure.</summary>
+    public CancellationToken Until(CancellationToken cancellation) => (_end = CancellationTokenSource.CreateLinkedTokenSource(cancellation)).Token;
+
+    /// <param name="nodes">Started; one may be replaced by its successor.</param>
+    public void Watch(IReadOnlyList<ReplicaNode> nodes, bool needsLeader)
+    {
+        if (_socket is not null || _readyFile is not null || _exitsOnFailure)
+        {
+            _watching = Task.Run(() => WatchAsync(nodes, needsLeader, _end!.Token));
+        }
+    }
+
+    /// <summary>Before the replicas stop.</summary>
+    public async Task StopAsync()
+    {
+        await _end!.CancelAsync();
+        await _watching;
+        Try(() => Mark(isReady: false));
+        Try(() => Notify("STOPPING=1\nSTATUS=stopping"));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await (_end?.CancelAsync() ?? Task.CompletedTask);
+        await _watching;
+        _end?.Dispose();
+    }
+
+    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+
+    private static async Task<ReplicaStatus?> AskAsync(ReplicaNode node, CancellationToken end)
+    {
+        try
+        {
+            return node.HasReplica ? await node.StatusAsync(end) : null;
+        }
+        catch (Exception silence) when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
+        {
+            return null;
+        }
+    }
+
+    private async Task WatchAsync(IReadOnlyList<ReplicaNode> nodes, bool needsLeader, CancellationToken end)
+    {
+        while (!end.IsCancellationRequested)
+        {
+            var all = await Task.WhenAll(Enumerable.Range(0, nodes.Count).Select(index => AskAsync(nodes[index], end)));
+            if (_exitsOnFailure && all.FirstOrDefault(static status => status?.State == ReplicaState.Failed) is { } failed)
+            {
+                output.Error($"replica {failed.Id} has failed, so the process ends (PAXI_EXIT_ON_FAILURE): {failed.Reason}");
+                HasFailed = true;
+                // Not awaited: the end waits for this loop.
+                _ = _end!.CancelAsync();
+                return;
+            }
+
+            var whyNot = all.Select(status => status is null ? "busy" : ReplicaHealth.WhyNot(status, needsLeader))
+                .FirstOrDefault(static why => why is not null);
+            Try(() => Mark(whyNot is null));
+            Try(() => Notify(whyNot is null ? "READY=1\nSTATUS=ready" : $"STATUS={whyNot.ReplaceLineEndings(" ")}"));
+            await Task.Delay(Interval, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        }
+    }
+
+    private void Mark(bool isReady)
+    {
+        if (_readyFile is not null && isReady)
+        {
+            File.WriteAllText(_readyFile, "ready\n");
+        }
+        else if (_readyFile is not null)
+        {
+            File.Delete(_readyFile);
+        }
+    }
+
+    private void Notify(string state)
+    {
+        if (_socket is null || state == _told)
+        {
+            return;
+        }
+
+        using var socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
+        socket.SendTo(Encoding.UTF8.GetBytes(state), new UnixDomainSocketEndPoint(_socket[0] == '@' ? $"\0{_socket[1..]}" : _socket));
+        _told = state;
+    }
+
+    /// <summary>A supervisor that cannot be told never decides about a replica.</summary>
+    private void Try(Action tell)
+    {
+        try
+        {
+            tell();
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
+        {
+            if (!_hasWarned)
+            {
+                _hasWarned = true;
+                output.Error($"warning: NOTIFY_SOCKET or PAXI_READY_FILE cannot be written: {fault.Message.ReplaceLineEndings(" ")}");
+            }
+        }
+    }
+}
