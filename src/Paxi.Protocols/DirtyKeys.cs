@@ -59,7 +59,7 @@ internal sealed class DirtyKeys(IStateMachine machine)
                     // An empty one opens a session.
                     if (!reader.Body.IsEmpty)
                     {
-                        if (_machine is null)
+                        if (_machine is null || _machine.TouchesAll(reader.Body.Span))
                         {
                             return false;
                         }

@@ -63,6 +63,8 @@ internal class VersionedMachine(IStateMachine machine, MachineWatch watch) : ISt
         public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
             Inner.ListObjects(Known(command), objects);
 
+        public bool TouchesAll(ReadOnlySpan<byte> command) => IsCovered(command) && Inner.TouchesAll(Known(command));
+
         public void WriteObject(ObjectKey key, IBufferWriter<byte> state) => Inner.WriteObject(key, state);
 
         public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state) => Inner.ReadObject(key, state);

@@ -14,6 +14,12 @@ public interface IObjectStateMachine : IStateMachine
     /// <exception cref="InvalidCommandException">The bytes are no command; the message is for the client.</exception>
     void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects);
 
+    /// <summary>
+    /// Whether the command is about the state as a whole, so that <see cref="ListObjects"/> would throw. Looks at nothing but the
+    /// command, and never throws. Protocols that take such commands ask this first.
+    /// </summary>
+    bool TouchesAll(ReadOnlySpan<byte> command) => false;
+
     /// <summary>Writes the state of one object; nothing when it is absent. Equal states write equal bytes. At most <see cref="ObjectStates.MaxObjectBytes"/>.</summary>
     void WriteObject(ObjectKey key, IBufferWriter<byte> state);
 

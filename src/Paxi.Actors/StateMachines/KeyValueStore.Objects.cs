@@ -47,6 +47,10 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     }
 
     /// <inheritdoc/>
+    public bool TouchesAll(ReadOnlySpan<byte> command) =>
+        StoreBodies.CodeOf(command) is not (StoreCode.None or StoreCode.MarkedConditional);
+
+    /// <inheritdoc/>
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state)
     {
         if (_keys.Find(key.Span, out var versions) >= 0)

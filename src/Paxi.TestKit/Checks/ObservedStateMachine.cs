@@ -102,6 +102,8 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
         (Inner as IObjectStateMachine ?? throw new InvalidCommandException($"{Inner.GetType().Name} has no objects")).ListObjects(command, objects);
 
+    public bool TouchesAll(ReadOnlySpan<byte> command) => Inner is IObjectStateMachine objects && objects.TouchesAll(command);
+
     public bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Objects.TryOverwrite(command, result);
 
     public bool Removes(ReadOnlySpan<byte> command) => Objects.Removes(command);
