@@ -25,7 +25,7 @@ internal ref struct StoreResultReader
     private WireReader _reader;
     private long _revision;
 
-    /// <summary>The result; its values are slices of the bytes.</summary>
+    /// <summary>The result; its values are slices of the bytes, but for those of changes.</summary>
     /// <exception cref="WireFormatException">The bytes are no result of this command.</exception>
     public static StoreResult Read(StoreCommand command, ReadOnlyMemory<byte> bytes)
     {
@@ -82,14 +82,18 @@ internal ref struct StoreResultReader
         for (var index = 0; index < changes.Length; index++)
         {
             var (revision, key) = (Number(), _reader.Text());
-            changes[index] = new KeyChange(key, revision, _reader.Bool() ? State(key) : null, _reader.Bool() ? State(key) : null);
+            changes[index] = new KeyChange(key, revision, Copied(key), Copied(key));
         }
 
         return changes;
     }
 
-    private StoreEntry State(string key) =>
-        new(key, CreateRevision: Number(), ModRevision: Number(), Version: Number(), Lease: Number(), Value: _reader.Bytes());
+    /// <summary>Watches share a page, and each buffers by the size of its own changes: a slice would keep all of the page.</summary>
+    private StoreEntry? Copied(string key) => _reader.Bool() ? State(key, isCopied: true) : null;
+
+    private StoreEntry State(string key, bool isCopied = false) =>
+        new(key, CreateRevision: Number(), ModRevision: Number(), Version: Number(), Lease: Number(),
+            Value: isCopied ? _reader.Bytes().ToArray() : _reader.Bytes());
 
     private string[] Keys()
     {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -103,6 +104,22 @@ public sealed class WatchTests : IDisposable
         var refusal = await Assert.ThrowsAsync<StoreRefusedException>(() => NextAsync(slow));
         Assert.Equal((StoreFault.Compacted, last), (refusal.Fault, refusal.OldestRevision));
         Assert.Equal(_store.Put("idle"), (await NextAsync(idle)).Revision);
+    }
+
+    [Fact]
+    public async Task A_buffered_change_does_not_hold_on_to_the_page_that_it_shared_with_other_watches()
+    {
+        var options = new WatchOptions { WantsPrevious = true };
+        _store.Put("small", "u");
+        await using var slow = await BeginAsync(KeyRange.Of("small"), options);
+        await using var quick = await BeginAsync(KeyRange.Of("large"), options);
+        await UnsteadyClient.UntilAsync(() => _store.Sent.OfType<ReadChanges>().Any(static read => read.Ranges.Count == 2));
+        _store.Do<StoreResult>(new Conditional([], [new Put("small", "v"u8.ToArray()), new Put("large", new byte[1 << 20])], []));
+        await NextAsync(quick);
+
+        var change = Assert.Single((await NextAsync(slow)).Changes);
+        Assert.All([change.Entry!, change.Previous!], static entry =>
+            Assert.Equal(1, MemoryMarshal.TryGetArray(entry.Value, out var held) ? held.Array!.Length : 0));
     }
 
     [Fact]
