@@ -45,6 +45,16 @@ public sealed class LeaseRenewalTests : IDisposable
     }
 
     [Fact]
+    public async Task A_token_that_was_read_earlier_is_cancelled_while_the_thread_pool_serves_no_timer()
+    {
+        _store.Clock.Unserved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var lost = (await _store.Client.GrantLeaseAsync(TimeSpan.FromSeconds(1))).Lost;
+        await _store.Clock.Unserved.Task.WaitAsync(UnsteadyClient.Patience);
+        _store.Clock.Advance(0.9);
+        await UnsteadyClient.UntilAsync(() => lost.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task A_renewal_that_is_not_done_is_tried_again_and_does_not_count()
     {
         var lease = await _store.Client.GrantLeaseAsync(Ten);

@@ -151,11 +151,22 @@ internal sealed class HandClock : TimeProvider
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
+    /// <summary>Where it is set no timer fires, as when the thread pool is starved. It is told of the first.</summary>
+    public TaskCompletionSource? Unserved { get; set; }
+
     public void Advance(double seconds) => Interlocked.Add(ref _ticks, TimeSpan.FromSeconds(seconds).Ticks);
 
     public override long GetTimestamp() => Interlocked.Read(ref _ticks);
 
-    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => base.CreateTimer(
-        callback, state, dueTime > TimeSpan.Zero && dueTime <= TimeSpan.FromSeconds(1) ? TimeSpan.FromMilliseconds(1) : dueTime,
-        period);
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+    {
+        if (Unserved is { } unserved)
+        {
+            unserved.TrySetResult();
+            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
+        }
+
+        var isShort = dueTime > TimeSpan.Zero && dueTime <= TimeSpan.FromSeconds(1);
+        return base.CreateTimer(callback, state, isShort ? TimeSpan.FromMilliseconds(1) : dueTime, period);
+    }
 }

@@ -1,11 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
 using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Renews all leases of a client, many in a command, and tells when one is lost. Each lease is due once: to be renewed, or, while
-/// its renewal is under way, to be lost. The loop waits for no answer and calls no user's code, so neither can make it late.
+/// its renewal is under way, to be lost. The loop waits for no answer, calls no user's code, and has a thread of its own while
+/// there are leases: a starved thread pool stops renewals, and must not also keep the holder from hearing of the loss.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "An event whose handle nobody asks for holds nothing to release.")]
 internal sealed class LeaseRenewer(StoreClient store)
 {
     /// <summary>Timers stand still while the machine is suspended.</summary>
@@ -15,7 +18,7 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     private readonly Lock _gate = new();
     private readonly SortedDictionary<long, HashSet<HeldLease>> _due = [];
-    private readonly Signal _sooner = new(store.Time);
+    private readonly ManualResetEventSlim _sooner = new(false, spinCount: 0);
     private long _wakesAt;
     private bool _isRunning;
 
@@ -82,7 +85,7 @@ internal sealed class LeaseRenewer(StoreClient store)
         if (!_isRunning)
         {
             _isRunning = true;
-            StoreClient.Detach(RunAsync);
+            new Thread(Run) { IsBackground = true, Name = "paxi leases" }.UnsafeStart();
         }
         else if (time < _wakesAt)
         {
@@ -98,7 +101,7 @@ internal sealed class LeaseRenewer(StoreClient store)
         }
     }
 
-    private async Task RunAsync()
+    private void Run()
     {
         var renew = new List<HeldLease>();
         while (TakeDue(renew) is { } wakesAt)
@@ -109,8 +112,12 @@ internal sealed class LeaseRenewer(StoreClient store)
             }
 
             renew.Clear();
-            var wait = Math.Clamp(wakesAt - store.Now, TimeSpan.TicksPerMillisecond, LongestWait);
-            await _sooner.WaitAsync(TimeSpan.FromTicks(wait), CancellationToken.None).ConfigureAwait(false);
+            var wait = TimeSpan.FromTicks(Math.Clamp(wakesAt - store.Now, TimeSpan.TicksPerMillisecond, LongestWait));
+
+            // The timer follows the client's clock, which may be faster than the wait's; but it needs the pool.
+            using var timer = store.Time.CreateTimer(
+                static sooner => ((ManualResetEventSlim)sooner!).Set(), _sooner, wait, Timeout.InfiniteTimeSpan);
+            _sooner.Wait(wait);
         }
     }
 
@@ -119,6 +126,7 @@ internal sealed class LeaseRenewer(StoreClient store)
     {
         lock (_gate)
         {
+            _sooner.Reset();
             var now = store.Now;
             while (_due.Count > 0 && _due.First() is var (time, leases) && time <= now)
             {
