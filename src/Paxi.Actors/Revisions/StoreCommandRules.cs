@@ -18,8 +18,8 @@ internal static class StoreCommandRules
         switch (command)
         {
             case StoreOperation operation:
-                var (parts, pastScans) = (0, 0);
-                Check(operation, 1, ref parts, ref pastScans);
+                var tally = default(Tally);
+                Check(operation, 1, ref tally);
                 break;
             case ReadChanges read:
                 AtMost(read.Ranges.Count, StoreLimits.WatchedRanges, "ranges in a read of changes");
@@ -58,7 +58,7 @@ internal static class StoreCommandRules
     private static InvalidCommandException TooLarge(long count, long most, string what) =>
         StoreRefusals.Of(StoreFault.TooLarge, Invariant($"there may be at most {most} {what}; here are {count}"));
 
-    private static void Check(StoreOperation operation, int depth, ref int parts, ref int pastScans)
+    private static void Check(StoreOperation operation, int depth, ref Tally tally)
     {
         switch (operation)
         {
@@ -74,13 +74,17 @@ internal static class StoreCommandRules
                     "a scan is sorted by key, version, create revision, mod revision or value");
                 Require((scan.Revision | scan.Limit | scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision
                     | scan.MaxCreateRevision) >= 0, "the limit and the revisions of a scan are 0 or more");
-                pastScans += scan is { Revision: > 0, Range.IsSingle: false } ? 1 : 0;
-                AtMost(pastScans, StoreLimits.PastScans, "scans of ranges at a given revision in a transaction");
+                if (depth > 1 && scan.Revision > 0 && !(scan.Range.IsSingle && (tally.PastKeys ??= []).Add(scan.Range)))
+                {
+                    AtMost(++tally.PastScans, StoreLimits.PastScans,
+                        "scans at a given revision, of ranges or of a key once more, in a transaction");
+                }
+
                 break;
             case Conditional conditional:
                 AtMost(depth, StoreLimits.Depth, "transactions in one another");
-                parts += conditional.When.Count + conditional.Then.Count + conditional.Else.Count;
-                AtMost(parts, StoreLimits.Parts, "conditions and operations in a transaction");
+                tally.Parts += conditional.When.Count + conditional.Then.Count + conditional.Else.Count;
+                AtMost(tally.Parts, StoreLimits.Parts, "conditions and operations in a transaction");
                 foreach (var condition in conditional.When)
                 {
                     Check(condition);
@@ -88,7 +92,7 @@ internal static class StoreCommandRules
 
                 foreach (var part in conditional.Then.Concat(conditional.Else))
                 {
-                    Check(part, depth + 1, ref parts, ref pastScans);
+                    Check(part, depth + 1, ref tally);
                 }
 
                 break;
@@ -147,5 +151,15 @@ internal static class StoreCommandRules
         {
             throw new InvalidCommandException(rule);
         }
+    }
+
+    /// <summary>Of a transaction, with all that is nested in it.</summary>
+    private struct Tally
+    {
+        public int Parts;
+        public int PastScans;
+
+        /// <summary>The first scans of single keys read all the history once at most, taken together.</summary>
+        public HashSet<KeyRange>? PastKeys;
     }
 }

@@ -16,7 +16,9 @@ internal static class StoreLimits
     public const int Parts = 1024;
     public const int Depth = 16;
 
-    /// <summary>Scans of ranges at a given revision in one transaction: each may read all the history.</summary>
+    /// <summary>
+    /// Scans at a given revision in one transaction, of ranges or of a key once more: each may read all the history.
+    /// </summary>
     public const int PastScans = 16;
 
     /// <summary>Keys that one command deletes, compares, sorts or leaves out by their revisions.</summary>

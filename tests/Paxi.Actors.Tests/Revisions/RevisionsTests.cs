@@ -177,10 +177,13 @@ public sealed class RevisionsTests
         var deep = Enumerable.Range(0, StoreLimits.Depth).Aggregate((StoreOperation)scan, (inner, _) =>
             new Conditional([], [inner], []));
         store.Do<ConditionalResult>(deep);
+        store.Do<ConditionalResult>(
+            new Conditional([], [.. Enumerable.Range(0, 1024).Select(key => new Scan(KeyRange.Of($"{key}")) { Revision = 1 })], []));
         StoreCommand[] commands =
         [
             new Conditional([], [deep], []), new Conditional([], [.. Enumerable.Repeat(scan, 1025)], []),
             new Conditional([], [.. Enumerable.Repeat(scan with { Revision = 1 }, 17)], []),
+            new Conditional([], [.. Enumerable.Repeat(new Scan(KeyRange.Of("k")) { Revision = 1 }, 18)], []),
             new Conditional([], [new Put("a", new byte[1 << 20])], [new Put("a", new byte[1 << 20])]),
             new Put(new string('k', 1025), default), new Put("k", new byte[(1 << 20) + 1]),
             new Scan(KeyRange.Of(new string('k', 4097))),
