@@ -61,18 +61,17 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
 
     private async Task RenewAsync(PaxiClient client)
     {
-        var (leases, memory) = (new List<ILease>(), GC.GetTotalMemory(forceFullCollection: true));
+        var leases = new List<ILease>();
         while (leases.Count < 100_000)
         {
             leases.AddRange(
                 await Task.WhenAll(Enumerable.Range(0, 1000).Select(_ => client.GrantLeaseAsync(TimeSpan.FromSeconds(15)))));
         }
 
-        var bytes = (GC.GetTotalMemory(forceFullCollection: true) - memory) / leases.Count;
         var before = Environment.CpuUsage.TotalTime;
         await Task.Delay(TimeSpan.FromSeconds(30));
         output.WriteLine(
-            $"leases of 15 s: {bytes} bytes each, {(Environment.CpuUsage.TotalTime - before).TotalSeconds / 30:P1} of a core");
+            $"leases of 15 s: {(Environment.CpuUsage.TotalTime - before).TotalSeconds / 30:P1} of a core");
         Assert.DoesNotContain(leases, static lease => lease.Lost.IsCancellationRequested);
         Assert.Equal(leases.Count, ((StoreStatus)(await client.SendAsync(new GetStoreStatus())).Store!).Leases);
     }
