@@ -1,0 +1,62 @@
+using System.Globalization;
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Xunit;
+
+namespace Paxi.Processes.Tests;
+
+public sealed class BackupTests
+{
+    [Fact]
+    public async Task A_backup_of_wpaxos_under_writes_and_without_the_owner_restores_into_paxos()
+    {
+        await using var old = new ProcessCluster(3, algorithm: "wpaxos");
+        await using var young = new ProcessCluster(1);
+        await Task.WhenAll(old.StartAllAsync(), young.StartAllAsync());
+        await using var writer = PaxiClient.Connect(PaxiSettings.Load(old.ConfigurationFile, SettingsOverrides.None));
+        using var end = new CancellationTokenSource();
+        var acknowledged = 0;
+        var writing = Task.Run(async () =>
+        {
+            while (!end.IsCancellationRequested)
+            {
+                var value = Text(acknowledged + 1);
+                var replies = await Task.WhenAll(writer.SendAsync(new Set($"k{acknowledged + 1}", value)), writer.SendAsync(new Set("last", value)));
+                Interlocked.Add(ref acknowledged, replies.All(static reply => reply.Outcome == Outcome.Done) ? 1 : 0);
+            }
+        });
+        await old.UntilAsync("keys are written", () => Task.FromResult(Volatile.Read(ref acknowledged) >= 50));
+        await old.KillAsync(0);
+
+        var (before, file) = (Volatile.Read(ref acknowledged), Path.Combine(old.Directory, "keys.backup"));
+        var saved = await RunAsync(old, "backup", file);
+        await end.CancelAsync();
+        await writing;
+        var restored = await RunAsync(young, "restore", file);
+
+        Assert.False(saved.GetProperty("one_instant").GetBoolean());
+        Assert.Equal(saved.GetProperty("keys").GetInt64(), restored.GetProperty("restored").GetInt64());
+        Assert.InRange(int.Parse(await young.GetAsync(0, "/last"), CultureInfo.InvariantCulture), before, acknowledged + 1);
+        foreach (var number in Enumerable.Range(1, before))
+        {
+            Assert.Equal($"{number}", await young.GetAsync(0, $"/k{number}"));
+        }
+
+        var again = await RunAsync(young, "backup", $"{file}.2");
+        Assert.True(again.GetProperty("one_instant").GetBoolean());
+        Assert.Equal(Entries(file), Entries($"{file}.2"));
+    }
+
+    private static byte[] Text(int number) => System.Text.Encoding.UTF8.GetBytes($"{number}");
+
+    private static IEnumerable<string> Entries(string file) =>
+        File.ReadLines(file).Where(static line => line.StartsWith("{\"key\"", StringComparison.Ordinal));
+
+    private static async Task<JsonElement> RunAsync(ProcessCluster cluster, string verb, string file)
+    {
+        await using var paxi = PaxiProcess.Start(verb, file, "--json", "--timeout", "60", "--config", cluster.ConfigurationFile);
+        Assert.True(await paxi.ExitStatusAsync(TimeSpan.FromMinutes(2)) == 0, string.Join('\n', paxi.Errors));
+        return JsonSerializer.Deserialize<JsonElement>(Assert.Single(paxi.Output));
+    }
+}
