@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Event;
+using Paxi.Actors.Store;
 
 namespace Paxi.Coordination;
 
@@ -139,13 +139,13 @@ public sealed class PaxiLease : Lease
         await RevokeAsync(timeout).ConfigureAwait(false);
         try
         {
-            var sent = Stopwatch.GetTimestamp();
+            var sent = MachineTime.Instance.GetTimestamp();
             if (!await TakeAsync(timeout).ConfigureAwait(false))
             {
                 return false;
             }
 
-            var tenure = new Tenure(_key, Settings, _grant, sent) { OnLost = onLost };
+            var tenure = new Tenure(_key, Settings, _grant, sent, MachineTime.Instance) { OnLost = onLost };
             _tenure = tenure.IsValid ? tenure : throw tenure.Overdue();
             _ = KeepAsync(tenure);
             return true;

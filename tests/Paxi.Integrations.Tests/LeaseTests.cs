@@ -109,6 +109,20 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     }
 
     [Fact]
+    public async Task WhoSleptThroughItsLeaseKnowsWithoutWaitingForTheNextRenewal()
+    {
+        var settings = Lease("ann", section: "heartbeat-timeout = 10h, heartbeat-interval = 1h").Settings;
+        var time = new SuspendedTime();
+        using var tenure = new Tenure(new LeaseKey(replica.Client, Key, settings), settings, grant: 1, time.GetTimestamp(), time);
+        var keeping = tenure.KeepAsync();
+        Assert.True(tenure.IsValid);
+
+        time.Slept = TimeSpan.FromHours(8);
+        Assert.False(tenure.IsValid);
+        Assert.IsType<LeaseTimeoutException>(await keeping.WaitAsync(Eventually.Patience));
+    }
+
+    [Fact]
     public async Task ADeletedKeyIsALossForTheLatestCallback()
     {
         var ann = Lease("ann", section: "heartbeat-interval = 50ms");
@@ -248,6 +262,16 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
             """));
         _systems.Add(ActorSystem.Create("shop", client is null ? setup : setup.And(new PaxiLeaseSetup(client))));
         return _systems[^1];
+    }
+
+    /// <summary>Its timers know nothing of the sleep.</summary>
+    private sealed class SuspendedTime : TimeProvider
+    {
+        public TimeSpan Slept { get; set; }
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Slept.Ticks;
     }
 
     private sealed class Releaser(Lease lease) : ReceiveActor
