@@ -7,7 +7,7 @@ namespace Paxi.Actors.Journal;
 /// Makes the names in a directory durable, which syncing the files does not (fsync(2)). .NET opens no directory. Windows has no
 /// such call; NTFS logs the names.
 /// </summary>
-internal static class DirectorySync
+public static class DirectorySync
 {
     private const int InputOutputError = 5;
     private const int NoSpace = 28;

@@ -37,10 +37,10 @@ internal static class StoreBodies
         !body.IsEmpty && (StoreCode)body[0] is >= StoreCode.Begin and <= StoreCode.Tick ? (StoreCode)body[0] : StoreCode.None;
 
     /// <summary>The marked body of <see cref="BeginRevisions"/>.</summary>
-    public static byte[] MarkedBegin(long historyBytes)
+    public static byte[] MarkedBegin(long historyBytes, long leaseSeed = 0)
     {
         var writer = new WireWriter(16);
-        StoreCommandWriter.Write(new BeginRevisions { HistoryBytes = historyBytes }, writer);
+        StoreCommandWriter.Write(new BeginRevisions { HistoryBytes = historyBytes, LeaseSeed = leaseSeed }, writer);
         return Mark(writer.WrittenSpan);
     }
 

@@ -37,7 +37,7 @@ internal ref struct StoreCommandReader
         var code = (StoreCode)_reader.Byte();
         return code switch
         {
-            StoreCode.Begin or StoreCode.MarkedBegin => new BeginRevisions { HistoryBytes = Number() },
+            StoreCode.Begin or StoreCode.MarkedBegin => new BeginRevisions { HistoryBytes = Number(), LeaseSeed = Number() },
             StoreCode.Conditional or StoreCode.MarkedConditional => Outermost(_reader.Bool()),
             StoreCode.Compact => new Compact(Number()),
             StoreCode.ReadChanges => Changes(_reader.Bool()),

@@ -100,7 +100,7 @@ internal static class StoreCommandWriter
 
     private static (StoreCode Code, long[] Numbers) OfNumbers(StoreCommand command) => command switch
     {
-        BeginRevisions begin => (StoreCode.Begin, [begin.HistoryBytes]),
+        BeginRevisions begin => (StoreCode.Begin, [begin.HistoryBytes, begin.LeaseSeed]),
         Compact compact => (StoreCode.Compact, [compact.Revision]),
         GrantLease grant => (StoreCode.GrantLease, [grant.TimeToLive.Ticks, grant.Id]),
         RenewLeases renew => (StoreCode.RenewLeases, [renew.Ids.Count, .. renew.Ids]),

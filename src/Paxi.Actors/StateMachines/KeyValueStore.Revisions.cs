@@ -67,6 +67,9 @@ public sealed partial class KeyValueStore
         if (command is BeginRevisions begin)
         {
             (_revised, _executor) = (new RevisedKeys(_keys, 1, new History(begin.HistoryBytes, 1)), null);
+
+            // Room above it, so that the count never overflows.
+            _revised.Leases.Drawn = begin.LeaseSeed >>> 8;
         }
 
         Executor.Execute(command, result);

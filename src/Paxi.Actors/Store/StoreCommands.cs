@@ -126,4 +126,7 @@ internal sealed record BeginRevisions : StoreCommand
 {
     /// <summary>The most bytes of the history, from now on.</summary>
     public long HistoryBytes { get; init; } = Revisions.StoreLimits.DefaultHistoryBytes;
+
+    /// <summary>Where the ids of leases begin: a holder from another deployment must not find its id in use here.</summary>
+    public long LeaseSeed { get; init; }
 }

@@ -168,8 +168,9 @@ internal sealed class StoreGate(
         }
     }
 
-    private byte[] MarkedBegin() =>
-        StoreBodies.MarkedBegin(context.Settings.GetByteSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes);
+    private byte[] MarkedBegin() => StoreBodies.MarkedBegin(
+        context.Settings.GetByteSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
+        unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
 
     private void Ask()
     {

@@ -1,8 +1,10 @@
+using Paxi.Actors.Journal;
+
 namespace Paxi.Node.Export;
 
 /// <summary>
-/// A file that takes the place of an earlier one only when it is whole and on the disk, and that only its owner may read. What has
-/// no content to lose, as a pipe or a device, is written directly.
+/// A file that takes the place of an earlier one only when it is whole and on the disk, and that only its owner may read. A pipe
+/// or a device is written directly.
 /// </summary>
 internal sealed class ReplacedFile : IDisposable
 {
@@ -18,13 +20,16 @@ internal sealed class ReplacedFile : IDisposable
         if (File.Exists(path))
         {
             _stream = new FileStream(path, options);
-            if (!_stream.CanSeek || _stream.Length == 0)
+            var named = Path.GetFullPath(path);
+            _path = _stream.CanSeek ? File.ResolveLinkTarget(named, returnFinalTarget: true)?.FullName ?? named : named;
+
+            // .NET does not tell a device from an empty file.
+            if (!_stream.CanSeek || (_stream.Length == 0 && (IsBelowDev(named) || IsBelowDev(_path))))
             {
                 return;
             }
 
             _stream.Dispose();
-            _path = File.ResolveLinkTarget(Path.GetFullPath(path), returnFinalTarget: true)?.FullName ?? path;
         }
 
         options.Mode = FileMode.CreateNew;
@@ -46,6 +51,7 @@ internal sealed class ReplacedFile : IDisposable
         if (_draft is not null)
         {
             File.Move(_draft, _path, overwrite: true);
+            DirectorySync.One(Path.GetDirectoryName(Path.GetFullPath(_path))!);
         }
     }
 
@@ -57,4 +63,6 @@ internal sealed class ReplacedFile : IDisposable
             File.Delete(_draft);
         }
     }
+
+    private static bool IsBelowDev(string path) => path.StartsWith("/dev/", StringComparison.Ordinal);
 }

@@ -36,6 +36,18 @@ public sealed class StoreGateTests
         store.AssertSound();
     }
 
+    [Fact]
+    public void Two_deployments_choose_different_ids_for_their_leases()
+    {
+        static long FirstLease(ulong seed)
+        {
+            using var store = new StoreCluster("paxos", new ClusterOptions { Seed = seed });
+            return store.Do<LeaseResult>(new GrantLease(TimeSpan.FromSeconds(5))).Id;
+        }
+
+        Assert.NotEqual(FirstLease(1), FirstLease(2));
+    }
+
     [Theory]
     [InlineData("paxos")]
     [InlineData("wpaxos")]
