@@ -85,6 +85,18 @@ internal static class WPaxosEdgeBugs
             Plans = ManyTransactions,
             Plants = Learner((right, context) => Props.Create(() => new Untried(right, context))),
         },
+        OfThree("voter with an empty disk", "a replica that comes back without its promises, votes and states votes at once", Released) with
+        {
+            Checks = [Promises, OneLeader, .. LostCommand],
+            Plants = Acceptor(Seams.Hands(Emptied)).Add(WPaxosRoles.Learner, Seams.Hands(Emptied)),
+        },
+        OfThree("settlement without an end", "a coordinator never learns whether an object is still tied, so it stays tied",
+            $"{Released}, where two that settled took the objects from each other for ever") with
+        {
+            Checks = [Liveness],
+            Plans = ManyTransactions,
+            Plants = Learner((right, context) => Props.Create(() => new Unsettling(right, context))),
+        },
     ];
 
     private static PlantedBug OfThree(string name, string what, string origin) => new(name, what, origin)
@@ -97,6 +109,8 @@ internal static class WPaxosEdgeBugs
     private static PlanChange Only(string what, Func<FaultPlan, bool> has) => new($"seeds with {what}", plan => has(plan) ? plan : null);
 
     private static PlanChange Lasts(LastingKind kind, string what) => new($"seeds in which {what}", plan => plan.Lasting?.Kind == kind ? plan : null);
+
+    private static ReplicaContext Emptied(ReplicaContext context) => context.Without(static (_, _) => true);
 
     private static Promise Whole(Promise promise, ReplicaContext context) => promise with
     {
@@ -128,6 +142,18 @@ internal static class WPaxosEdgeBugs
     private sealed class Untried(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
     {
         protected override void OnReceive(object message) => Pass(message is StatesQuery query ? query with { Tried = null } : message);
+    }
+
+    /// <summary>Coordinators ask without a slot, as after each pause of a settlement.</summary>
+    private sealed class Unsettling(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    {
+        protected override void OnReceive(object message)
+        {
+            if (message is not TieQuery(_, 0))
+            {
+                Pass(message);
+            }
+        }
     }
 
     private sealed class Unsuspecting(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
