@@ -40,7 +40,7 @@ internal sealed class FrameReader(RpcConnection connection)
         while (true)
         {
             bytes = bytes.Slice(Take(bytes.FirstSpan));
-            if (bytes.IsSingleSegment || LengthOfFirst(bytes) is var length && length > bytes.Length)
+            if (LengthOfFirst(bytes) is var length && length > bytes.Length)
             {
                 break;
             }

@@ -125,6 +125,25 @@ public sealed class RpcConnectionTests
     }
 
     [Fact]
+    public async Task No_whole_frame_waits_for_further_bytes_wherever_the_buffers_end()
+    {
+        await using var peer = new RpcPeer();
+        peer.Ask(1, Wait);
+        await peer.SettleAsync();
+        var (reader, frame) = (new FrameReader(peer.Call!.Connection), Bytes(FrameType.Ping, Frame.Ack, 0, new byte[8]));
+        byte[] bytes = [.. frame, .. frame, .. frame, .. frame[..4]];
+        for (var first = 0; first <= bytes.Length; first++)
+        {
+            for (var second = first; second <= bytes.Length; second++)
+            {
+                var head = new Segment(bytes.AsMemory(..first));
+                var tail = head.Add(bytes.AsMemory(first..second)).Add(bytes.AsMemory(second..));
+                Assert.Equal(4, reader.Take(new ReadOnlySequence<byte>(head, 0, tail, tail.Memory.Length)).Length);
+            }
+        }
+    }
+
+    [Fact]
     public async Task Nothing_is_kept_behind_the_one_request_of_a_call()
     {
         await using var peer = new RpcPeer();
@@ -310,5 +329,12 @@ public sealed class RpcConnectionTests
         public TaskCompletionSource Begin { get; } = new();
 
         public override void Post(SendOrPostCallback d, object? state) => Begin.Task.ContinueWith(_ => d(state), TaskScheduler.Default);
+    }
+
+    private sealed class Segment : ReadOnlySequenceSegment<byte>
+    {
+        public Segment(ReadOnlyMemory<byte> bytes) => Memory = bytes;
+
+        public Segment Add(ReadOnlyMemory<byte> bytes) => (Segment)(Next = new Segment(bytes) { RunningIndex = RunningIndex + Memory.Length });
     }
 }
