@@ -97,7 +97,8 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
             case Flush:
                 OnFlush();
                 break;
-            case DecidedQuery query when HasBegun:
+            // One that was left out is told at any time: the epoch may never begin, and then a chain of two goes on only with it.
+            case DecidedQuery query when HasBegun || !_chain.Contains(query.From):
                 _context.Links.Send(query.From, new DecidedTo(_self, query.Round, _log.Decided));
                 break;
             case DecidedTo answer:

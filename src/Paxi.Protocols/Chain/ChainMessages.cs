@@ -52,5 +52,5 @@ public sealed record Progress(ReplicaId From, long Decided, long Begins) : IWire
 /// <param name="Round">The asker's number for this question.</param>
 public sealed record DecidedQuery(ReplicaId From, long Round) : IWireMessage;
 
-/// <summary>The answer, of a replica that has all that was decided before the epoch.</summary>
+/// <summary>The answer. One that takes part gets it only of a replica that has all that was decided before the epoch.</summary>
 public sealed record DecidedTo(ReplicaId From, long Round, long Decided) : IWireMessage;

@@ -49,6 +49,29 @@ public sealed class SingleCopyTests
         void Put(string key, string value) => Assert.Equal(Outcome.Done, client.Execute(new Set(key, Encoding.UTF8.GetBytes(value))).Outcome);
     }
 
+    [Theory]
+    [InlineData("1.1")]
+    [InlineData("1.2")]
+    public void Who_was_left_out_replaces_one_that_died_before_its_epoch_began(string second)
+    {
+        using var cluster = new SimulatedCluster(new ChainProtocol());
+        var world = cluster.World;
+        cluster.Start();
+        var client = cluster.AddClient();
+        Assert.Equal(Outcome.Done, client.Execute(new Set("x", "first"u8.ToArray())).Outcome);
+        world.Advance(TimeSpan.FromSeconds(5));
+
+        cluster.Node("1.3").Crash();
+        world.Run(() => cluster.Epochs.Newest.Number > 1, TimeSpan.FromSeconds(10));
+        cluster.Node(second).Crash();
+        cluster.Node("1.3").Start();
+        world.Advance(TimeSpan.FromSeconds(15));
+
+        Assert.Equal(Outcome.Done, client.Execute(new Set("y", "second"u8.ToArray())).Outcome);
+        Assert.Equal("first", Encoding.UTF8.GetString(client.Execute(new Get("x")).Value!.Value.Span));
+        cluster.Checks.ThrowIfViolated();
+    }
+
     /// <summary>In these runs two replicas are missed just when the third loses its disk.</summary>
     [Theory]
     [InlineData(1257UL)]

@@ -115,9 +115,8 @@ public sealed class OrdinaryRefusalTests
                     Assert.Equal(Invalid, MachineCluster.Show(client.Execute(Command("garbage"))));
                 }
 
-                // Until a chain has taken it in again.
                 down.Start();
-                tally.Wait(6);
+                tally.Wait(3);
             }
 
             Assert.Empty(tally.Errors);
