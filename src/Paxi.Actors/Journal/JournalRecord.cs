@@ -25,9 +25,14 @@ internal static class JournalRecord
     internal static byte[] Value(ReadOnlySpan<byte> storedKey, ReadOnlySpan<byte> value)
     {
         var stored = new byte[ChecksumLength + value.Length];
-        BinaryPrimitives.WriteUInt32LittleEndian(stored, Checksum(storedKey, value));
-        value.CopyTo(stored.AsSpan(ChecksumLength));
+        WriteValue(storedKey, value, stored);
         return stored;
+    }
+
+    internal static void WriteValue(ReadOnlySpan<byte> storedKey, ReadOnlySpan<byte> value, Span<byte> stored)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(stored, Checksum(storedKey, value));
+        value.CopyTo(stored[ChecksumLength..]);
     }
 
     /// <summary>False when the stored value is not what was written under this key.</summary>

@@ -1,3 +1,4 @@
+using System.Buffers;
 using RocksDbSharp;
 
 namespace Paxi.Actors.Journal;
@@ -216,13 +217,23 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
     }
 
+    /// <summary>An array of its own for each part of a snapshot would be a large object, and those cause full collections.</summary>
+    private static void Put(WriteBatch batch, byte[] key, ReadOnlySpan<byte> value)
+    {
+        var length = JournalRecord.ChecksumLength + value.Length;
+        var stored = ArrayPool<byte>.Shared.Rent(length);
+        JournalRecord.WriteValue(key, value, stored);
+        batch.Put(key, stored.AsSpan(0, length));
+        ArrayPool<byte>.Shared.Return(stored);
+    }
+
     private static long Add(WriteBatch batch, JournalWrite write)
     {
         var key = JournalRecord.Key(write.Table, write.Key.Span);
         switch (write.Kind)
         {
             case JournalWriteKind.Put:
-                batch.Put(key, JournalRecord.Value(key, write.Value.Span));
+                Put(batch, key, write.Value.Span);
                 break;
             case JournalWriteKind.Delete:
                 batch.Delete(key);

@@ -16,6 +16,9 @@ internal static class RocksDbTuning
     private const ulong SmallestBlob = 4 * 1024;
     private const ulong BlobFileSize = 16 * Mebibyte;
 
+    /// <summary>Tables and blob files go to the disk in such pieces; a whole one at its end would hold up the syncs of votes.</summary>
+    private const ulong WrittenAtOnce = Mebibyte / 2;
+
     /// <summary>
     /// With so many tables that wait for a compaction, writes are slowed; with twice as many, stopped. RocksDB's 20 are for
     /// the sake of reads, and are reached during one compaction that moves a gigabyte.
@@ -45,6 +48,7 @@ internal static class RocksDbTuning
             .SetWriteBufferSize(WriteBufferSize)
             .SetMaxWriteBufferNumber(WriteBuffers)
             .SetAllowConcurrentMemtableWrite(false)
+            .SetBytesPerSync(WrittenAtOnce)
             .SetMaxBackgroundFlushes(1)
             .SetMaxBackgroundCompactions(1)
             .SetLevel0SlowdownWritesTrigger(WaitingTables)
