@@ -9,6 +9,7 @@ namespace Paxi.Actors.Clients;
 public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxCommands, long maxBytes)
 {
     private const long MaxWaitingBytes = 64 << 20;
+    private const int GatheredCommands = 16;
 
     private readonly Queue<(Batch Batch, TimeSpan Since)> _queue = new();
     private readonly List<Batch> _taken = [];
@@ -22,6 +23,9 @@ public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxComm
 
     /// <summary>As much waits as one slot takes.</summary>
     public bool IsFullBatch => Commands >= maxCommands || _bytes >= maxBytes;
+
+    /// <summary>What waits has come in batches of 16 commands or more, on average: their clients have waited for company already.</summary>
+    public bool IsGathered => !IsEmpty && Commands >= GatheredCommands * _queue.Count;
 
     /// <summary>False when too much waits, or for too long. A batch is taken into an empty queue whatever its size.</summary>
     public bool TryAdd(Batch batch, TimeSpan now)

@@ -64,7 +64,9 @@ internal sealed partial class LeaderActor
 
     private bool IsTimeToPropose(Leading leading)
     {
-        var wait = Pacing.Wait(leading.Open == 0, _waiting.IsFullBatch, leading.ProposedAt, _options.Pace, Now);
+        // While a slot waits for disks the cores are free, so overlapping pays where the next one has company already.
+        var isEnough = _waiting.IsFullBatch || (_waiting.IsGathered && !_context.Store.IsVolatile);
+        var wait = Pacing.Wait(leading.Open == 0, isEnough, leading.ProposedAt, _options.Pace, Now);
         if (wait > TimeSpan.Zero && !Timers.IsTimerActive(Flush.Instance))
         {
             Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);

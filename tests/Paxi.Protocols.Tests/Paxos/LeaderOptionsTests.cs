@@ -1,3 +1,4 @@
+using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
@@ -144,5 +145,21 @@ public sealed class EphemeralLeaderTests() : LeaderSpec("ephemeral-leader = on")
         Tell(new Promise(First, Ballot(3, First), 1, true, 0, 0, []));
         Tell(new Promise(Second, Ballot(3, First), 1, true, 0, 0, []));
         Assert.True(Assert.Single(Sent<Accept>(Second)).Batch.ContentEquals(Batch("a")));
+    }
+}
+
+public sealed class GatheredBlockTests() : LeaderSpec("batch.pace = 20ms")
+{
+    [Theory]
+    [InlineData(15, 0)]
+    [InlineData(16, 1)]
+    public void With_a_disk_what_a_client_has_gathered_waits_for_no_company(int commands, int slots)
+    {
+        Win();
+        Propose("a", 1);
+        Sent<Accept>();
+        ReadOnlyMemory<byte> body = "x"u8.ToArray();
+        Tell(new Propose(BatchWriter.Block(2, 1, [.. Enumerable.Range(1, commands).Select(at => ((long)at, body))])));
+        Assert.Equal(slots, Sent<Accept>(Second).Count);
     }
 }
