@@ -46,7 +46,7 @@ public sealed class LabelledSnapshots : IDisposable
         (_context, _options, _state, _learner) = (context, options, state, learner);
         (_self, _clock, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
         _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed);
-        _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length);
+        _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
     }
 
     /// <summary>Whether one is being written or downloaded; no other begins meanwhile.</summary>

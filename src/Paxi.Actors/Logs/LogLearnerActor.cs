@@ -53,7 +53,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         _state = _last?.State ?? context.ReplicatedState(context.OwnStateMachine, options.Sessions);
         _snapshots = new SnapshotStore(context, options, static () => Now, OnSnapshotFailed);
         _catchUp = new CatchUpSession(context, options);
-        _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length);
+        _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;

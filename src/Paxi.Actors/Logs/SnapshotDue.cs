@@ -4,13 +4,20 @@ namespace Paxi.Actors.Logs;
 /// When a snapshot is due: after so many slots, or bytes of the log, but not before the log has a quarter of what the last snapshot had; so all that snapshots write is a few times what clients write, however
 /// large the state is. The first one of a start is due sooner, by a share that depends on the replica's place among the voters: not all make theirs in the same moment.
 /// </summary>
-internal sealed class SnapshotDue(LogOptions options, int place, int members)
+/// <param name="isOnDisk">Whether the log takes no memory, so that it may be longer for the sake of fewer snapshots.</param>
+internal sealed class SnapshotDue(LogOptions options, int place, int members, bool isOnDisk)
 {
     /// <summary>The part of the last snapshot that the log must have.</summary>
     private const int Share = 4;
 
     /// <summary>The log is cut before it has more slots than this, however small they are.</summary>
     private const int MostSlots = 1 << 20;
+
+    /// <summary>A snapshot with so many bytes takes the disk from votes, so the log must have four times as many.</summary>
+    private const long CostlyBytes = 16 << 20;
+
+    /// <summary>But no more than this for that reason: a restart executes it all.</summary>
+    private const long MostSparingBytes = 256 << 20;
 
     /// <summary>A snapshot with fewer bytes is made in a moment.</summary>
     private const long LongBytes = 4 << 20;
@@ -30,7 +37,8 @@ internal sealed class SnapshotDue(LogOptions options, int place, int members)
         _bytes += entry.Size;
         var part = _isFirst ? _first : _sooner;
         var slots = entry.Slot - Math.Max(last, _failed);
-        return (slots >= options.SnapshotEverySlots * part || _bytes >= options.SnapshotEveryBytes * part) && (_bytes >= length / Share * _sooner || slots >= MostSlots);
+        var least = Math.Max(length / Share, isOnDisk && length >= CostlyBytes ? Math.Min(length * Share, MostSparingBytes) : 0);
+        return (slots >= options.SnapshotEverySlots * part || _bytes >= options.SnapshotEveryBytes * part) && (_bytes >= least * _sooner || slots >= MostSlots);
     }
 
     /// <summary>Goes on counting where another one ended.</summary>
