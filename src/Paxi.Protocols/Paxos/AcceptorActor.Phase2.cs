@@ -77,7 +77,10 @@ internal sealed partial class AcceptorActor
         Advance(accept.Ballot, accept.Commit, accept.From);
     }
 
-    /// <summary>A copy: its vote is answered again when it is durable, and else will be. A slow disk gets no second write.</summary>
+    /// <summary>
+    /// A copy: its vote is answered again when it is durable, and else will be. A slow disk gets no second write. What stands there may have been learned,
+    /// with the promise and lower votes still on their way to the disk; the answer must not overtake theirs, so the leader has to ask again.
+    /// </summary>
     private void VoteAgain(Accept accept, LogEntry vote)
     {
         if (!vote.Batch.ContentEquals(accept.Batch))
@@ -85,7 +88,7 @@ internal sealed partial class AcceptorActor
             _refused.Add();
             _log.Error("refused: {0} sent two different batches for slot {1} in ballot {2}", accept.From, accept.Slot, accept.Ballot);
         }
-        else if (_votes.IsDurable(accept.Slot))
+        else if (_votes.IsDurable(accept.Slot) && (accept.Ballot <= _answered || _unwritten + _votes.Unwritten == 0))
         {
             Answer(accept);
         }
@@ -93,6 +96,7 @@ internal sealed partial class AcceptorActor
 
     private void Answer(Accept accept)
     {
+        _answered = accept.Ballot;
         _context.Observer.Accepted(_self, "", accept.Slot, accept.Ballot, accept.Batch);
         _context.Links.Send(accept.From, new Accepted(_self, accept.Ballot, accept.Slot));
     }

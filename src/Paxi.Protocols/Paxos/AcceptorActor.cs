@@ -28,6 +28,9 @@ internal sealed partial class AcceptorActor : RoleActor
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private LogKeeper _votes = null!;
     private Ballot _promised;
+
+    /// <summary>Of the last promise or vote that was answered: nothing of a lower ballot waits for the disk.</summary>
+    private Ballot _answered;
     private Ballot _heard;
     private Ballot _freshBallot;
     private long _fresh;
@@ -178,6 +181,7 @@ internal sealed partial class AcceptorActor : RoleActor
         switch (persisted.Token)
         {
             case Prepare prepare:
+                _answered = prepare.Ballot;
                 _context.Observer.Promised(_self, "", prepare.Ballot);
                 Promise(prepare);
                 break;

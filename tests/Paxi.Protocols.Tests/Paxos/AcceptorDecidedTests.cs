@@ -81,6 +81,23 @@ public sealed class AcceptorDecidedTests() : RoleSpec(PaxosRoles.Acceptor, "leas
         Assert.Equal([Ballot(1, Second), Ballot(5, Third)], Assert.Single(Sent<Promise>()).Entries.Select(static entry => entry.Ballot));
     }
 
+    [Fact]
+    public void A_vote_for_what_was_learned_does_not_overtake_its_promise_and_the_votes_before()
+    {
+        Tell(new Learned([new LogEntry(1, Ballot(7, Third), Batch("a"))]));
+        Advance(5);
+        Node.Disk.Stall(TimeSpan.FromMilliseconds(50));
+        var accept = new Accept(Third, Ballot(7, Third), 1, 0, Batch("a"));
+        Receive(new Accept(Second, Ballot(6, Second), 2, 0, Batch("b")));
+        Receive(new Prepare(Third, Ballot(7, Third), 1));
+        Receive(accept);
+        Assert.Empty(Sent<Accepted>());
+
+        Advance(200);
+        Receive(accept);
+        Assert.Equal([Ballot(6, Second), Ballot(7, Third)], Sent<Accepted>().Select(static vote => vote.Ballot));
+    }
+
     /// <summary>What was learned has a ballot that was perhaps never promised here; a vote in it is a promise, and survives as one.</summary>
     [Fact]
     public void A_vote_for_what_was_learned_promises_its_ballot()
