@@ -330,7 +330,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
-        public string? Obstacle => Security.RemoteAccess.Find(context.System)?.Obstacle;
+        public string? Obstacle => Security.RemoteAccess.Find(context.System) is { } access ? access.Obstacle ?? access.Unreached : null;
 
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 

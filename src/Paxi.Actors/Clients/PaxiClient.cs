@@ -93,10 +93,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         var nearest = settings.Find(first ?? settings.Ids[0]);
         var own = SettingsOf(settings, nearest.Id);
         var config = SystemConfiguration.Client(settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
+        var outages = new Hosting.OutageFilter(TimeProvider.System);
         var system = ActorSystem.Create(SystemName, loggers is null
-            ? SystemConfiguration.Setup(settings, config)
+            ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
             : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
-                .And(new LoggerFactorySetup(loggers)));
+                .And(new LoggerFactorySetup(outages.Around(loggers))));
         return new PaxiClient(StartActor(system, own, new AkkaTransport(system, settings), "client"), isLive: true, system);
     }
 

@@ -132,11 +132,14 @@ public sealed partial class SocketTransport : Transport
         try
         {
             var place = await _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0).ConfigureAwait(false);
-            return await GreetAsync(await ConnectAsync(place).ConfigureAwait(false), remoteAddress, patience.Token).ConfigureAwait(false);
+            var socket = await ConnectAsync(place).ConfigureAwait(false);
+            _access.NoteDialled(remoteAddress, fault: null);
+            return await GreetAsync(socket, remoteAddress, patience.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
             var reason = cause is OperationCanceledException ? $"no connection within {_settings.ConnectTimeout}" : cause.Message;
+            _access.NoteDialled(remoteAddress, reason);
             throw new InvalidAssociationException($"{remoteAddress}: {reason}", cause);
         }
     }

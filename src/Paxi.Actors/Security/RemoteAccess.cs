@@ -16,6 +16,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     private readonly Lock _gate = new();
     private volatile IStateMachine? _machine;
     private volatile string? _obstacle;
+    private volatile Failure? _unreached;
 
     public Refused Refused { get; } = new(Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
 
@@ -28,6 +29,9 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         get => _obstacle;
         set => _obstacle = value;
     }
+
+    /// <summary>Who was last dialled in vain, and why; null when it has been reached since.</summary>
+    public string? Unreached => _unreached?.Line;
 
     public bool KnowsCommands => _machine is not null;
 
@@ -44,6 +48,11 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
             access._machine = machine();
         }
     }
+
+    /// <param name="fault">Null when there is a connection.</param>
+    public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null
+        ? new Failure(peer, FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
+        : _unreached is { } other && other.Peer != peer ? other : null;
 
     /// <summary>Only where it <see cref="KnowsCommands"/>.</summary>
     public bool IsRead(ReadOnlyMemory<byte> command)
@@ -82,6 +91,8 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
                 : _machine!.IsReadOnly(command.Span);
         }
     }
+
+    private sealed record Failure(Address Peer, string Line);
 
     private sealed class Provider : ExtensionIdProvider<RemoteAccess>
     {

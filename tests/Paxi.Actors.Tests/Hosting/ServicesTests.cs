@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using System.Net;
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
@@ -45,6 +47,25 @@ public sealed class ServicesTests
         var report = await UntilAsync(services, HealthStatus.Unhealthy);
         Assert.StartsWith("a read was not done", report.Entries["paxi"].Description, StringComparison.Ordinal);
         Assert.NotEmpty(await log.Line.WaitAsync(Patience));
+    }
+
+    [Fact]
+    public async Task A_replica_that_cannot_be_reached_is_named_in_the_exception_and_once_in_the_log()
+    {
+        // Bound, so that the port is nobody else's, and not listening.
+        using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var (address, log) = ($"127.0.0.1:{((IPEndPoint)closed.LocalEndPoint!).Port}", new FirstLine());
+        await using var services = Services(("Replicas:1_1", address), ("Timeout", "00:00:02"))
+            .AddLogging(logging => logging.AddProvider(log))
+            .BuildServiceProvider();
+        var client = services.GetRequiredService<IPaxiClient>();
+        await Assert.ThrowsAsync<PaxiFailedException>(() => client.SetAsync("k", "v"));
+        Assert.Contains(address, await log.Line.WaitAsync(Patience), StringComparison.Ordinal);
+
+        var fault = await Assert.ThrowsAsync<PaxiFailedException>(() => client.SetAsync("k", "v"));
+        Assert.Contains($"{address} cannot be reached", fault.Message, StringComparison.Ordinal);
+        Assert.Equal(1, log.Count);
     }
 
     [Theory]
@@ -261,6 +282,8 @@ public sealed class ServicesTests
 
         public Task<string> Line => _line.Task;
 
+        public int Count { get; private set; }
+
         public ILogger CreateLogger(string categoryName) =>
             categoryName.StartsWith("Akka", StringComparison.Ordinal) ? this : Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance;
 
@@ -268,8 +291,11 @@ public sealed class ServicesTests
 
         public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            Count++;
             _line.TrySetResult(formatter(state, exception));
+        }
 
         public void Dispose()
         {

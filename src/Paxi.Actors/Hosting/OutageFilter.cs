@@ -1,0 +1,77 @@
+using System.Text.RegularExpressions;
+using Akka.Event;
+using Microsoft.Extensions.Logging;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+
+namespace Paxi.Actors.Hosting;
+
+/// <summary>
+/// Akka.Remote warns of each try to reach a peer, and a client tries several times a second. This keeps the first warning of an outage of each peer:
+/// on the console as a filter of Akka's, and for an application <see cref="Around"/> its loggers, which Akka does not filter. Thread-safe.
+/// </summary>
+internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
+{
+    private const int MaxPeers = 256;
+
+    /// <summary>A peer that nobody has complained of for so long had come back.</summary>
+    private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(30);
+
+    private readonly Dictionary<string, long> _complainedAt = new(StringComparer.Ordinal);
+
+    public override LogFilterType FilterType => LogFilterType.Content;
+
+    public override LogFilterDecision ShouldKeepMessage(LogEvent content, string? expandedMessage = null) =>
+        content is Warning && IsRepeated(expandedMessage ?? content.ToString()) ? LogFilterDecision.Drop : LogFilterDecision.Keep;
+
+    /// <summary>They stay the caller's to dispose of.</summary>
+    public ILoggerFactory Around(ILoggerFactory loggers) => new Factory(this, loggers);
+
+    [GeneratedRegex(@"(?:unreachable remote address \[|Association with remote system |AssociationError \S+ -> )(akka[.a-z]+://[^\s/]+:\d+)")]
+    private static partial Regex Complaint();
+
+    private bool IsRepeated(string warning)
+    {
+        if (Complaint().Match(warning) is not { Success: true, Groups: [_, { Value: var peer }] })
+        {
+            return false;
+        }
+
+        lock (_complainedAt)
+        {
+            var isRepeated = _complainedAt.TryGetValue(peer, out var last) && time.GetElapsedTime(last) < Quiet;
+            if (_complainedAt.Count > MaxPeers)
+            {
+                _complainedAt.Clear();
+            }
+
+            _complainedAt[peer] = time.GetTimestamp();
+            return isRepeated;
+        }
+    }
+
+    private sealed class Factory(OutageFilter filter, ILoggerFactory loggers) : ILoggerFactory
+    {
+        public ILogger CreateLogger(string categoryName) => new Logger(filter, loggers.CreateLogger(categoryName));
+
+        public void AddProvider(ILoggerProvider provider) => loggers.AddProvider(provider);
+
+        public void Dispose()
+        {
+        }
+    }
+
+    private sealed class Logger(OutageFilter filter, ILogger logger) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => logger.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(logLevel);
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (logLevel != LogLevel.Warning || !filter.IsRepeated(formatter(state, exception)))
+            {
+                logger.Log(logLevel, eventId, state, exception, formatter);
+            }
+        }
+    }
+}
