@@ -98,6 +98,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
             : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
                 .And(new LoggerFactorySetup(outages.Around(loggers))));
+        Security.RemoteAccess.Find(system)?.IsClientAlone = true;
         return new PaxiClient(StartActor(system, own, new AkkaTransport(system, settings), "client"), isLive: true, system);
     }
 

@@ -13,6 +13,8 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <summary>The tag of this port among refusals.</summary>
     public const string Port = "remote";
 
+    private static readonly TimeSpan Recent = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private volatile IStateMachine? _machine;
     private volatile string? _obstacle;
@@ -30,8 +32,11 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         set => _obstacle = value;
     }
 
-    /// <summary>Who was last dialled in vain, and why; null when it has been reached since.</summary>
-    public string? Unreached => _unreached?.Line;
+    /// <summary>Whether the system is a client's own, so that whoever it dials is a replica that it needs.</summary>
+    public bool IsClientAlone { get; set; }
+
+    /// <summary>Which replica such a system has just dialled in vain, and why; null when it has been reached since.</summary>
+    public string? Unreached => IsClientAlone && _unreached is { } failure && system.Scheduler.MonotonicClock - failure.At < Recent ? failure.Line : null;
 
     public bool KnowsCommands => _machine is not null;
 
@@ -51,7 +56,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
     /// <param name="fault">Null when there is a connection.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null
-        ? new Failure(peer, FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
+        ? new Failure(peer, system.Scheduler.MonotonicClock, FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
         : _unreached is { } other && other.Peer != peer ? other : null;
 
     /// <summary>Only where it <see cref="KnowsCommands"/>.</summary>
@@ -92,7 +97,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         }
     }
 
-    private sealed record Failure(Address Peer, string Line);
+    private sealed record Failure(Address Peer, TimeSpan At, string Line);
 
     private sealed class Provider : ExtensionIdProvider<RemoteAccess>
     {

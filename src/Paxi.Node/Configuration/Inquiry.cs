@@ -31,7 +31,7 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
     /// <summary>Akka.Remote loses what is sent while a connection fails.</summary>
     private static readonly TimeSpan AskPatience = TimeSpan.FromSeconds(3);
 
-    private static readonly Answer Stranger = new(null, "what answers there is no node of Paxi, or its port for clients of etcd", IsFinal: true);
+    private static readonly Answer Stranger = new(null, "what answers there is no node of Paxi, or it is a node's port for clients of etcd", IsFinal: true);
     private static readonly Answer Starting = new(null, "the replica there has not begun yet");
     private static readonly Answer TooOld = new(
         null, "the replica there is too old to hand out its configuration, or is embedded; upgrade it, or use --config FILE",

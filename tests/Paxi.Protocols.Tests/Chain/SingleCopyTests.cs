@@ -72,6 +72,32 @@ public sealed class SingleCopyTests
         cluster.Checks.ThrowIfViolated();
     }
 
+    [Fact]
+    public void One_that_joined_long_ago_has_everything_when_one_is_down_and_the_other_loses_its_disk()
+    {
+        using var cluster = new SimulatedCluster(new ChainProtocol());
+        var world = cluster.World;
+        cluster.Start();
+        var client = cluster.AddClient();
+        world.Advance(TimeSpan.FromSeconds(5));
+        cluster.Node("1.3").Crash();
+        Assert.Equal(Outcome.Done, client.Execute(new Set("x", "first"u8.ToArray())).Outcome);
+        cluster.Node("1.3").Start();
+        world.Advance(TimeSpan.FromSeconds(15));
+        Assert.Equal((3, 2), (cluster.Epochs.Newest.Lineup!.Members.Length, cluster.Epochs.Newest.Lineup.Whole));
+
+        cluster.Node("1.2").Crash();
+        cluster.Node("1.1").Crash();
+        cluster.Node("1.1").Disk.Wipe();
+        cluster.Checks.LostDisk(new(1, 1));
+        cluster.Joining.Add(new(1, 1));
+        cluster.Node("1.1").Start();
+        world.Advance(TimeSpan.FromSeconds(5));
+        cluster.Node("1.2").Start();
+        world.Advance(TimeSpan.FromSeconds(60));
+        Assert.Equal("first", Encoding.UTF8.GetString(client.Execute(new Get("x")).Value!.Value.Span));
+    }
+
     /// <summary>In these runs two replicas are missed just when the third loses its disk.</summary>
     [Theory]
     [InlineData(1257UL)]

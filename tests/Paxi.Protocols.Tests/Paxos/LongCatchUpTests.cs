@@ -16,6 +16,9 @@ public sealed class LongCatchUpTests
 {
     private const double Far = 2_000;
 
+    /// <summary>Of 100 kB each: below the 16 MiB from which snapshots come less often. One is due after a quarter as many writes.</summary>
+    private const int Keys = 160;
+
     [Fact]
     public void The_log_behind_a_snapshot_stays_until_whoever_took_the_snapshot_has_it()
     {
@@ -37,6 +40,7 @@ public sealed class LongCatchUpTests
             Advance(20);
         }
 
+        var first = Learner(new ReplicaId(1, 1), "snapshot");
         cluster.Node(lost).Start();
         for (var waits = 0; waits < 2_000 && Executed(lost) < written - 100; waits++)
         {
@@ -46,12 +50,15 @@ public sealed class LongCatchUpTests
 
         Assert.True(Executed(lost) >= written - 100, $"{Executed(lost)} of {written}: {cluster.StatusOf(lost)!.Find(PaxosRoles.Learner, "catch_up")}, {cluster.Coverage.SnapshotsFromPeers} snapshots");
         Assert.InRange(cluster.Coverage.SnapshotsFromPeers, 0, 1);
+        Assert.InRange(Learner(new ReplicaId(1, 1), "snapshot"), first + Keys, written);
         cluster.ThrowIfFailed();
 
-        void Write() => client.Send(new Set($"{written++ % 240}", new byte[100_000]), static _ => { });
+        void Write() => client.Send(new Set($"{written++ % Keys}", new byte[100_000]), static _ => { });
 
         void Advance(double milliseconds) => cluster.World.Advance(TimeSpan.FromMilliseconds(milliseconds));
 
-        long Executed(ReplicaId id) => long.Parse(cluster.StatusOf(id)?.Find(PaxosRoles.Learner, "executed") ?? "0", CultureInfo.InvariantCulture);
+        long Executed(ReplicaId id) => Learner(id, "executed");
+
+        long Learner(ReplicaId id, string field) => long.Parse(cluster.StatusOf(id)?.Find(PaxosRoles.Learner, field) ?? "0", CultureInfo.InvariantCulture);
     }
 }
