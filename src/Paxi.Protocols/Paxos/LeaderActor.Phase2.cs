@@ -25,6 +25,12 @@ internal sealed partial class LeaderActor
     {
         var slots = new Phase2(phase1, _context.Quorums);
         var leading = new Leading(slots, new OpenRounds<ReadRound>(_context), _context.Quorums.SmallestPhase2(_index));
+        if (_options.IsEphemeralLeader)
+        {
+            // Rivals may depose it before it finds one of its few silent, and so each of them, for ever.
+            (leading.WidenedAt, leading.IsWidened) = (Now, true);
+        }
+
         _state = leading;
         Timers.CancelAll();
         _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);

@@ -40,6 +40,21 @@ public sealed class PaceTests() : LeaderSpec("batch.pipeline = 4, batch.pace = 2
     }
 }
 
+public sealed class ThriftyEphemeralTests() : LeaderSpec("thrifty = on, ephemeral-leader = on", 5)
+{
+    /// <summary>Rivals depose each other sooner than one of them finds its few silent.</summary>
+    [Fact]
+    public void A_new_leader_asks_everyone()
+    {
+        Stand();
+        Promised(First, 1);
+        Promised(Fourth, 1);
+        Promised(Fifth, 1);
+        Propose("a");
+        Assert.All([Second, Third, Fourth, Fifth], peer => Assert.NotEmpty(Sent<Accept>(peer)));
+    }
+}
+
 /// <summary>Phase 2 to a quorum only.</summary>
 public sealed class ThriftyTests() : LeaderSpec("thrifty = on", 5)
 {
