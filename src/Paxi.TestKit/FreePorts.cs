@@ -6,28 +6,39 @@ namespace Paxi.TestKit;
 /// <summary>Ports of the loopback interface that nobody listens on.</summary>
 public static class FreePorts
 {
-    /// <summary>All different. Somebody else may take one before it is used; that shows as a process that does not start.</summary>
+    /// <summary>Below those that the system gives to whoever connects or asks for any port, and so might give away before one is used.</summary>
+    private const int First = 12_000, Count = 20_000;
+
+    /// <summary>A process goes through them in turn, from a place far from that of the processes started just before.</summary>
+    private static long s_next = Environment.ProcessId * 7_639L;
+
+    /// <summary>All different. Another process may take one before it is used; that shows as a process that does not start.</summary>
+    /// <exception cref="SocketException">There are not so many.</exception>
     public static int[] Take(int count)
     {
-        var listeners = new TcpListener[count];
+        var ports = new int[count];
+        for (int found = 0, tries = 0; found < count; tries++)
+        {
+            ports[found] = tries < Count
+                ? First + (int)(Interlocked.Increment(ref s_next) % Count)
+                : throw new SocketException((int)SocketError.AddressAlreadyInUse);
+            found += IsFree(ports[found]) ? 1 : 0;
+        }
+
+        return ports;
+    }
+
+    private static bool IsFree(int port)
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, port);
         try
         {
-            var ports = new int[count];
-            for (var index = 0; index < count; index++)
-            {
-                listeners[index] = new TcpListener(IPAddress.Loopback, 0);
-                listeners[index].Start();
-                ports[index] = ((IPEndPoint)listeners[index].LocalEndpoint).Port;
-            }
-
-            return ports;
+            listener.Start();
+            return true;
         }
-        finally
+        catch (SocketException taken) when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
         {
-            foreach (var listener in listeners)
-            {
-                listener?.Stop();
-            }
+            return false;
         }
     }
 }
