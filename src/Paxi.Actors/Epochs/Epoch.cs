@@ -148,7 +148,13 @@ public sealed record Epoch
         return ids.Count <= VoteSet.MaxMembers ? ids.ToImmutable() : throw new WireFormatException($"an epoch of {ids.Count} voters");
     }
 
-    private Epoch To(ImmutableArray<ReplicaId> voters) => new(Number + 1, voters) { Identity = Identity?.For(voters), Lineup = Lineup is null ? null : Lineup.For(voters) ?? throw new InvalidOperationException($"nobody of {Lineup} would be left") };
+    /// <summary>A voter that goes may take a part of the second copy with it.</summary>
+    private Epoch To(ImmutableArray<ReplicaId> voters) => new(Number + 1, voters)
+    {
+        Identity = Identity?.For(voters),
+        Lineup = Lineup is null || (Lineup.HasSecondCopy && Before.All(voters.Contains)) ? Lineup
+            : Lineup.For(voters) ?? throw new InvalidOperationException($"nobody of {Lineup} would be left"),
+    };
 
     private static ImmutableArray<ReplicaId> Sorted(ImmutableArray<ReplicaId> ids)
     {

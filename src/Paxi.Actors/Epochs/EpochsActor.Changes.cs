@@ -169,7 +169,7 @@ public sealed partial class EpochsActor
             // A change may wait for long until its new voters have caught up; meanwhile others may fall silent.
             return _change is not { } change ? Renewed() ?? Relined() ?? (KeepsLineup ? _acceptor.Vote.Epoch : null)
                 : !change.IsProposed && Relined() is { } relined ? relined
-                : MayPropose(change) ? _epoch.ToJoint(change.Voters) with { Identity = _change.Identity, Lineup = KeepsLineup ? SyncedLineup : null } : null;
+                : MayPropose(change) && LineupFault(change.Voters) is null ? _epoch.ToJoint(change.Voters) with { Identity = _change.Identity, Lineup = KeepsLineup ? SyncedLineup : null } : null;
         }
 
         if (_change?.IsOverdue == true)

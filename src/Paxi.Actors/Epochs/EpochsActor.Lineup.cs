@@ -15,11 +15,11 @@ public sealed partial class EpochsActor
     /// <summary>As long as nobody was left out all voters have taken part in everything.</summary>
     private Lineup Lineup => _epoch.Lineup ?? new Lineup(_epoch.Voters, _epoch.Voters.Length);
 
-    /// <summary>With who is known by now to hold all that was decided before.</summary>
-    private Lineup SyncedLineup => Lineup.Of(Lineup.Members, IsWhole)!;
+    /// <summary>With who is known by now to hold all that was decided before; null while nobody is.</summary>
+    private Lineup? SyncedLineup => Following(Lineup.Members);
 
     /// <summary>Why these cannot be all the voters, in one line; null when they can, or when nobody is left out.</summary>
-    private string? LineupFault(IEnumerable<ReplicaId> voters) => !KeepsLineup || SyncedLineup.For([.. voters]) is not null ? null
+    private string? LineupFault(IEnumerable<ReplicaId> voters) => !KeepsLineup || SyncedLineup?.For([.. voters]) is not null ? null
         : $"of {Lineup}, who take part, nobody would be left who has everything and is heard";
 
     /// <summary>The next epoch with others taking part; null when those that do can go on, and nobody else could.</summary>
@@ -50,16 +50,35 @@ public sealed partial class EpochsActor
             }
         }
 
+        if (!staying.Exists(IsWhole))
+        {
+            return Gathering(fresh) is { } gathering ? _epoch.ToLineup(gathering) : null;
+        }
+
         if (staying.Count == 1 && fresh.Length > 1)
         {
             // What is acknowledged would be on one disk, and another replica is alive that can join.
             return null;
         }
 
-        return lineup.Members.Length == staying.Count && staying.TrueForAll(lineup.Has) ? null
-            : Lineup.Of(staying, IsWhole) is { } next ? _epoch.ToLineup(next) : null;
+        // Until an epoch names who is whole, each start of the head needs every member.
+        var hasGathered = lineup.Whole == 0 && staying.Count(IsWhole) > 1;
+        return !hasGathered && lineup.Members.Length == staying.Count && staying.TrueForAll(lineup.Has) ? null : _epoch.ToLineup(Following(staying)!);
 
         int Apart(ReplicaId member) => staying.Count(other => other != member && AreApart(member, other));
+    }
+
+    /// <summary>
+    /// These members in the next epoch; null when none is whole. A second whole one that is left out keeps all that is decided in this epoch, and the other members get all that is decided later.
+    /// </summary>
+    private Lineup? Following(IEnumerable<ReplicaId> members) =>
+        Lineup.Of(members, IsWhole) is var next && (Lineup.HasSecondCopy || Lineup.Members.Count(IsWhole) > 1) ? next?.WithSecondCopy() : next;
+
+    /// <summary>All other voters, when the only whole one has lost its journal. For one that is merely silent they wait: a gathering needs each of them, and it may come back first.</summary>
+    private Lineup? Gathering(IEnumerable<ReplicaId> fresh)
+    {
+        ImmutableArray<ReplicaId> others = [.. Lineup.Members.Union(_epoch.Voters).Skip(1)];
+        return Lineup.HasSecondCopy && HasLost(Lineup.Members[0]) && others.All(voter => fresh.Contains(voter) && !HasLost(voter)) ? Lineup.Gathering(others) : null;
     }
 
     /// <summary>It says itself when it has all that the epoch began with; since then nothing was decided without it.</summary>

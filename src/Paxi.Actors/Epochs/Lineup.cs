@@ -14,9 +14,14 @@ public sealed record Lineup
     /// <param name="whole">See <see cref="Whole"/>.</param>
     /// <exception cref="ArgumentException">Nobody is whole, or somebody is named twice.</exception>
     public Lineup(ImmutableArray<ReplicaId> members, int whole)
+        : this(members, whole, leastWhole: 1)
+    {
+    }
+
+    private Lineup(ImmutableArray<ReplicaId> members, int whole, int leastWhole)
     {
         (Members, Whole) = (members, whole);
-        if (whole < 1 || whole > members.Length || members.Distinct().Count() < members.Length)
+        if (whole < leastWhole || members.IsEmpty || whole > members.Length || members.Distinct().Count() < members.Length)
         {
             throw new ArgumentException($"{whole} whole members of {string.Join(", ", members)}", nameof(whole));
         }
@@ -27,8 +32,12 @@ public sealed record Lineup
 
     /// <summary>
     /// The first so many hold, durably, all that was decided before the epoch; the others have joined and may lack the last of it. As many as are known: one may be whole that is not counted.
+    /// With 0 the members have all of it only together, and the protocol must gather it from each of them before it decides anything.
     /// </summary>
     public int Whole { get; }
+
+    /// <summary>Where only one member is whole: the other voters together hold all that it holds, so they can go on when it loses its journal.</summary>
+    public bool HasSecondCopy { get; private init; }
 
     /// <summary>Whether that replica takes part.</summary>
     public bool Has(ReplicaId replica) => Members.Contains(replica);
@@ -47,16 +56,26 @@ public sealed record Lineup
     /// <summary>Those that are among these voters; null when none of them is known to be whole.</summary>
     public Lineup? For(ImmutableArray<ReplicaId> voters) => Of(Members.Where(member => voters.Contains(member)), IsWhole);
 
-    public bool Equals(Lineup? other) => other is not null && Whole == other.Whole && Members.SequenceEqual(other.Members);
+    public bool Equals(Lineup? other) => other is not null && Whole == other.Whole && HasSecondCopy == other.HasSecondCopy && Members.SequenceEqual(other.Members);
 
     public override int GetHashCode() => HashCode.Combine(Whole, Members.Length);
 
     public override string ToString() => string.Join(" > ", Members);
 
+    /// <summary>Of whom nobody is known to be whole, and who hold all that was decided together.</summary>
+    internal static Lineup Gathering(ImmutableArray<ReplicaId> members) => new(members, 0, leastWhole: 0);
+
+    /// <summary>For a lineup that follows one in which the others had a second copy. A single member would decide alone, and so end that.</summary>
+    internal Lineup WithSecondCopy() => this with { HasSecondCopy = Whole == 1 && Members.Length > 1 };
+
     internal void Write(WireWriter writer)
     {
         Epoch.Write(writer, Members);
         writer.VarInt(Whole);
+        if (HasSecondCopy)
+        {
+            writer.Bool(true);
+        }
     }
 
     /// <exception cref="WireFormatException">The bytes are no such list.</exception>
@@ -66,7 +85,8 @@ public sealed record Lineup
         var whole = reader.VarInt();
         try
         {
-            return new Lineup(members, whole <= VoteSet.MaxMembers ? (int)whole : 0);
+            var lineup = new Lineup(members, whole is >= 0 and <= VoteSet.MaxMembers ? (int)whole : -1, leastWhole: 0);
+            return !reader.End && reader.Bool() ? lineup.WithSecondCopy() : lineup;
         }
         catch (ArgumentException fault)
         {

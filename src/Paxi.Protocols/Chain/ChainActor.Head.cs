@@ -21,12 +21,19 @@ internal sealed partial class ChainActor
     /// <summary>
     /// The head has all that was ever decided. What it has beyond that may be decided too, so all of it is written again in this epoch, and an empty batch behind it tells the others that they have everything.
     /// </summary>
-    private void Begin()
+    /// <param name="gathered">What the others have, by slot, where the head had to ask them.</param>
+    private void Begin(Dictionary<long, LogEntry> gathered)
     {
-        for (var slot = _log.Decided + 1; slot <= _log.Last; slot++)
+        var last = gathered.Keys.Append(_log.Last).Max();
+        for (var slot = _log.Decided + 1; slot <= last; slot++)
         {
             var isThere = _log.TryGet(slot, out var entry);
-            if (!isThere || entry.Ballot != _ballot)
+            if (gathered.TryGetValue(slot, out var other) && (!isThere || other.Ballot > entry.Ballot))
+            {
+                _dirty?.Add(slot, other.Batch);
+                Rewrite(slot, other.Batch);
+            }
+            else if (!isThere || entry.Ballot != _ballot)
             {
                 Rewrite(slot, isThere ? entry.Batch : Batch.NoOp);
             }
@@ -79,7 +86,7 @@ internal sealed partial class ChainActor
 
     private void Fill()
     {
-        while (IsHead && !_waiting.IsEmpty && _log.Last - _log.Decided < _options.Pipeline && !_log.IsDiskBehind && _log.CanHold(_log.Last + 1) && IsTimeToPropose())
+        while (IsHead && _gathering is null && !_waiting.IsEmpty && _log.Last - _log.Decided < _options.Pipeline && !_log.IsDiskBehind && _log.CanHold(_log.Last + 1) && IsTimeToPropose())
         {
             _proposedAt = Now;
             Propose(_log.Last + 1, _waiting.TakeJoined());

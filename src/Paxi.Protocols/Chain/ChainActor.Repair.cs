@@ -31,6 +31,7 @@ internal sealed partial class ChainActor
             return;
         }
 
+        GatherAgain();
         Tell();
         SendAgain();
         AskTailAgain();

@@ -44,6 +44,7 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
         _ballot = new Ballot((uint)context.Epoch.Number, Head);
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
         _dirty = options.IsCraq && _place >= 0 && !IsTail ? new DirtyKeys(context.OwnStateMachine) : null;
+        _gathering = IsHead && context.Epoch.Lineup is { Whole: 0 } ? new Gathering(_chain.Skip(1)) : null;
         _round = context.Random(ChainProtocol.Role).NextInt64(1L << 48);
     }
 
@@ -104,6 +105,12 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
             case DecidedTo answer:
                 OnDecidedTo(answer);
                 break;
+            case Gather gather:
+                OnGather(gather);
+                break;
+            case Gathered answer:
+                OnGathered(answer);
+                break;
             case LeaseExtended extended:
                 _leaseUntil = extended.Until;
                 break;
@@ -147,9 +154,9 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
             _dirty!.Add(entry.Slot, entry.Batch);
         }
 
-        if (IsHead)
+        if (IsHead && _gathering is null)
         {
-            Begin();
+            Begin([]);
         }
 
         Advance();

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Chain;
@@ -31,6 +32,8 @@ namespace Paxi.Protocols.Chain;
 // that was ever decided, writes what it has beyond that again, in the ballot of the epoch, and an empty batch behind it: the epoch's beginning. Who has that one has everything before it. No number of a
 // ballot goes over the wire, for a message is taken in its own epoch only.
 //
+// When the only replica that had everything loses its disk, the head of the next epoch first gathers the log from all the others (ChainActor.Gather.cs).
+//
 // Who serves reads alone must know that nothing is decided without it, so it needs a lease (EpochsActor.Leases.cs). Without one a read waits for a slot.
 //
 // [1] van Renesse and Schneider: Chain Replication for Supporting High Throughput and Availability. OSDI 2004.
@@ -54,3 +57,13 @@ public sealed record DecidedQuery(ReplicaId From, long Round) : IWireMessage;
 
 /// <summary>The answer. One that takes part gets it only of a replica that has all that was decided before the epoch.</summary>
 public sealed record DecidedTo(ReplicaId From, long Round, long Decided) : IWireMessage;
+
+/// <summary>From the head of an epoch in which nobody has everything: what do you have from this slot on?</summary>
+public sealed record Gather(ReplicaId From, long Slot) : IWireMessage;
+
+/// <summary>The answer: the first of the entries from <paramref name="Slot"/> on that are not known to be decided, each with its ballot; none when there are no more.</summary>
+/// <param name="Decided">Every slot up to this one is decided, and can be fetched from the sender.</param>
+public sealed record Gathered(ReplicaId From, long Slot, long Decided, IReadOnlyList<LogEntry> Entries) : IWireMessage
+{
+    public int SizeHint => 40 + LogWire.SizeOf(Entries);
+}

@@ -67,6 +67,16 @@ public sealed class ChainProtocol : IProtocol
             static (answer, writer) => Write(answer.Round, answer.Decided, writer),
             static (ref WireReader reader, ReplicaId from) => new DecidedTo(from, reader.VarInt(), reader.VarInt()));
         Log.Register(registry, FirstTag + 4);
+        registry.Register<Gather>(FirstTag + 8, Role,
+            static (gather, writer) => writer.VarInt(gather.Slot),
+            static (ref WireReader reader, ReplicaId from) => new Gather(from, reader.VarInt()));
+        registry.Register<Gathered>(FirstTag + 9, Role,
+            static (answer, writer) =>
+            {
+                Write(answer.Slot, answer.Decided, writer);
+                LogWire.WriteEntries(answer.Entries, writer);
+            },
+            static (ref WireReader reader, ReplicaId from) => new Gathered(from, reader.VarInt(), reader.VarInt(), LogWire.ReadEntries(ref reader)));
     }
 
     public void Validate(ReplicaContext context)

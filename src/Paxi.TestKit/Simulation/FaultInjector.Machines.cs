@@ -170,9 +170,8 @@ public sealed partial class FaultInjector
                 _ = _cluster.Protocol.CreateQuorums(others.Remove(other), _cluster.Settings);
             }
 
-            // Where voters are left out it may be the only one that has everything, or become that: who is down is about to be left out (docs/chain.md, Limits).
-            return LastingFault.AreEnough(_cluster.Epochs.InForce, [replica])
-                && (epoch.Lineup is null || epoch.Lineup.For([.. others.Where(other => _cluster.Node(other).IsUp)]) is not null);
+            // Where voters are left out it may have the only copy.
+            return LastingFault.AreEnough(_cluster.Epochs.InForce, [replica]) && (epoch.Lineup is null or { HasSecondCopy: true } || epoch.Lineup.For(others) is not null);
         }
         catch (ArgumentException)
         {

@@ -223,6 +223,30 @@ public sealed class LineupTests
         Assert.NotEqual(epoch, epoch with { Lineup = null });
     }
 
+    /// <summary>The bytes are those of journals, too.</summary>
+    [Theory]
+    [InlineData(false, "02" + "01000100" + "01000200" + "0101")]
+    [InlineData(true, "02" + "01000100" + "01000200" + "00")]
+    public void A_second_copy_and_a_gathering_keep_their_bytes(bool gathers, string bytes)
+    {
+        var lineup = gathers ? Lineup.Gathering(s_five[..2]) : new Lineup(s_five[..2], 1).WithSecondCopy();
+        var writer = new WireWriter();
+        lineup.Write(writer);
+        Assert.Equal(bytes, Convert.ToHexString(writer.WrittenMemory.Span));
+        var reader = new WireReader(Convert.FromHexString(bytes));
+        Assert.Equal(lineup, Lineup.Read(ref reader));
+    }
+
+    [Fact]
+    public void A_second_copy_lasts_until_a_voter_goes()
+    {
+        var epoch = new Epoch(7, s_five[..4]) { Lineup = new Lineup(s_five[..2], 1).WithSecondCopy() };
+        Assert.True(epoch.ToJoint(s_five).ToFinal().Lineup!.HasSecondCopy);
+        Assert.True(epoch.ToJoint(s_five[..3]).ToAborted().Lineup!.HasSecondCopy);
+        Assert.False(epoch.ToJoint(s_five[..3]).ToFinal().Lineup!.HasSecondCopy);
+        Assert.False(new Lineup(s_five[..1], 1).WithSecondCopy().HasSecondCopy);
+    }
+
     [Fact]
     public void Nobody_takes_part_twice_and_somebody_is_whole()
     {

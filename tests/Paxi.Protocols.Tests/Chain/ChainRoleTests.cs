@@ -76,6 +76,46 @@ public sealed class FollowerTests() : RoleSpec(ChainProtocol.Role, "", protocol:
     }
 }
 
+/// <summary>The head of an epoch in which nobody has everything.</summary>
+public sealed class GatheringTests() : RoleSpec(ChainProtocol.Role, "", protocol: new ChainProtocol(), adjust: NobodyWhole)
+{
+    private static ReplicaContext NobodyWhole(ReplicaContext context) => context with
+    {
+        Epoch = new Epoch(9, [First, Second, Third]) { Lineup = Lineup.Gathering([First, Second, Third]) },
+    };
+
+    [Fact]
+    public void It_begins_when_all_have_told_all_with_the_entries_of_the_highest_ballots()
+    {
+        Batch older = Batch("older"), newer = Batch("newer"), alone = Batch("alone"), waiting = Batch("waiting");
+        Tell(new Propose(waiting));
+        Receive(new Gathered(Second, 1, 0, [new(1, Ballot(7, Third), newer)]));
+        Receive(new Gathered(Third, 1, 0, [new(1, Ballot(6, Second), older), new(3, Ballot(6, Second), alone)]));
+        Receive(new Gathered(Second, 2, 0, []));
+        Advance(5);
+        Assert.Empty(Sent<Update>());
+
+        Receive(new Gathered(Third, 4, 0, []));
+        Advance(20);
+        Assert.Equal([newer, Actors.Commands.Batch.NoOp, alone, Actors.Commands.Batch.NoOp], Sent<Update>().Take(4).Select(static update => update.Batch));
+    }
+
+    [Fact]
+    public void It_fetches_what_another_knows_to_be_decided_before_it_begins()
+    {
+        Receive(new Gathered(Second, 1, 0, []));
+        Receive(new Gathered(Third, 1, 2, []));
+        Advance(5);
+        Assert.Empty(Sent<Update>());
+        Assert.Equal(2, Assert.Single(Told<CommitSeen>()).Slot);
+
+        Tell(new Learned([.. Enumerable.Range(1, 2).Select(slot => new LogEntry(slot, Ballot(7, Third), Batch("decided")))]));
+        Receive(new Gathered(Third, 1, 2, []));
+        Advance(20);
+        Assert.Equal(3, Assert.Single(Sent<Update>()).Slot);
+    }
+}
+
 /// <summary>A head whose next one is silent.</summary>
 public sealed class WaitingWritesTests() : RoleSpec(ChainProtocol.Role, "", protocol: new ChainProtocol())
 {

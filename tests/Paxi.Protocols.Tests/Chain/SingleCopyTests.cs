@@ -98,6 +98,47 @@ public sealed class SingleCopyTests
         Assert.Equal("first", Encoding.UTF8.GetString(client.Execute(new Get("x")).Value!.Value.Span));
     }
 
+    /// <summary>The joiner 1.3 forgets at its restart whether it had everything, and 1.1 has nothing of the epoch that left it out.</summary>
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(3, true)]
+    [InlineData(5, true)]
+    public void The_others_put_the_log_together_when_the_only_whole_one_loses_its_disk(int replicas, bool writesBetween)
+    {
+        using var cluster = new SimulatedCluster(new ChainProtocol(), new ClusterOptions { Zones = 1, Nodes = replicas });
+        var world = cluster.World;
+        cluster.Start();
+        var client = cluster.AddClient();
+        world.Advance(TimeSpan.FromSeconds(5));
+        string[] joiners = [.. Enumerable.Range(3, replicas / 2).Select(node => $"1.{node}")];
+        string[] leavers = replicas == 3 ? ["1.1"] : ["1.1", "1.5"];
+        Array.ForEach(joiners, name => cluster.Node(name).Crash());
+        Assert.Equal(Outcome.Done, client.Execute(new Set("x", "first"u8.ToArray())).Outcome);
+        Array.ForEach(leavers, name => cluster.Node(name).Crash());
+        Array.ForEach(joiners, name => cluster.Node(name).Start());
+        world.Run(() => cluster.Epochs.Newest.Lineup!.Whole == 1, TimeSpan.FromSeconds(20));
+        Assert.True(cluster.Epochs.Newest.Lineup!.HasSecondCopy);
+        if (writesBetween)
+        {
+            Assert.Equal(Outcome.Done, client.Execute(new Set("y", "second"u8.ToArray())).Outcome);
+        }
+
+        cluster.Node("1.2").Crash();
+        cluster.Node("1.2").Disk.Wipe();
+        cluster.Checks.LostDisk(new(1, 2));
+        cluster.Joining.Add(new(1, 2));
+        Array.ForEach(joiners, name => cluster.Node(name).Restart());
+        Array.ForEach([.. leavers, "1.2"], name => cluster.Node(name).Start());
+        world.Run(() => cluster.Epochs.Newest.Lineup!.Whole == 0, TimeSpan.FromSeconds(20));
+        Assert.Equal(0, cluster.Epochs.Newest.Lineup!.Whole);
+        world.Advance(TimeSpan.FromSeconds(60));
+
+        Assert.Equal(replicas, cluster.Epochs.Newest.Lineup!.Members.Length);
+        Assert.Equal("first", Encoding.UTF8.GetString(client.Execute(new Get("x")).Value!.Value.Span));
+        Assert.Equal(writesBetween ? "second" : null, client.Execute(new Get("y")).Value is { } value ? Encoding.UTF8.GetString(value.Span) : null);
+        cluster.Checks.ThrowIfViolated();
+    }
+
     /// <summary>In these runs two replicas are missed just when the third loses its disk.</summary>
     [Theory]
     [InlineData(1257UL)]
