@@ -47,7 +47,7 @@ internal static class BenchCommandLine
     public static async Task<int> RunAsync(RootCommand root, IReadOnlyList<string> arguments, TextWriter error, TextWriter? output = null)
     {
         output ??= Console.Out;
-        var parsed = root.Parse(arguments.Count == 0 ? ["--help"] : HelpRequest.AsOption(arguments), Parser);
+        var parsed = root.Parse(arguments.Count == 0 ? ["--help"] : HelpRequest.AsOption(root, arguments), Parser);
         var name = parsed.CommandResult.Command is RootCommand ? Program : $"{Program} {parsed.CommandResult.Command.Name}";
         if (!JsonLine.IsAskedFor(arguments))
         {

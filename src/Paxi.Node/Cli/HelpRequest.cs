@@ -7,15 +7,22 @@ namespace Paxi.Node.Cli;
 /// <summary>What both programs tell of themselves: the word <c>help</c>, and help and version as JSON.</summary>
 internal static class HelpRequest
 {
-    /// <summary><c>help VERB</c> is <c>VERB --help</c>; any other command line stays.</summary>
-    public static IReadOnlyList<string> AsOption(IReadOnlyList<string> arguments) =>
-        arguments is ["help", ..] ? [.. arguments.Skip(1).Take(1), "--help"] : arguments;
+    /// <summary><c>help VERB</c> is <c>VERB --help</c>, and <c>help WORD</c> is as wrong as <c>WORD</c>; any other command line stays.</summary>
+    public static IReadOnlyList<string> AsOption(RootCommand root, IReadOnlyList<string> arguments) =>
+        UnknownTopic(root, arguments) is { } word ? [word]
+        : arguments is ["help", ..] ? [.. arguments.Skip(1).Take(1), "--help"]
+        : arguments;
+
+    /// <summary>The word behind <c>help</c> where it is no verb; else null.</summary>
+    public static string? UnknownTopic(RootCommand root, IReadOnlyList<string> arguments) =>
+        arguments is ["help", ..] && arguments.Skip(1).FirstOrDefault(static word => !word.StartsWith('-')) is { } topic and not "help"
+        && !root.Subcommands.Any(verb => verb.Name == topic || verb.Aliases.Contains(topic)) ? topic : null;
 
     /// <returns>False, with nothing printed, for a command line that asks neither for help nor for the version.</returns>
     public static bool TryPrintJson(
         TextWriter output, string program, RootCommand root, IReadOnlyList<string> arguments, ParserConfiguration parsing)
     {
-        var parsed = root.Parse(AsOption([.. arguments.Where(static word => word != JsonLine.Option)]), parsing);
+        var parsed = root.Parse(AsOption(root, [.. arguments.Where(static word => word != JsonLine.Option)]), parsing);
         Action<Utf8JsonWriter>? write = root.Options.FirstOrDefault(option => option.Action is { } action && action == parsed.Action) switch
         {
             VersionOption => json => WriteVersion(json, program),

@@ -46,7 +46,7 @@ internal static class PaxiCommandLine
     {
         context.BeginCommand();
         var isJson = JsonLine.IsAskedFor(arguments);
-        var parsed = root.Parse(HelpRequest.AsOption(arguments), Parsing);
+        var parsed = root.Parse(HelpRequest.AsOption(root, arguments), Parsing);
         var verb = parsed.CommandResult.Command as Verb;
         var name = verb is null ? "paxi" : context.NameOf(verb.Name);
         var status = arguments.Count == 0 ? PrintHelp(context, root)

@@ -48,6 +48,8 @@ public sealed class JsonTests
     [InlineData(Store, "--json get k", "the command comes first")]
     [InlineData(Store, "simulate --algorithm paxos --faults nothing --json", "nothing")]
     [InlineData(Store, "check nowhere --json", "there is no such file")]
+    [InlineData(Store, "help --json nope", "there is no command 'nope'")]
+    [InlineData(Load, "help nope --json", "there is no command 'nope'")]
     [InlineData(Load, "run --config nowhere --json", "nowhere is not there")]
     public async Task A_failure_says_why(string program, string line, string why) =>
         Assert.Contains(why, (await RunAsync(program, line, ExitStatus.Usage)).GetProperty("error").GetString(), StringComparison.Ordinal);

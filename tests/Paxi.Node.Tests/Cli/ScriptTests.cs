@@ -101,6 +101,18 @@ public sealed class ScriptTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task Help_for_what_is_no_verb_is_a_usage_error_but_the_shell_lists_its_commands()
+    {
+        Assert.Equal(await ErrorOfAsync("nope"), await ErrorOfAsync("help", "nope"));
+        Assert.Equal((await RunAsync("help")).Out, (await RunAsync("help help")).Out);
+
+        Input = "help exit\n"u8.ToArray();
+        var ran = await RunAsync("shell");
+        Assert.Equal((0, ""), (ran.Status, ran.Error));
+        Assert.Contains("put 42 hello", ran.Out, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Help_is_a_word_too()
     {
         Assert.Equal((await RunAsync("--help")).Out, (await RunAsync("help")).Out);

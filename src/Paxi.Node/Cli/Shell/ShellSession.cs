@@ -139,6 +139,12 @@ internal sealed class ShellSession
             return null;
         }
 
+        // The shell has words that are no verbs, as exit; the list is the answer to those.
+        if (HelpRequest.UnknownTopic(_root, words) is not null)
+        {
+            words = ["help", .. words.Where(static word => word == JsonLine.Option)];
+        }
+
         if (IsJson && !JsonLine.IsAskedFor(words))
         {
             words = [words[0], "--json", .. words.Skip(1)];
