@@ -26,7 +26,9 @@ internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
     /// <summary>They stay the caller's to dispose of.</summary>
     public ILoggerFactory Around(ILoggerFactory loggers) => new Factory(this, loggers);
 
-    [GeneratedRegex(@"(?:unreachable remote address \[|Association with remote system |AssociationError \S+ -> )(akka[.a-z]+://[^\s/]+:\d+)")]
+    [GeneratedRegex(
+        @"(?:unreachable remote address \[|Association with remote system |AssociationError \S+ -> )(?<peer>akka[.a-z]+://[^\s/]+:\d+)"
+        + @"|(?<peer>[^\s/]+:\d+) answers, but not as Akka\.Remote")]
     private static partial Regex Complaint();
 
     private bool IsRepeated(string warning)

@@ -80,6 +80,9 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>Told the first frame that comes, or null when the connection ends without one.</summary>
     public Action<ByteString?>? Answered { get; init; }
 
+    /// <summary>Told in place of <see cref="Answered"/> when the first that comes is no frame.</summary>
+    public Action? AnsweredNoFrame { get; init; }
+
     /// <returns>False when it is closed, or too much waits.</returns>
     public override bool Write(ByteString payload)
     {
@@ -272,7 +275,16 @@ internal sealed partial class SocketConnection : AssociationHandle
     {
         if (!_frames.TryTake(bytes))
         {
-            _log.Warning(NoFrame, RemoteAddress.Host);
+            if (_listener is FirstEvent first && AnsweredNoFrame is not null)
+            {
+                first.IsTold = true;
+                AnsweredNoFrame();
+            }
+            else
+            {
+                _log.Warning(NoFrame, RemoteAddress.Host);
+            }
+
             Close(DisassociateInfo.Unknown);
             return false;
         }
@@ -361,6 +373,8 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>Stands before the listener for one event, so that later frames pay nothing for it.</summary>
     private sealed class FirstEvent(SocketConnection connection, IHandleEventListener listener) : IHandleEventListener
     {
+        public bool IsTold { get; set; }
+
         public void Notify(IHandleEvent ev)
         {
             lock (connection._gate)
@@ -368,7 +382,11 @@ internal sealed partial class SocketConnection : AssociationHandle
                 connection._listener = listener;
             }
 
-            connection.Answered!((ev as InboundPayload)?.Payload);
+            if (!IsTold)
+            {
+                connection.Answered!((ev as InboundPayload)?.Payload);
+            }
+
             listener.Notify(ev);
         }
     }

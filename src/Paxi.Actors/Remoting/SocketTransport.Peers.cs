@@ -27,8 +27,8 @@ public sealed partial class SocketTransport
     internal Reception Reception { get; }
 
     /// <summary>
-    /// Why the peer that a system dialled last was refused, or refuses it: a certificate, a token, a right, a name. It begins with the peer's
-    /// <c>HOST:PORT</c>; null when nothing of the kind is known. For who has waited in vain for an answer.
+    /// Why the peer that a system dialled last was refused, or refuses it: a certificate, a token, a right, a name, a port. It begins with
+    /// the peer's <c>HOST:PORT</c>; null when nothing of the kind is known. For who has waited in vain for an answer.
     /// </summary>
     public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.Obstacle;
 
@@ -112,6 +112,7 @@ public sealed partial class SocketTransport
             {
                 Tls = tls,
                 Answered = frame => _access.Obstacle = OtherName(frame, remote, peer) ?? ObstacleIn(frame, peer),
+                AnsweredNoFrame = () => _access.Obstacle = OtherProtocol(peer),
             });
             return !caller.May(Rights.Replicate)
                 ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
@@ -131,10 +132,19 @@ public sealed partial class SocketTransport
                 _access.Refused.Report(peer, objection);
             }
 
-            var reason = objection is not null ? $"{peer} is refused: {objection}" : $"{peer} did not finish the handshake of TLS: {fault.GetBaseException().Message}";
+            var reason = objection is not null
+                ? $"{peer} is refused: {objection}"
+                : $"{peer} did not finish the handshake of TLS (it may have none, or be the wrong port): {fault.GetBaseException().Message}";
             _access.Obstacle = Refused.Line(reason);
             throw new InvalidAssociationException(Refused.Line(reason), fault);
         }
+    }
+
+    private string OtherProtocol(string peer)
+    {
+        var line = $"{peer} answers, but not as Akka.Remote does; it may be the wrong port, as that of REST: the replica's is in paxi.address";
+        _log.Warning("{0}", line);
+        return line;
     }
 
     /// <summary>An actor system drops what is sent to it under another address than its own, as localhost for 127.0.0.1.</summary>

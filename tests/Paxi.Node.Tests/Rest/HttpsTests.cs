@@ -2,8 +2,10 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
+using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Rest;
 using Paxi.Node.Tests.Cli;
@@ -52,6 +54,27 @@ public sealed class HttpsTests(RestFixture server) : CommandLineSpec, IClassFixt
         Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync("ca", "app", "cross-site"));
         Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync("ca", "unlisted"));
         Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync("ca", null));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_client_that_takes_this_port_for_the_replicas_is_told_so(bool hasTls, bool isHttps)
+    {
+        var place = isHttps ? _place : $"127.0.0.1:{server.Port}";
+        var file = Write("wrong.hocon", $"paxi.address.\"1.1\" = \"akka.{(hasTls ? "ssl." : "")}tcp://paxi@{place}\"");
+        var own = hasTls ? new SettingsOverrides { Authority = PathOf("ca"), Certificate = PathOf("app") } : SettingsOverrides.None;
+        await using var cluster = new ClusterAccess(PaxiSettings.Load(file, own));
+
+        // A command may end before the first connection has.
+        var error = "";
+        for (var tries = 0; tries < 100 && !error.Contains(place, StringComparison.Ordinal); tries++)
+        {
+            error = (await cluster.SendAsync(new Get("k") { Timeout = TimeSpan.FromMilliseconds(500) }, null, default)).Error!;
+        }
+
+        Assert.Contains(hasTls == isHttps ? "it may be the wrong port, as that of REST" : "or be the wrong port", error, StringComparison.Ordinal);
     }
 
     [Fact]
