@@ -17,6 +17,8 @@ public static class PaxiCacheServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<PaxiCacheOptions>().Configure(options => configure?.Invoke(options));
         return services.AddSingleton<IDistributedCache>(static provider => new PaxiCache(
-            provider.GetRequiredService<IPaxiClient>(), provider.GetRequiredService<IOptions<PaxiCacheOptions>>().Value));
+            provider.GetService<IPaxiClient>()
+                ?? throw new InvalidOperationException("AddPaxiCache finds no IPaxiClient among the services; call AddPaxiClient too"),
+            provider.GetRequiredService<IOptions<PaxiCacheOptions>>().Value));
     }
 }

@@ -28,7 +28,7 @@ public static class PaxiHealthChecks
         var read = probe ?? new Get("paxi/health") { Mode = ReadMode.Log };
         read = read with { Timeout = read.Timeout ?? Patience };
         return checks.Add(new HealthCheckRegistration(
-            name, services => new DeploymentCheck(services.GetRequiredService<IPaxiClient>(), read), null, tags));
+            name, services => new DeploymentCheck(services.Needed<IPaxiClient>("the health check AddPaxi", "AddPaxiClient"), read), null, tags));
     }
 
     /// <summary>
@@ -43,7 +43,7 @@ public static class PaxiHealthChecks
     {
         ArgumentNullException.ThrowIfNull(checks);
         return checks.Add(new HealthCheckRegistration(
-            name, static services => new ReplicaCheck(services.GetRequiredService<ActorSystem>()), null, tags));
+            name, static services => new ReplicaCheck(services.Needed<ActorSystem>("AddPaxiReplica", "AddAkka with WithPaxi")), null, tags));
     }
 
     private static HealthCheckResult Result(HealthCheckContext context, string? fault) =>

@@ -46,10 +46,15 @@ public static class PaxiServiceCollectionExtensions
     /// </summary>
     public static IServiceCollection AddPaxiClient(this IServiceCollection services)
     {
-        services.TryAddSingleton<IPaxiClient>(
-            static provider => PaxiExtension.Get(provider.GetRequiredService<ActorSystem>()).Client);
+        services.TryAddSingleton<IPaxiClient>(static provider => PaxiExtension.Get(
+            provider.Needed<ActorSystem>("AddPaxiClient without options", "AddAkka with WithPaxi or WithPaxiClient")).Client);
         return services;
     }
+
+    /// <summary>The container's own error names the type, and not the call that adds it.</summary>
+    internal static T Needed<T>(this IServiceProvider services, string user, string call)
+        where T : class =>
+        services.GetService<T>() ?? throw new InvalidOperationException($"{user} finds no {typeof(T).Name} among the services; call {call} too");
 
     private sealed class Validation : IValidateOptions<PaxiConnectionOptions>
     {
