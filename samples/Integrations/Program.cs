@@ -31,7 +31,7 @@ var billing = Props.Create(() => new Billing(started));
 
 var lease = new PaxiLeaseOption
 {
-    Connection = builder.Configuration.GetSection("Paxi").Get<PaxiConnectionOptions>(),
+    Connection = builder.Configuration.GetRequiredSection("Paxi").Get<PaxiConnectionOptions>(),
     HeartbeatTimeout = TimeSpan.FromSeconds(60),
 };
 builder.Services.AddAkka("shop", akka => akka

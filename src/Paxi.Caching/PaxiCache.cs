@@ -16,6 +16,12 @@ namespace Paxi.Caching;
 /// </remarks>
 public sealed class PaxiCache : IDistributedCache
 {
+    /// <summary>
+    /// Always holds. A protocol without revisions takes writes of single keys, but not the scan that reads an entry; with this it
+    /// refuses both.
+    /// </summary>
+    private static readonly Condition HasRevisions = new(KeyRange.Of("revisions"), EntryField.ModRevision, Relation.Less) { Number = long.MaxValue };
+
     private readonly IPaxiClient _client;
     private readonly string _prefix;
     private readonly TimeProvider _clock;
@@ -115,7 +121,7 @@ public sealed class PaxiCache : IDistributedCache
     /// <summary>Both keys leave their lease at once, which is then empty for good.</summary>
     private async Task ReplaceAsync(StoreOperation expiry, StoreOperation value, CancellationToken token)
     {
-        var result = await _client.TransactIfAsync([], [expiry, value], null, token).ConfigureAwait(false);
+        var result = await _client.TransactIfAsync([HasRevisions], [expiry, value], null, token).ConfigureAwait(false);
         var previous = result.Results[0] switch
         {
             PutResult put => put.Previous,

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Akka.Actor.Setup;
+using Akka.Configuration;
 using Akka.Hosting;
 using Akka.Hosting.Coordination;
 using Paxi.Actors.Clients;
@@ -14,8 +15,14 @@ namespace Paxi.Coordination;
 /// </summary>
 public sealed class PaxiLeaseOption : LeaseOptionBase
 {
+    private bool _isConnectionAssigned;
+
     /// <inheritdoc cref="PaxiLeaseSetup(PaxiConnectionOptions)" path="/summary"/>
-    public PaxiConnectionOptions? Connection { get; set; }
+    public PaxiConnectionOptions? Connection
+    {
+        get;
+        set => (field, _isConnectionAssigned) = (value, true);
+    }
 
     /// <inheritdoc cref="PaxiLeaseSetup(IPaxiClient)" path="/summary"/>
     public IPaxiClient? Client { get; set; }
@@ -42,12 +49,21 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
 
     /// <inheritdoc/>
     /// <exception cref="ArgumentException">Both a connection and a client are given.</exception>
+    /// <exception cref="ConfigurationException">The connection was set to null, and the builder has no other way to the store.</exception>
     public override void Apply(AkkaConfigurationBuilder builder, Setup? setup = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         if (Connection is not null && Client is not null)
         {
             throw new ArgumentException("PaxiLeaseOption takes either Connection or Client");
+        }
+
+        // A section that is missing binds to null. Later the lease is made inside of Akka's actors, whose failures bury the cause.
+        if (_isConnectionAssigned && Connection is null && Client is null && !HasWayToStore(builder))
+        {
+            throw new ConfigurationException(
+                "PaxiLeaseOption.Connection was set to null: the configuration may lack the section Paxi, "
+                + "as \"Paxi\": { \"Replicas\": { \"1.1\": \"HOST:PORT\" } }");
         }
 
         var text = new StringBuilder("lease-class = \"Paxi.Coordination.PaxiLease, Paxi.Coordination\"\n");
@@ -73,4 +89,7 @@ public sealed class PaxiLeaseOption : LeaseOptionBase
             }
         }
     }
+
+    private bool HasWayToStore(AkkaConfigurationBuilder builder) =>
+        builder.Setups.OfType<PaxiLeaseSetup>().Any() || (builder.Configuration.HasValue && builder.Configuration.Value.HasPath($"{ConfigPath}.client"));
 }

@@ -3,6 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.Caching;
+using Paxi.Protocols;
+using Paxi.TestKit;
 using Xunit;
 
 namespace Paxi.Integrations.Tests;
@@ -144,6 +146,20 @@ public sealed class CacheTests : IClassFixture<ReplicaFixture>
     {
         await _cache.SetAsync("k", [1], new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromMilliseconds(1) });
         await Eventually.TrueAsync(async () => await _replica.Client.CountAsync(KeyRange.Prefix(_prefix)) == 0);
+    }
+
+    [Fact]
+    public async Task AProtocolThatRefusesGetRefusesSetToo()
+    {
+        await using var other = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        var cache = new PaxiCache(other.Client);
+        Func<Task>[] uses = [() => cache.SetAsync("k", [1]), () => cache.SetAsync("k", [1], new() { SlidingExpiration = Hour }), () => cache.GetAsync("k")];
+        foreach (var use in uses)
+        {
+            Assert.Contains("wpaxos has no order", (await Assert.ThrowsAnyAsync<PaxiFailedException>(use)).Message);
+        }
+
+        Assert.Null(await other.Client.GetStringAsync("cache/k/value"));
     }
 
     [Fact]

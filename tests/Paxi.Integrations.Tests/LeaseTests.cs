@@ -6,9 +6,11 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Hosting;
 using Akka.Remote.Hosting;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Paxi.Coordination;
 using Paxi.Protocols;
@@ -221,6 +223,21 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     {
         var fault = Assert.ThrowsAny<Exception>(() => LeaseProvider.Get(Start(null, section)).GetLease(_name, "lease", "ann"));
         Assert.Contains(expected, Assert.IsType<ConfigurationException>(fault.InnerException).Message);
+    }
+
+    [Fact]
+    public void AMissingSectionIsNamedBeforeThereIsAnActorSystem()
+    {
+        var option = new PaxiLeaseOption { Connection = new ConfigurationBuilder().Build().GetSection("Paxi").Get<PaxiConnectionOptions>() };
+        var fault = Assert.Throws<ConfigurationException>(() => Builder().WithPaxiLease(option));
+        Assert.Contains("the section Paxi", fault.Message);
+        Assert.DoesNotContain('\n', fault.Message);
+
+        Builder().WithPaxiLease(new PaxiLeaseOption());
+        Builder().AddHocon($"{PaxiLease.ConfigPath}.client.file = cluster.hocon", HoconAddMode.Prepend).WithPaxiLease(option);
+        Builder().AddSetup(new PaxiLeaseSetup(replica.Client)).WithPaxiLease(option);
+
+        static AkkaConfigurationBuilder Builder() => new(new ServiceCollection(), "shop");
     }
 
     [Fact]
