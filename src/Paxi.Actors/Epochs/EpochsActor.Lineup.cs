@@ -61,9 +61,9 @@ public sealed partial class EpochsActor
             return null;
         }
 
-        // Until an epoch names who is whole, each start of the head needs every member.
-        var hasGathered = lineup.Whole == 0 && staying.Count(IsWhole) > 1;
-        return !hasGathered && lineup.Members.Length == staying.Count && staying.TrueForAll(lineup.Has) ? null : _epoch.ToLineup(Following(staying)!);
+        // A member forgets at its next start that it is whole, so where no second copy is on record an epoch says it.
+        var hasNewCopy = lineup is { Whole: < 2, HasSecondCopy: false } && staying.Count(IsWhole) > 1;
+        return !hasNewCopy && lineup.Members.Length == staying.Count && staying.TrueForAll(lineup.Has) ? null : _epoch.ToLineup(Following(staying)!);
 
         int Apart(ReplicaId member) => staying.Count(other => other != member && AreApart(member, other));
     }

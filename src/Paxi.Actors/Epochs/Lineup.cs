@@ -36,7 +36,7 @@ public sealed record Lineup
     /// </summary>
     public int Whole { get; }
 
-    /// <summary>Where only one member is whole: the other voters together hold all that it holds, so they can go on when it loses its journal.</summary>
+    /// <summary>Where only one member is whole: the journals of the other voters together hold all that is decided, so they can go on when it loses its own.</summary>
     public bool HasSecondCopy { get; private init; }
 
     /// <summary>Whether that replica takes part.</summary>

@@ -42,6 +42,12 @@ internal sealed partial class ChainActor
             return;
         }
 
+        if (!answer.Entries.All(entry => entry.Slot <= _log.Decided || _log.CanHold(entry.Slot)))
+        {
+            // No replica takes what is that far ahead.
+            return;
+        }
+
         foreach (var entry in answer.Entries.Where(entry => !gathering.Highest.TryGetValue(entry.Slot, out var other) || entry.Ballot > other.Ballot))
         {
             gathering.Highest[entry.Slot] = entry;

@@ -225,8 +225,8 @@ public sealed class LineupTests
 
     /// <summary>The bytes are those of journals, too.</summary>
     [Theory]
-    [InlineData(false, "02" + "01000100" + "01000200" + "0101")]
-    [InlineData(true, "02" + "01000100" + "01000200" + "00")]
+    [InlineData(false, "02" + "01000100" + "02000100" + "0101")]
+    [InlineData(true, "02" + "01000100" + "02000100" + "00")]
     public void A_second_copy_and_a_gathering_keep_their_bytes(bool gathers, string bytes)
     {
         var lineup = gathers ? Lineup.Gathering(s_five[..2]) : new Lineup(s_five[..2], 1).WithSecondCopy();

@@ -139,6 +139,32 @@ public sealed class SingleCopyTests
         cluster.Checks.ThrowIfViolated();
     }
 
+    [Fact]
+    public void A_chain_that_has_grown_from_one_replica_survives_the_loss_of_its_disk_in_a_power_cut()
+    {
+        using var cluster = new SimulatedCluster(new ChainProtocol(), new ClusterOptions { Zones = 1, Nodes = 1, SpareZones = 2 });
+        var world = cluster.World;
+        cluster.Start();
+        var client = cluster.AddClient();
+        Assert.Equal(Outcome.Done, client.Execute(new Set("x", "first"u8.ToArray())).Outcome);
+        cluster.StartSpares();
+        world.Advance(TimeSpan.FromSeconds(5));
+        var ended = cluster.ChangeMembers(new(1, 1), [.. cluster.Spares], []);
+        world.Advance(TimeSpan.FromSeconds(30));
+        Assert.Null(Assert.Single(ended).Error);
+
+        cluster.Node("1.1").Crash();
+        cluster.Node("1.1").Disk.Wipe();
+        cluster.Checks.LostDisk(new(1, 1));
+        cluster.Joining.Add(new(1, 1));
+        cluster.Node(cluster.Spares[0]).Restart();
+        cluster.Node(cluster.Spares[1]).Restart();
+        cluster.Node("1.1").Start();
+        world.Advance(TimeSpan.FromSeconds(60));
+        Assert.Equal("first", Encoding.UTF8.GetString(client.Execute(new Get("x")).Value!.Value.Span));
+        cluster.Checks.ThrowIfViolated();
+    }
+
     /// <summary>In these runs two replicas are missed just when the third loses its disk.</summary>
     [Theory]
     [InlineData(1257UL)]
