@@ -14,6 +14,11 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
 {
     private const int MaxRemembered = 256;
 
+    /// <summary>An actor system's address. It ends with its port, not at a bracket, which may be that of an IPv6 host.</summary>
+    private const string Address = @"(akka(?:\.ssl)?\.tcp://[^\s/]+:\d+)";
+
+    private const string Ipv6Host = @"\[[0-9a-fA-F]*:[0-9a-fA-F:.]+(?:%\w+)?\]";
+
     /// <summary>Peers of a node that starts, or was just restarted, are often a little late.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -148,29 +153,29 @@ internal sealed partial class NodeLog(NodeConsole output, string node, IReadOnly
     }
 
     /// <summary>Level, time, thread and source in brackets before Akka's own text.</summary>
-    [GeneratedRegex(@"^(?:\[[^\]]*\])+ ?")]
+    [GeneratedRegex($@"^(?:\[(?>{Ipv6Host}|[^\]])*\])+ ?")]
     private static partial Regex Heading();
 
     [GeneratedRegex("^Disassociated|^Socket read operation aborted|Marking exiting node|^Coordinated shutdown phase .* timed out")]
     private static partial Regex Gone();
 
-    [GeneratedRegex(@"Member\(address = (akka(?:\.ssl)?\.tcp://[^,\s\]]+)")]
+    [GeneratedRegex($@"Member\(address = {Address}")]
     private static partial Regex Member();
 
     [GeneratedRegex(@"Scheduled sending of heartbeat was delayed\. Previous heartbeat was sent \[(\d+)(?:[.,]\d+)?\] ms ago")]
     private static partial Regex HeartbeatDelayed();
 
-    [GeneratedRegex(@"heartbeat interval is growing too large for address \[?(akka(?:\.ssl)?\.tcp://[^\s\]/]+?)[:,.]?(?:\s|\]|/|$)")]
+    [GeneratedRegex($@"heartbeat interval is growing too large for address \[?{Address}")]
     private static partial Regex HeartbeatLate();
 
-    [GeneratedRegex(@"\[(\d+)\] buffered messages in EndpointWriter for \[?(akka(?:\.ssl)?\.tcp://[^\s\]/]+)")]
+    [GeneratedRegex($@"\[(\d+)\] buffered messages in EndpointWriter for \[?{Address}")]
     private static partial Regex Buffered();
 
-    [GeneratedRegex(@"(?:associate with unreachable remote address|Association (?:with|to)(?: remote system)?|No response from remote(?: for outbound association)?).*?\[?(akka(?:\.ssl)?\.tcp://[^\s\]/]+)")]
+    [GeneratedRegex($@"(?:associate with unreachable remote address|Association (?:with|to)(?: remote system)?|No response from remote(?: for outbound association)?).*?{Address}")]
     private static partial Regex PeerAway();
 
     /// <summary>In our transport's words, and in those of Akka's own.</summary>
-    [GeneratedRegex(@"^(?:refused what (?<who>\S+) sent to the port|Error caught channel \[.*->\[?(?<who>\S+?)\]?:\d+\].*DotNetty\.Codecs\.\w*Exception)", RegexOptions.Singleline)]
+    [GeneratedRegex($@"^(?:refused what (?<who>\S+) sent to the port|Error caught channel \[.*->(?<who>{Ipv6Host}|[^\s\[]+?):\d+\].*DotNetty\.Codecs\.\w*Exception)", RegexOptions.Singleline)]
     private static partial Regex Garbage();
 
     private sealed class Complaint

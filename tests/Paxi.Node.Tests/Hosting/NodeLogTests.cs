@@ -80,6 +80,18 @@ public sealed class NodeLogTests : IDisposable
     [InlineData("Coordinated shutdown phase [cluster-exiting] timed out after 00:00:02")]
     public void What_is_in_order_is_not_told(string line) => Assert.Empty(Errors(line));
 
+    [Theory]
+    [InlineData("[WARNING][Thread 0010][akka.tcp://paxi@[fd78::1]:4212/system/cluster] something [new]", "warning: something [new]")]
+    [InlineData("Marking node(s) as UNREACHABLE [Member(address = akka.tcp://paxi@[fd78::1]:4212, Uid=1)]", "akka.tcp://paxi@[fd78::1]:4212 cannot be")]
+    [InlineData("heartbeat interval is growing too large for address [akka.tcp://paxi@[::1]:4212]: 4000 millis", "warning: akka.tcp://paxi@[::1]:4212 answers")]
+    [InlineData(
+        $"{Heading}[9] buffered messages in EndpointWriter for [akka.tcp://paxi@[::1]:4212].",
+        "warning: 9 messages wait to be sent to akka.tcp://paxi@[::1]:4212;")]
+    [InlineData("Error caught channel [[::1]:4211->[fd78::2]:50000](Id=3) DotNetty.Codecs.TooLongFrameException", "warning: refused what [fd78::2] sent")]
+    [InlineData("Error caught channel [10.0.0.1:4211->10.0.0.2:50000](Id=3) DotNetty.Codecs.TooLongFrameException", "warning: refused what 10.0.0.2 sent")]
+    public void A_host_stays_whole_with_or_without_brackets(string line, string shown) =>
+        Assert.StartsWith($"1.1 {shown}", Assert.Single(Errors(line)), StringComparison.Ordinal);
+
     [Fact]
     public void Its_own_id_is_said_once() => Assert.Equal(["1.1 warning: has lost it"], Errors($"{Heading}1.1 has lost it"));
 
