@@ -80,12 +80,13 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
     /// <param name="end">Cancelled by whoever gets a good answer.</param>
     private async Task<Answer> InsistAsync(Contact contact, CancellationTokenSource end)
     {
-        var answer = new Answer(null, $"no replica answers there within {patience.TotalSeconds:0.###} s");
+        Answer? answer = null;
+        Contact? published = null;
         try
         {
             for (; !end.IsCancellationRequested; await Task.Delay(Pause, end.Token))
             {
-                if (await AskAsync(contact, end.Token) is not { } said)
+                if (await AskAsync(contact, other => published = other, end.Token) is not { } said)
                 {
                     continue;
                 }
@@ -106,11 +107,15 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
             // What it said last stands.
         }
 
-        return answer;
+        var within = $"within {patience.TotalSeconds:0.###} s";
+        return answer ?? new Answer(null, published is null
+            ? $"no replica answers there {within}"
+            : $"the replica there calls itself {published}, where nothing answers {within}");
     }
 
     /// <summary>Null when the question may have been lost.</summary>
-    private async Task<Answer?> AskAsync(Contact contact, CancellationToken cancellation)
+    /// <param name="redirected">Told where the question goes instead, when the replica calls itself by another host or port.</param>
+    private async Task<Answer?> AskAsync(Contact contact, Action<Contact> redirected, CancellationToken cancellation)
     {
         if (Contact.IsAny(contact.Host))
         {
@@ -120,9 +125,20 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         try
         {
             var (there, here) = contact.IsRest ? (contact, "") : await Greeting.ExchangeAsync(contact, own.Tls, cancellation);
-            return there is null ? Stranger
-                : there.IsRest ? await ByRestAsync(there, cancellation)
-                : await ByRemotingAsync(there, here, cancellation);
+            if (there is null || there.IsRest)
+            {
+                return there is null ? Stranger : await ByRestAsync(there, cancellation);
+            }
+
+            if ((there.Host, there.Port) == (contact.Host, contact.Port))
+            {
+                return await ByRemotingAsync(there, here, cancellation) ?? Starting;
+            }
+
+            // Akka finds no actor at an address that it cannot reach, just as in a system that has none yet.
+            redirected(there);
+            return await ByRemotingAsync(there, here, cancellation)
+                ?? new Answer(null, $"the replica there calls itself {there}; that address cannot be reached from here, or the replica is still starting");
         }
         catch (AskTimeoutException)
         {
@@ -163,7 +179,8 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         };
     }
 
-    private async Task<Answer> ByRemotingAsync(Contact there, string here, CancellationToken cancellation)
+    /// <summary>Null when no replica is found.</summary>
+    private async Task<Answer?> ByRemotingAsync(Contact there, string here, CancellationToken cancellation)
     {
         var system = _systems.GetOrAdd(here, _ => new Lazy<ActorSystem>(() =>
         {
@@ -175,7 +192,7 @@ internal sealed class Inquiry(string option, ImmutableArray<Contact> contacts, T
         try
         {
             // A node starts its roster before its replica, so a replica without one will never have one.
-            return await FindAsync(ReplicaHandle.ReplicaName) is null ? Starting
+            return await FindAsync(ReplicaHandle.ReplicaName) is null ? null
                 : await FindAsync(RosterActor.Name) is not { } roster ? TooOld
                 : Read(await roster.Ask<object>(RosterActor.Question, AskPatience, cancellation) as string ?? "");
         }

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Paxi.Node.Cli;
+using Paxi.Node.Tests.Hosting;
 using Paxi.TestKit;
 using Xunit;
 
@@ -38,6 +39,18 @@ public sealed class AtTests : CommandLineSpec
         var ran = await RunAsync($"put k v --json --at {deaf.LocalEndPoint}");
         Assert.Equal((1, "failed"), (ran.Status, ran.Json.GetProperty("outcome").GetString()));
         Assert.StartsWith($"paxi put: --at {deaf.LocalEndPoint}: no replica answers there", ran.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_published_address_that_leads_nowhere_is_named()
+    {
+        var inside = FreePorts.Take(1)[0];
+        await using var cluster = new TestCluster(1, "journal = memory", $"akka.remote.dot-netty.tcp.port = {inside}");
+        await cluster.StartAsync(1);
+
+        var ran = await RunAsync($"get k --timeout 100 --at 127.0.0.1:{inside}");
+
+        Assert.Contains($"calls itself {cluster.Settings.Replicas[0].Remote}; that address cannot be reached", ran.Error, StringComparison.Ordinal);
     }
 
     [Theory]
