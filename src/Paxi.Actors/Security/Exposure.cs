@@ -1,6 +1,7 @@
 using System.Net;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Security;
 
@@ -28,7 +29,7 @@ public static class Exposure
             return null;
         }
 
-        var places = string.Join(", ", open.Take(2).Select(static port => $"{port.Host}:{port.Port}"))
+        var places = string.Join(", ", open.Take(2).Select(static port => $"{SocketSettings.Bracketed(port.Host)}:{port.Port}"))
             + (open.Count > 2 ? $" and {open.Count - 2} more" : "");
         return $"listens at {places} " + (settings.Access.IsOn, open.TrueForAll(static port => port.HasTls)) switch
         {

@@ -8,7 +8,9 @@ namespace Paxi.Node.Configuration;
 /// <summary>Takes every port that replicas are about to use, and lets go of them again: what is taken is known before anything is started or written.</summary>
 internal static class PortCheck
 {
+    private const string HostKey = "akka.remote.dot-netty.tcp.hostname";
     private const string PortKey = "akka.remote.dot-netty.tcp.port";
+    private const string NameRemedy = "write a host name there";
 
     /// <exception cref="ConfigurationException">A port in use, or an address that is not this machine's; one line that names the key.</exception>
     public static void Check(PaxiSettings settings, IReadOnlyList<ReplicaAddress> replicas)
@@ -27,17 +29,17 @@ internal static class PortCheck
                         $"{PortKey} = {port} is for a process with one replica, and {key} has another port; take it out ({settings.Source})");
                 }
 
-                taken.Add(Take(key, new IPEndPoint(host, port), settings.Source));
+                taken.Add(Take(key, new IPEndPoint(host, port), $"set {HostKey} = {AllOf(host)}", settings.Source));
                 if (replica.Rest is { } rest)
                 {
                     key = $"paxi.http-address.\"{replica.Id}\" = {rest.GetLeftPart(UriPartial.Authority)}";
-                    taken.Add(Take(key, RestEndPoint(rest), settings.Source));
+                    taken.Add(Take(key, RestEndPoint(rest), NameRemedy, settings.Source));
                 }
 
                 if (replica.Etcd is { } etcd)
                 {
                     key = $"paxi.etcd-address.\"{replica.Id}\" = {etcd.GetLeftPart(UriPartial.Authority)}";
-                    taken.Add(Take(key, RestEndPoint(etcd), settings.Source));
+                    taken.Add(Take(key, RestEndPoint(etcd), NameRemedy, settings.Source));
                 }
             }
         }
@@ -54,7 +56,7 @@ internal static class PortCheck
     public static string RemotingHost(PaxiSettings settings, ReplicaAddress replica) =>
         settings.Akka.IsEmpty
             ? Bare(replica.Remote.Host)
-            : Bare(settings.Akka.GetString("akka.remote.dot-netty.tcp.hostname", replica.Remote.Host));
+            : Bare(settings.Akka.GetString(HostKey, replica.Remote.Host));
 
     /// <summary>And at which port: within a container it may be another than the one that is published.</summary>
     /// <exception cref="ConfigurationException">The file's is no port.</exception>
@@ -64,6 +66,23 @@ internal static class PortCheck
             ? throw new ConfigurationException($"{PortKey} = {text}: it may be 1 to 65535, or 0 for that of paxi.address ({settings.Source})")
         : port == 0 ? replica.Remote.Port!.Value
         : port;
+
+    /// <summary>
+    /// The warning for a replica whose address is of one family while it listens on the other alone; else null. No refusal, since a proxy may translate.
+    /// </summary>
+    public static string? OtherFamily(PaxiSettings settings, ReplicaAddress replica)
+    {
+        if (!IPAddress.TryParse(Bare(replica.Remote.Host), out var own) || !IPAddress.TryParse(RemotingHost(settings, replica), out var bound)
+            || bound.Equals(IPAddress.IPv6Any) || Family(own) == Family(bound))
+        {
+            return null;
+        }
+
+        return $"paxi.address.\"{replica.Id}\" = {replica.Remote} is {Family(own)}, but {HostKey} = {bound} listens on {Family(bound)} alone; "
+            + $"unless a proxy translates, nobody reaches it: set that to {AllOf(own)} ({settings.Source})";
+
+        static string Family(IPAddress ip) => ip.AddressFamily == AddressFamily.InterNetwork || ip.IsIPv4MappedToIPv6 ? "IPv4" : "IPv6";
+    }
 
     /// <summary>Where REST listens: at that address of this machine; for a name at all of them, since a name may mean something else to clients.</summary>
     public static IPEndPoint RestEndPoint(Uri rest)
@@ -77,6 +96,9 @@ internal static class PortCheck
             ? new IPEndPoint(IPAddress.Loopback, rest.Port)
             : new IPEndPoint(Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any, rest.Port);
     }
+
+    /// <summary>All addresses of that one's family, as HOCON takes them.</summary>
+    private static string AllOf(IPAddress ip) => ip.AddressFamily == AddressFamily.InterNetwork ? "0.0.0.0" : "\"::\"";
 
     /// <summary>A host without the brackets of an IPv6 literal.</summary>
     private static string Bare(string host) => host.Trim('[', ']');
@@ -99,7 +121,7 @@ internal static class PortCheck
         }
     }
 
-    private static Socket Take(string key, IPEndPoint place, string source)
+    private static Socket Take(string key, IPEndPoint place, string remedy, string source)
     {
         Socket? socket = null;
         try
@@ -120,7 +142,7 @@ internal static class PortCheck
             throw new ConfigurationException(fault.SocketErrorCode switch
             {
                 SocketError.AddressAlreadyInUse => $"{key}: port {place.Port} of {place.Address} is in use; stop what uses it or choose another ({source})",
-                SocketError.AddressNotAvailable => $"{key}: {place.Address} is no address of this machine ({source})",
+                SocketError.AddressNotAvailable => $"{key}: {place.Address} is no address of this machine; in a container or behind NAT, {remedy} ({source})",
                 SocketError.AccessDenied => $"{key}: this user may not listen on port {place.Port}; choose one above 1023 ({source})",
                 _ => $"{key}: cannot listen on {place}: {fault.Message} ({source})",
             }, fault);

@@ -103,6 +103,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
             output.Line($"{self.Id} listens on port {port} (akka.remote.dot-netty.tcp.port); {self.Remote} must lead there");
         }
 
+        if (PortCheck.OtherFamily(deployment.Settings, self) is { } mismatch)
+        {
+            output.Error($"{self.Id} warning: {mismatch}");
+        }
+
         _host = Build(output);
     }
 

@@ -71,6 +71,22 @@ public sealed class AddressTests : ConfigurationFiles
         Assert.StartsWith(message, Assert.Throws<ConfigurationException>(() => PortCheck.Check(settings, settings.Replicas)).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("[::1]", "0.0.0.0", "[::1]:1 is IPv6, but akka.remote.dot-netty.tcp.hostname = 0.0.0.0 listens on IPv4 alone")]
+    [InlineData("127.0.0.1", "::1", "127.0.0.1:1 is IPv4, but akka.remote.dot-netty.tcp.hostname = ::1 listens on IPv6 alone")]
+    [InlineData("127.0.0.1", "::", null)]
+    [InlineData("127.0.0.1", "0.0.0.0", null)]
+    [InlineData("localhost", "0.0.0.0", null)]
+    public void An_address_of_a_family_on_which_nothing_listens_is_named_with_what_listens(string host, string bound, string? said)
+    {
+        var settings = Load($"paxi.address.\"1.1\" = \"akka.tcp://paxi@{host}:1\"\nakka.remote.dot-netty.tcp.hostname = \"{bound}\"");
+
+        var warning = PortCheck.OtherFamily(settings, settings.Replicas[0]);
+
+        Assert.Equal(said is null, warning is null);
+        Assert.Contains(said ?? "", warning ?? "", StringComparison.Ordinal);
+    }
+
     [Fact]
     public void No_proxy_of_the_environment_is_asked()
     {

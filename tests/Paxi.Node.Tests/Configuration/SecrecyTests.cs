@@ -35,6 +35,14 @@ public sealed class SecrecyTests : CommandLineSpec
     }
 
     [Fact]
+    public void An_IPv6_host_is_named_in_brackets()
+    {
+        var settings = Load("akka.remote.dot-netty.tcp { hostname = \"::\", port = 5000 }");
+
+        Assert.StartsWith("listens at [::]:5000 without", Exposure.Warning(settings, settings.Replicas, settings.Akka), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Where_remoting_binds_counts_and_not_what_it_is_called()
     {
         var settings = Load("akka.remote.dot-netty.tcp.hostname = \"0.0.0.0\"");

@@ -73,7 +73,7 @@ public sealed class BadStartTests
     }
 
     [Theory]
-    [InlineData("192.0.2.1", "192.0.2.1 is no address of this machine")]
+    [InlineData("192.0.2.1", "192.0.2.1 is no address of this machine; in a container or behind NAT, set akka.remote.dot-netty.tcp.hostname = 0.0.0.0")]
     [InlineData("no-such-host.invalid", "the host no-such-host.invalid is not known here")]
     public async Task An_address_of_another_machine_is_named(string host, string message)
     {
