@@ -79,17 +79,20 @@ internal sealed class SocketSettings
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, IsKeepAlive);
     }
 
+    /// <returns>The place of <see cref="Family"/>, or else any; and one of the other family, for a name that has both.</returns>
     /// <exception cref="SocketException">The name is not known.</exception>
-    public async Task<IPEndPoint> ResolveAsync(string host, int port)
+    public async Task<(IPEndPoint Place, IPEndPoint? Other)> ResolveAsync(string host, int port)
     {
         if (IPAddress.TryParse(host.Trim('[', ']'), out var literal))
         {
-            return new IPEndPoint(literal, port);
+            return (new IPEndPoint(literal, port), null);
         }
 
         var found = await Dns.GetHostAddressesAsync(host).ConfigureAwait(false);
-        var address = Array.Find(found, one => one.AddressFamily == Family) ?? found.FirstOrDefault();
-        return address is not null ? new IPEndPoint(address, port) : throw new SocketException((int)SocketError.HostNotFound);
+        var address = Array.Find(found, one => one.AddressFamily == Family) ?? found.FirstOrDefault()
+            ?? throw new SocketException((int)SocketError.HostNotFound);
+        var other = Array.Find(found, one => one.AddressFamily != address.AddressFamily);
+        return (new IPEndPoint(address, port), other is null ? null : new IPEndPoint(other, port));
     }
 
     /// <summary>As it stands in an address: a literal one of IPv6 in brackets.</summary>

@@ -37,6 +37,9 @@ public sealed partial class SocketTransport : Transport
     /// </summary>
     private static readonly TimeSpan NextTry = TimeSpan.FromSeconds(1);
 
+    /// <summary>Of the family that comes first, where a name has addresses of both (RFC 8305, section 5).</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
+
     private readonly SocketSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<SocketConnection, byte> _connections = new();
@@ -81,7 +84,7 @@ public sealed partial class SocketTransport : Transport
     /// <exception cref="SocketException">The address is not this machine's, or in use.</exception>
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
-        var place = await _settings.ResolveAsync(_settings.Host, _settings.Port).ConfigureAwait(false);
+        var (place, _) = await _settings.ResolveAsync(_settings.Host, _settings.Port).ConfigureAwait(false);
         var listener = new Socket(place.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -131,8 +134,8 @@ public sealed partial class SocketTransport : Transport
         using var patience = new CancellationTokenSource(_settings.ConnectTimeout);
         try
         {
-            var place = await _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0).ConfigureAwait(false);
-            var socket = await ConnectAsync(place).ConfigureAwait(false);
+            var (place, other) = await _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0).ConfigureAwait(false);
+            var socket = await ConnectAsync(place, other).ConfigureAwait(false);
             _access.NoteDialled(remoteAddress, fault: null);
             return await GreetAsync(socket, remoteAddress, patience.Token).ConfigureAwait(false);
         }
@@ -168,10 +171,44 @@ public sealed partial class SocketTransport : Transport
         }
     }
 
-    /// <summary>The first try that succeeds, or fails, ends the others.</summary>
-    private async Task<Socket> ConnectAsync(IPEndPoint place)
+    /// <summary>A port is often published for one family alone. Where neither place answers, the fault is that of the first.</summary>
+    /// <param name="other">Tried when <paramref name="place"/> fails or is slow.</param>
+    internal async Task<Socket> ConnectAsync(IPEndPoint place, IPEndPoint? other)
     {
         using var patience = new CancellationTokenSource(_settings.ConnectTimeout);
+        var first = InsistAsync(place, patience.Token);
+        if (other is not null)
+        {
+            await Task.WhenAny(first, Task.Delay(HeadStart, patience.Token)).ConfigureAwait(false);
+        }
+
+        if (other is null || first.IsCompletedSuccessfully)
+        {
+            return await first.ConfigureAwait(false);
+        }
+
+        var second = InsistAsync(other, patience.Token);
+        await Task.WhenAny(first, second).ConfigureAwait(false);
+        if (!first.IsCompletedSuccessfully && !second.IsCompletedSuccessfully)
+        {
+            // A peer that refuses may be back soon: a firewall that swallows the other family must not hold up the next call for long.
+            Task rest = first.IsCompleted ? Task.WhenAny(second, Task.Delay(NextTry, patience.Token)) : first;
+            await rest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        var (taken, left) = second.IsCompletedSuccessfully && !first.IsCompletedSuccessfully ? (second, first) : (first, second);
+        await patience.CancelAsync().ConfigureAwait(false);
+        Discard(left);
+        return await taken.ConfigureAwait(false);
+    }
+
+    private static void Discard(Task<Socket> late) =>
+        _ = late.ContinueWith(static task => (task.Exception is null && !task.IsCanceled ? task.Result : null)?.Dispose(), TaskScheduler.Default);
+
+    /// <summary>The first try that succeeds, or fails, ends the others.</summary>
+    private async Task<Socket> InsistAsync(IPEndPoint place, CancellationToken cancellation)
+    {
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var tries = new List<Task<Socket>>();
         try
         {
@@ -190,11 +227,7 @@ public sealed partial class SocketTransport : Transport
         finally
         {
             await patience.CancelAsync().ConfigureAwait(false);
-            foreach (var late in tries)
-            {
-                _ = late.ContinueWith(
-                    static task => (task.IsCompletedSuccessfully ? task.Result : null)?.Dispose(), TaskScheduler.Default);
-            }
+            tries.ForEach(Discard);
         }
     }
 

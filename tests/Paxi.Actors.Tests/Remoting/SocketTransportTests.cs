@@ -175,6 +175,26 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Of_the_two_addresses_of_a_name_the_one_that_listens_is_taken(bool isFirst)
+    {
+        using var listener = Listen();
+        using var deaf = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        deaf.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var (open, closed) = ((IPEndPoint)listener.LocalEndPoint!, (IPEndPoint)deaf.LocalEndPoint!);
+        var transport = new SocketTransport(Sys, Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
+
+        // Again and again, as Akka calls: a busy machine may miss the time that the second address is given.
+        await AwaitAssertAsync(async () =>
+        {
+            using var socket = await (isFirst ? transport.ConnectAsync(open, closed) : transport.ConnectAsync(closed, open));
+            Assert.Equal(open, socket.RemoteEndPoint);
+        }, Patience);
+        await Assert.ThrowsAsync<SocketException>(() => transport.ConnectAsync(closed, closed));
+    }
+
+    [Theory]
     [InlineData("enable-ssl = on", "enable-ssl = on needs Akka's own transport")]
     [InlineData("maximum-frame-size = 1k", "maximum-frame-size must be at least 32000 bytes")]
     public void A_setting_that_cannot_be_is_refused(string setting, string reason)
