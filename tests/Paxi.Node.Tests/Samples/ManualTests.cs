@@ -34,10 +34,8 @@ public sealed partial class ManualTests
     public void LinesAreShort() => AssertNone(
         from page in Pages
         from line in File.ReadLines(page).Index()
-        where line.Item.Length > MaxLineLength && !IsGenerated(page, line.Item)
+        where line.Item.Length > MaxLineLength
         select $"{Name(page)}:{line.Index + 1} has {line.Item.Length} characters; it may have {MaxLineLength}");
-
-    private static bool IsGenerated(string page, string line) => Path.GetFileName(page) == "planted-bugs.md" && line.StartsWith('|');
 
     private static IEnumerable<(string Page, string File, string Anchor)> LinksOf(string page) =>
         from link in Link().Matches(InlineCode().Replace(ProseOf(page), ""))
