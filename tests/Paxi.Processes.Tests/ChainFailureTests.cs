@@ -74,6 +74,7 @@ public sealed class ChainFailureTests(ITestOutputHelper output)
 
         await cluster.KillAsync(0);
         await UntilStatusAsync("1.1 is waited for", static line => line == "writes wait for 1.1 to answer or to be left out");
+        await UntilStatusAsync("what helps is said", static line => line.StartsWith("who alone has everything is never left out", StringComparison.Ordinal));
 
         static bool IsVote(string line) => line.StartsWith("1.2 votes:", StringComparison.Ordinal);
 

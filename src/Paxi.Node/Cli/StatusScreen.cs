@@ -39,6 +39,7 @@ internal static class StatusScreen
         {
             var until = silent.Length == needed.Length ? "to come back: nobody else is known to hold everything" : "to answer or to be left out";
             context.Out.WriteLine($"\n{Styled.Wrap(context, $"writes wait for {string.Join(", ", silent)} {until}")}");
+            context.Out.WriteLine(Styled.Wrap(context, "who alone has everything is never left out: start it, with --join ADDRESS if its disk is lost"));
         }
     }
 
