@@ -93,6 +93,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task AnOwnerThatIsCutOffKnowsBeforeAnotherGetsIt()
     {
         var line = new Line(replica.Client);

@@ -10,6 +10,7 @@ public sealed class PartitionTests(ReplicaFixture replica) : IClassFixture<Repli
     private string Prefix => $"paxi-lease.prefix = \"{_prefix}\"\n";
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task WhereBothSidesReachTheStoreTheMajorityStays()
     {
         await using var nodes = await ThreeNodes.StartAsync(Prefix + $$"""
@@ -27,6 +28,7 @@ public sealed class PartitionTests(ReplicaFixture replica) : IClassFixture<Repli
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task WhereOnlyTheMinorityReachesTheStoreThatStays()
     {
         Line[] lines = [new(replica.Client), new(replica.Client), new(replica.Client)];
@@ -43,6 +45,7 @@ public sealed class PartitionTests(ReplicaFixture replica) : IClassFixture<Repli
 
     /// <summary>Each side downs the other and lives on, so nothing but the leases stands between one instance and two.</summary>
     [Fact]
+    [Trait("Category", "processes")]
     public async Task InASplitBrainSingletonAndShardMoveOnlyWhenTheirLeasesAreLost()
     {
         Line[] lines = [new(replica.Client), new(replica.Client), new(replica.Client)];

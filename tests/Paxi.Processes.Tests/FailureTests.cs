@@ -8,6 +8,7 @@ namespace Paxi.Processes.Tests;
 public sealed class FailureTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", "quick")]
     public async Task Writes_go_on_when_the_leader_is_killed_and_it_catches_up_when_it_is_started_again()
     {
         await using var cluster = new ProcessCluster(3);

@@ -23,6 +23,7 @@ public sealed class OwnMachineTests
 
     [Theory]
     [MemberData(nameof(Ordering))]
+    [Trait("Category", "swarm")]
     public void A_right_one_passes(string algorithm) => AssertPasses(algorithm, () => new Bank());
 
     [Theory]

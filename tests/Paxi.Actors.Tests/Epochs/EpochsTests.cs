@@ -172,6 +172,7 @@ public sealed class EpochsTests
 
     /// <summary>Rival changes at two replicas, loss, crashes: each epoch is the same everywhere, and epochs follow each other as they may.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Epochs_are_agreed_under_faults()
     {
         for (ulong seed = 1; seed <= 60; seed++)

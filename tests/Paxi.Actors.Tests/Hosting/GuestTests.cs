@@ -166,6 +166,7 @@ public sealed class GuestTests : IAsyncLifetime
     [InlineData("links", "links")]
     [InlineData("links", "own")]
     [InlineData("replica", "paxi")]
+    [Trait("Category", "processes")]
     public async Task Replicas_and_clients_find_each_other_whatever_names_the_application_has(string first, string second)
     {
         var systems = await Task.WhenAll(StartAsync(0, Guest.Replica, own: first), StartAsync(1, Guest.Replica, own: second));

@@ -50,6 +50,7 @@ public sealed class ServicesTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_replica_that_cannot_be_reached_is_named_in_the_exception_and_once_in_the_log()
     {
         // Bound, so that the port is nobody else's, and not listening.

@@ -113,6 +113,7 @@ public sealed class RocksDbJournalStoreSpec : JournalStoreContract
 
     /// <summary>Objects that are seldom written lie among votes that go soon; they must not keep the votes' room.</summary>
     [Fact]
+    [Trait("Category", "processes")]
     public void What_stays_does_not_keep_the_room_of_what_went()
     {
         const int Rounds = 60;

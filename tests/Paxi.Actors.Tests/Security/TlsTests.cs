@@ -87,6 +87,7 @@ public sealed class TlsTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData(SecureNode.Akkas)]
+    [Trait("Category", "processes")]
     public async Task A_peer_without_a_valid_certificate_is_refused_counted_and_named_once(string transport)
     {
         var counted = 0L;
@@ -176,6 +177,7 @@ public sealed class TlsTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData(SecureNode.Akkas)]
+    [Trait("Category", "processes")]
     public async Task Another_authority_counts_when_it_is_in_the_file(string transport)
     {
         using var next = new TestAuthority();

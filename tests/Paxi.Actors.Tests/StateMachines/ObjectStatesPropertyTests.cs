@@ -12,6 +12,7 @@ public sealed class ObjectStatesPropertyTests
     private static readonly string[] Names = ["a", "b", "c"];
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Every_result_is_the_models_and_nothing_is_executed_twice()
     {
         var met = new SortedDictionary<string, int>(StringComparer.Ordinal);
@@ -49,6 +50,7 @@ public sealed class ObjectStatesPropertyTests
     /// Their states are equal byte for byte.
     /// </summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Replicas_agree_across_restores_and_interleavings()
     {
         for (var seed = 0; seed < 60; seed++)
@@ -84,6 +86,7 @@ public sealed class ObjectStatesPropertyTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_damaged_state_is_refused_and_changes_nothing()
     {
         foreach (var seed in new[] { 1, 2, 3 })

@@ -43,6 +43,7 @@ public sealed class ReportPageTests
     [InlineData("faults", 6)]
     [InlineData("names", 5)]
     [InlineData("nothing", 0)]
+    [Trait("Category", "swarm")]
     public void A_page_with_its_pictures(string kind, int charts)
     {
         using var folder = new PageFolder(kind);

@@ -22,6 +22,7 @@ public sealed class ComparedRunTests : IDisposable
     [InlineData("echo", "paxi {}")]
     [InlineData("etcd", "")]
     [InlineData("dotnext", "paxi {}")]
+    [Trait("Category", "processes")]
     public async Task A_run_leaves_its_figures(string name, string configuration)
     {
         var status = await MeasureAsync(name, configuration, Endless with { Operations = 100 }, new TaskCompletionSource<BenchException>().Task, default);

@@ -9,6 +9,7 @@ namespace Paxi.Bench.Tests.Wan;
 public class WanExperimentTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void ASeedGivesTheSameRun()
     {
         var settings = Small("wpaxos") with { Distances = new WanDistances(RemoteSigma: 2) };
@@ -19,6 +20,7 @@ public class WanExperimentTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void ARunIsCompleteAndLinearizable()
     {
         var result = WanExperiment.Run(Small("wpaxos") with { IsChecked = true, Workload = WanWorkload.Conflict(3, 40, new() { K = 10 }) });
@@ -70,6 +72,7 @@ public class WanExperimentTests
     /// Three zones of one data centre, batches as live, keys of the own zone. Nine replicas that share two cores pay for what each of them does; here a message costs the replica that reads or writes it, and no other. Commands cost nothing, so this is about messages alone.
     /// </summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void WithAMachineForEachReplicaThreeOwnersDoMoreThanOneLeader()
     {
         var (owners, leader) = (Rate("wpaxos"), Rate("paxos"));
@@ -89,6 +92,7 @@ public class WanExperimentTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void ProgressBeginsWithTheWarmUpAndALineIsWrittenNowAndThen()
     {
         var seen = new Recorder();

@@ -17,6 +17,7 @@ public sealed class BackupTests
     [InlineData("epaxos")]
     [InlineData("abd")]
     [InlineData("dynamo")]
+    [Trait("Category", "processes")]
     public async Task What_was_restored_is_in_a_backup_after_all_have_crashed(string algorithm)
     {
         await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\nclient.timeout = 30s\nstore.revisions = off");
@@ -58,6 +59,7 @@ public sealed class BackupTests
     [InlineData("hpaxos")]
     [InlineData("sdpaxos")]
     [InlineData("blockchain")]
+    [Trait("Category", "processes")]
     public async Task One_log_is_saved_at_one_revision(string algorithm)
     {
         await using var cluster = new TestCluster(3, $"algorithm = {algorithm}\nclient.timeout = 30s\njournal = memory");
@@ -81,6 +83,7 @@ public sealed class BackupTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task Without_enough_replicas_the_earlier_file_stays()
     {
         await using var cluster = new TestCluster(3, "algorithm = dynamo");

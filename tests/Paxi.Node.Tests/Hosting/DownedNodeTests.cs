@@ -11,6 +11,7 @@ public sealed class DownedNodeTests
 
     /// <summary>Its replica still votes; in quarantine it would be lost to the others until somebody restarts it.</summary>
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_node_that_was_downed_alive_is_still_heard_and_learns_that_it_is_outside()
     {
         await using var cluster = new TestCluster(3);

@@ -21,6 +21,7 @@ public sealed partial class MonitoringTests
     ];
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task What_the_docs_name_is_served_and_follows_the_deployment()
     {
         await using var cluster = new TestCluster(3, "epochs.beat-interval = 50ms, store.revisions = on");
@@ -53,6 +54,7 @@ public sealed partial class MonitoringTests
     [InlineData("wpaxos")]
     [InlineData("paxos_groups")]
     [InlineData("dynamo")]
+    [Trait("Category", "processes")]
     public async Task Keys_are_counted_once_also_after_a_restart_of_the_roles(string algorithm)
     {
         await using var cluster = new TestCluster(1, $"algorithm = {algorithm}, journal = memory, groups = 2");

@@ -108,6 +108,7 @@ public sealed class NodeTests
     /// replica which returns while another is away would stay outside.
     /// </summary>
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_node_that_is_gone_is_never_downed_and_one_that_returns_serves_all_the_same()
     {
         await using var cluster = new TestCluster(5, "journal = disk", "akka.cluster.failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 1s }");
@@ -131,6 +132,7 @@ public sealed class NodeTests
     [Theory]
     [InlineData("paxos", 5)]
     [InlineData("paxos_groups", 1)]
+    [Trait("Category", "processes")]
     public async Task A_node_whose_journal_is_in_memory_votes_again_after_a_restart(string algorithm, long epoch)
     {
         await using var cluster = new TestCluster(3, $"journal = memory, algorithm = {algorithm}");
@@ -148,6 +150,7 @@ public sealed class NodeTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task A_node_that_leaves_is_gone_from_the_cluster_and_still_a_voter()
     {
         await using var cluster = new TestCluster(3);
@@ -165,6 +168,7 @@ public sealed class NodeTests
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task The_seed_that_restarts_alone_joins_the_others_instead_of_founding_a_second_cluster()
     {
         await using var cluster = new TestCluster(3, "journal = disk");

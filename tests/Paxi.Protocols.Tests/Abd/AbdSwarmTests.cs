@@ -8,6 +8,7 @@ namespace Paxi.Protocols.Tests.Abd;
 public sealed class AbdSwarmTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();

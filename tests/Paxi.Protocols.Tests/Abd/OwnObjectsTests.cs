@@ -27,6 +27,7 @@ public sealed class OwnObjectsTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Replicas_join_where_names_are_long()
     {
         using var cluster = Start();

@@ -39,6 +39,7 @@ public sealed class FarNetworkTests
 
     [Theory]
     [MemberData(nameof(Maps))]
+    [Trait("Category", "swarm")]
     public void A_leader_is_elected_and_stays(string map, bool inGroups)
     {
         for (var seed = 1UL; seed <= 6; seed++)
@@ -63,6 +64,7 @@ public sealed class FarNetworkTests
 
     [Theory]
     [MemberData(nameof(Maps))]
+    [Trait("Category", "swarm")]
     public void Another_leader_is_elected_and_stays(string map, bool inGroups)
     {
         for (var seed = 1UL; seed <= 6; seed++)
@@ -126,6 +128,7 @@ public sealed class FarNetworkTests
     [InlineData(5, 1)]
     [InlineData(5, 2)]
     [InlineData(5, 3)]
+    [Trait("Category", "swarm")]
     public void Much_that_a_leader_left_undecided_keeps_nobody_from_leading(int replicas, ulong seed)
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions

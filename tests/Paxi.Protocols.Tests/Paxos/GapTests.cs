@@ -11,6 +11,7 @@ public sealed class GapTests
     [Theory]
     [InlineData("paxos")]
     [InlineData("hpaxos")]
+    [Trait("Category", "swarm")]
     public void It_keeps_a_bounded_number_of_bytes_behind_the_gap_and_votes_again_when_it_is_heard(string algorithm)
     {
         const int Megabytes = (int)(LogStore.MostUndecidedBytes >> 20);

@@ -8,6 +8,7 @@ namespace Paxi.Protocols.Tests.Paxos;
 public sealed class LogBehindChangeTests : PaxosClusterSpec
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_change_of_the_members_that_needs_it_ends()
     {
         Start("snapshot.every-bytes = 200000000");

@@ -20,6 +20,7 @@ public sealed class LongCatchUpTests
     private const int Keys = 160;
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void The_log_behind_a_snapshot_stays_until_whoever_took_the_snapshot_has_it()
     {
         using var cluster = new SimulatedCluster(new PaxosProtocol(), new ClusterOptions

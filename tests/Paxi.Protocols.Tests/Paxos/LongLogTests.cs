@@ -27,6 +27,7 @@ public sealed class LongLogTests() : RoleSpec(PaxosRoles.Acceptor)
 public sealed class LongLogReplicaTests : PaxosClusterSpec
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void It_executes_all_that_it_knows_to_be_decided_without_asking_anybody()
     {
         Start("snapshot.every-bytes = 1000000000");

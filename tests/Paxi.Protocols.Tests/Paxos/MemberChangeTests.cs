@@ -10,6 +10,7 @@ public sealed class MemberChangeTests(ITestOutputHelper output) : MemberChangeSp
     [Theory]
     [InlineData("")]
     [InlineData("quorum { q1 = 8, q2 = 5 }")]
+    [Trait("Category", "swarm")]
     public void A_zone_joins_and_another_leaves_while_clients_work(string settings)
     {
         Start(settings);
@@ -43,5 +44,6 @@ public sealed class MemberChangeTests(ITestOutputHelper output) : MemberChangeSp
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_zone_joins_although_the_network_loses_and_replicas_crash() => JoinAmongFaults("", 12);
 }

@@ -151,6 +151,7 @@ public sealed class PaxosCatchUpTests : PaxosClusterSpec
 
     /// <summary>What a follower cannot write in time is not kept for it; it catches up when its disk is well again.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_slow_disk_costs_a_bounded_number_of_bytes()
     {
         const int ValueBytes = 1 << 20;

@@ -9,6 +9,7 @@ namespace Paxi.Protocols.Tests.Paxos;
 public sealed class PaxosSwarmTests(ITestOutputHelper output)
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
         var (first, last) = Seeds(Environment.GetEnvironmentVariable("PAXI_SEEDS") ?? "1..20");
@@ -30,6 +31,7 @@ public sealed class PaxosSwarmTests(ITestOutputHelper output)
     [Theory]
     [InlineData("paxos", 14)]
     [InlineData("wpaxos", 14)]
+    [Trait("Category", "swarm")]
     public void A_voter_that_nobody_hears_is_removed(string algorithm, ulong seed)
     {
         var report = SimulationRun.Run(ProtocolList.Find(algorithm), new RunOptions { Seed = seed });

@@ -12,6 +12,7 @@ public sealed class SlowLeaderTests : PaxosClusterSpec
     private const int Values = (int)(LogKeeper.MostUnwrittenBytes / ValueBytes) + 8;
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Once_it_is_well_again_it_and_one_other_decide()
     {
         Start("snapshot.every-bytes = 1g, store.max-versions = 1");
@@ -31,6 +32,7 @@ public sealed class SlowLeaderTests : PaxosClusterSpec
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_pipeline_with_more_bytes_than_a_follower_would_take_is_decided()
     {
         Start("snapshot.every-bytes = 1g, store.max-versions = 1, batch.pipeline = 128", nodes: 1);

@@ -36,6 +36,7 @@ public sealed class WholeSnapshotTests() : RoleSpec(PaxosRoles.Learner, "snapsho
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_larger_one_that_was_stored_is_read_all_the_same()
     {
         var read = 0;

@@ -244,6 +244,7 @@ public sealed class PaxosGroupsTests : IDisposable
 public sealed class PaxosGroupsSwarmTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
         for (var seed = 1UL; seed <= 12; seed++)

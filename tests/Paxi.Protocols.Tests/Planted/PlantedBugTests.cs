@@ -21,6 +21,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "swarm")]
     public void The_swarm_finds(string bug)
     {
         var planted = PlantedBugs.Find(bug.Replace('_', ' '));

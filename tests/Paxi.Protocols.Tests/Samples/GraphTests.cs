@@ -9,6 +9,7 @@ public sealed class GraphTests
     [InlineData(1, 3, "swarm")]
     [InlineData(3, 3, "swarm")]
     [InlineData(1, 3, "none")]
+    [Trait("Category", "swarm")]
     public void The_graph_keeps_its_promises(int zones, int nodes, string faults)
     {
         var coverage = new Coverage();
@@ -30,6 +31,7 @@ public sealed class GraphTests
     [InlineData(GraphBug.IgnoresTheGraph, "one order of conflicts")]
     [InlineData(GraphBug.ForgetsSessions, "exactly once")]
     [InlineData(GraphBug.TellsOnce, SimulationRun.Liveness)]
+    [Trait("Category", "swarm")]
     public void A_graph_with_a_bug_is_caught(GraphBug bug, string check) =>
         Assert.Contains(Enumerable.Range(1, 40), seed => Run((ulong)seed, bug, 1, 3, "swarm").Violation?.Check == check);
 

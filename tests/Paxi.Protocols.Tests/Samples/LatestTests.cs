@@ -10,6 +10,7 @@ public sealed class LatestTests
     [InlineData(1, 3, "swarm")]
     [InlineData(3, 3, "swarm")]
     [InlineData(1, 3, "none")]
+    [Trait("Category", "swarm")]
     public void The_latest_keeps_its_promises(int zones, int nodes, string faults)
     {
         var coverage = new Coverage();
@@ -26,6 +27,7 @@ public sealed class LatestTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void It_is_not_linearizable() => Assert.Contains(Enumerable.Range(1, 60), static seed =>
         LinearizabilityChecker.Check(Run((ulong)seed, new LatestProtocol(), 1, 3, "swarm").History, new RunOptions().Limits).Verdict == Verdict.No);
 
@@ -34,6 +36,7 @@ public sealed class LatestTests
     [InlineData(LatestBug.ReadsItsOwn, "read your writes")]
     [InlineData(LatestBug.ReadsItsOwn, "monotonic reads")]
     [InlineData(LatestBug.DoesNotWriteBack, "monotonic reads")]
+    [Trait("Category", "swarm")]
     public void A_latest_with_a_bug_is_caught(LatestBug bug, string check) =>
         Assert.Contains(Enumerable.Range(1, 40), seed => Run((ulong)seed, new LatestProtocol(bug), 1, 3, "swarm").Violation?.Check == check);
 

@@ -9,6 +9,7 @@ public sealed class RegisterTests
     [InlineData(1, 3, "swarm")]
     [InlineData(3, 3, "swarm")]
     [InlineData(1, 3, "none")]
+    [Trait("Category", "swarm")]
     public void The_register_keeps_its_promises(int zones, int nodes, string faults)
     {
         var coverage = new Coverage();

@@ -19,4 +19,12 @@ public class TranscriptTests
         var difference = Transcript.Check(Path.Combine(Folder, file), static name => name == "graph" ? new GraphProtocol() : ProtocolList.Find(name));
         Assert.True(difference is null, difference);
     }
+
+    [Fact]
+    public void Every_protocol_has_a_scenario()
+    {
+        var folders = Directory.EnumerateFiles(Folder, "*.txt", SearchOption.AllDirectories)
+            .Select(static path => Path.GetFileName(Path.GetDirectoryName(path)));
+        Assert.Empty(ProtocolList.All.Select(static protocol => protocol.Name).Except(folders));
+    }
 }

@@ -14,6 +14,7 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
     [InlineData("")]
     [InlineData("grid.fz = 1")]
     [InlineData("steal.adaptive = off")]
+    [Trait("Category", "swarm")]
     public void A_zone_joins_and_another_leaves_while_clients_work(string settings)
     {
         Start(settings);
@@ -94,6 +95,7 @@ public abstract class ObjectMemberChangeTests(ITestOutputHelper output, string a
     [Theory]
     [InlineData("")]
     [InlineData("grid.fz = 1")]
+    [Trait("Category", "swarm")]
     public void A_zone_joins_although_the_network_loses_and_replicas_crash(string settings) => JoinAmongFaults(settings, 6);
 }
 
@@ -102,6 +104,7 @@ public sealed class WPaxosMemberChangeTests(ITestOutputHelper output) : ObjectMe
     [Theory]
     [InlineData("")]
     [InlineData("grid.fz = 1")]
+    [Trait("Category", "swarm")]
     public void The_objects_of_a_zone_that_leaves_have_new_owners_before_anybody_asks_for_them(string settings) => LeaveUnasked(settings);
 }
 

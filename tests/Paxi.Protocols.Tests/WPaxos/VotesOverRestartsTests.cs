@@ -17,6 +17,7 @@ public sealed class VotesOverRestartsTests
     [InlineData("m2paxos", 1_000, 20)]
     [InlineData("kpaxos", 1_000, 20)]
     [InlineData("wpaxos", 1, 80)]
+    [Trait("Category", "swarm")]
     public void Restarts_with_little_work_between_do_not_add_up(string algorithm, int valueBytes, int writes)
     {
         using var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions

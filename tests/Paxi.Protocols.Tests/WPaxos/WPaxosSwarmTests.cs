@@ -13,6 +13,7 @@ public sealed class WPaxosSwarmTests
     [InlineData("wpaxos", 1, 12)]
     [InlineData("m2paxos", 1, 6)]
     [InlineData("kpaxos", 1, 6)]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm(string algorithm, ulong first, ulong last)
     {
         for (var seed = first; seed <= last; seed++)

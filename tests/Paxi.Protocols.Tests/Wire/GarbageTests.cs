@@ -13,6 +13,7 @@ public sealed class GarbageTests
 
     [Theory]
     [MemberData(nameof(Algorithms))]
+    [Trait("Category", "swarm")]
     public async Task Garbage_in_any_message_is_refused_and_costs_no_more_than_its_size(string algorithm)
     {
         var registry = WireRegistry.Of(ProtocolList.Find(algorithm));

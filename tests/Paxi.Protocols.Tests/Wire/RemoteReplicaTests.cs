@@ -46,6 +46,7 @@ public sealed class RemoteReplicaTests
 
     [Theory]
     [MemberData(nameof(Algorithms))]
+    [Trait("Category", "processes")]
     public async Task Commands_status_and_faults_travel_between_systems(string algorithm)
     {
         var (ids, protocol) = (s_ids, Array.Find(s_protocols, protocol => protocol.Name == algorithm)!);

@@ -22,6 +22,7 @@ public sealed class ZoneTests
 
     [Theory]
     [MemberData(nameof(Both))]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm(string algorithm)
     {
         foreach (var (zones, nodes) in new[] { (1, 1), (1, 3), (2, 2), (3, 3), (5, 1) })
@@ -72,6 +73,7 @@ public sealed class ZoneTests
 
     [Theory]
     [MemberData(nameof(Both))]
+    [Trait("Category", "swarm")]
     public void The_largest_values_move_and_outlast_a_power_cut(string algorithm)
     {
         using var cluster = Start(algorithm, AtOnce + "snapshot.every-slots = 5", nodes: 1);

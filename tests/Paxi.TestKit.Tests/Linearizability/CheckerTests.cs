@@ -134,6 +134,7 @@ public class CheckerTests
     [InlineData("time")]
     [InlineData("memory")]
     [InlineData("configurations")]
+    [Trait("Category", "swarm")]
     public void A_bound_that_is_reached_gives_unknown_and_never_a_yes(string bound)
     {
         // Repeated values and compare-and-sets: linearizable, but not to be seen without a search.

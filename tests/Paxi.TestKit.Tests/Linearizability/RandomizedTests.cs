@@ -67,6 +67,7 @@ public class RandomizedTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "swarm")]
     public void Agrees_with_the_definition(string shape)
     {
         int[] verdicts = new int[2];
@@ -90,6 +91,7 @@ public class RandomizedTests
     /// <summary>A yes comes with an order; the order itself must explain the history.</summary>
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "swarm")]
     public void The_order_found_is_a_linearization(string shape)
     {
         for (int seed = 0; seed < Cases; seed++)

@@ -45,6 +45,7 @@ public class WindowTests
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "swarm")]
     public void The_scan_finds_no_contradiction_in_a_linearizable_history(int shape)
     {
         int found = 0;

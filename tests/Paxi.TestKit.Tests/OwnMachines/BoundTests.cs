@@ -17,6 +17,7 @@ public sealed class BoundTests
     [InlineData("paxos_groups", "invalid")]
     [InlineData("epaxos", "refused")]
     [InlineData("wpaxos", "refused")]
+    [Trait("Category", "swarm")]
     public void Beyond_it_only_what_grows_is_refused(string algorithm, string how)
     {
         using var files = new MachineCluster(algorithm, () => new NewFiles(most: 100));
@@ -37,6 +38,7 @@ public sealed class BoundTests
     [InlineData("paxos")]
     [InlineData("epaxos")]
     [InlineData("wpaxos")]
+    [Trait("Category", "swarm")]
     public void At_the_bound_replicas_stay_alike_under_faults(string algorithm)
     {
         for (var seed = 1UL; seed <= 2; seed++)

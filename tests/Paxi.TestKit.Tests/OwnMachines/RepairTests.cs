@@ -307,6 +307,7 @@ public sealed class RepairTests
 
     [Theory]
     [MemberData(nameof(Logs))]
+    [Trait("Category", "swarm")]
     public void Under_faults_every_answer_is_that_of_the_state_that_all_hold_in_the_end(string algorithm)
     {
         for (var seed = 1; seed <= 4; seed++)

@@ -90,6 +90,7 @@ public sealed class DecidedOrderTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Whatever_it_explains_the_checker_accepts()
     {
         var (explained, open) = (0, 0);

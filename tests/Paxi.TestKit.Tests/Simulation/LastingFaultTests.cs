@@ -65,6 +65,7 @@ public sealed class LastingFaultTests
     [InlineData("paxos", "")]
     [InlineData("wpaxos", "")]
     [InlineData("wpaxos", "grid.fz = 1")]
+    [Trait("Category", "swarm")]
     public void Replicas_that_the_quorums_do_not_need_are_not_missed(string algorithm, string settings)
     {
         for (var seed = 1UL; seed <= 4; seed++)

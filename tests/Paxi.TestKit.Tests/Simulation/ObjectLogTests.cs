@@ -45,6 +45,7 @@ public sealed class ObjectLogTests
     [Theory]
     [InlineData("wpaxos")]
     [InlineData("kpaxos")]
+    [Trait("Category", "swarm")]
     public void The_decided_order_explains_several_logs(string algorithm)
     {
         var proven = 0L;

@@ -31,6 +31,7 @@ public sealed class PrimaryCopyTests
     [InlineData(Bug.NeverCatchesUp, "liveness", 10)]
     [InlineData(Bug.Throws, "roles do not fail", 5)]
     [InlineData(Bug.SendsTooMuch, "messages fit into a frame", 1)]
+    [Trait("Category", "swarm")]
     public void A_broken_one_is_found(Bug bug, string check, ulong within)
     {
         var found = new List<string>();

@@ -44,6 +44,7 @@ public sealed class SimulationRunTests
 
     /// <summary>What stands behind a gap cannot be executed before it is filled, and to fill it wrongly is easy: so the swarm must do it often.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Filled_gaps_are_common()
     {
         var coverage = new Coverage();

@@ -19,6 +19,7 @@ public sealed class ThroughputMeasurement(ITestOutputHelper output)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "swarm")]
     public void Protocol_messages_per_second(bool serializes)
     {
         var best = (Messages: 0.0, Turns: 0.0);

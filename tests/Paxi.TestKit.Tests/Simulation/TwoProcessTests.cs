@@ -13,6 +13,7 @@ public sealed class TwoProcessTests
 
     [Theory]
     [MemberData(nameof(Protocols))]
+    [Trait("Category", "processes")]
     public void The_trace_is_the_same_in_two_processes_whatever_the_faults(string algorithm)
     {
         string[] arguments = ["--algorithm", algorithm, "--zones", "2", "--nodes", "2", "--ops", "120", "--clients", "5", "--seeds", "1..3", "--faults", "each"];

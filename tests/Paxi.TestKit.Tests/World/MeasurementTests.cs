@@ -16,6 +16,7 @@ public sealed class MeasurementTests(ITestOutputHelper output)
     [InlineData(1, false)]
     [InlineData(5, false)]
     [InlineData(5, true)]
+    [Trait("Category", "swarm")]
     public void Deliveries_per_second(int systems, bool isShuffled)
     {
         var best = 0.0;
