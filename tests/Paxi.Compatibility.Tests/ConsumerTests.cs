@@ -20,7 +20,7 @@ using Xunit;
 namespace Paxi.Compatibility.Tests;
 
 /// <summary>
-/// The folder Consumer holds a program that was written for a502d1f by its README and docs, and is never adapted. It
+/// The folder Consumer holds a program that was written for 0.1.0 by its README and docs, and is never adapted. It
 /// compiles, and does what it did.
 /// </summary>
 public sealed class ConsumerTests

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Paxi.Compatibility.Tests;
 
-/// <summary>What a502d1f has stored gets all of the store: three replicas run on the journals of its sample.</summary>
+/// <summary>What 0.1.0 has stored gets all of the store: three replicas run on the journals of its sample.</summary>
 public sealed class ReleasedDataTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("paxi-released-").FullName;
@@ -62,7 +62,7 @@ public sealed class ReleasedDataTests : IDisposable
     /// <summary>The ports of the sample may be in use here.</summary>
     private PaxiSettings Unpack()
     {
-        using var sample = new GZipStream(File.OpenRead(Released.PathOf("a502d1f", "paxos.tar.gz")), CompressionMode.Decompress);
+        using var sample = new GZipStream(File.OpenRead(Released.PathOf("0.1.0", "paxos.tar.gz")), CompressionMode.Decompress);
         TarFile.ExtractToDirectory(sample, _folder, overwriteFiles: false);
         var file = Path.Combine(_folder, "c.hocon");
         var text = File.ReadAllText(file);

@@ -1,9 +1,6 @@
 using System.Net.Http.Headers;
 using System.Text;
 using System.Text.Json;
-using Paxi.Actors.Configuration;
-using Paxi.Node.Hosting;
-using Paxi.TestKit;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;
@@ -13,106 +10,108 @@ namespace Paxi.Compatibility.Tests;
 /// </summary>
 public sealed class RestTests
 {
-    /// <summary>In this order. Faults last, and short ones.</summary>
+    /// <summary>Its fields belong to the live page and may change.</summary>
+    private const string PageState = "GET /_paxi/state";
+
+    /// <summary>
+    /// The method, path and body, then optionally a header after " | ". They are sent in this order, with short faults
+    /// last.
+    /// </summary>
     private static readonly string[] Requests =
     [
         "PUT /k hello", "GET /k", "GET /k?read=any", "GET /k?read=leader", "GET /k?read=quorum", "GET /k?read=log",
-            "GET /history?key=k", "GET /owner?key=k", "POST /k more", "DELETE /k", "GET /k?",
+            "HEAD /k", "GET /history?key=k", "GET /owner?key=k", "POST /k more", "DELETE /k", "GET /k?",
         "POST / {\"Key\":\"k\",\"Value\":\"aGVsbG8=\",\"ClientID\":\"1.1\",\"CommandID\":7}", "POST / {\"Key\":\"k\"}",
-            "POST / no-json",
+            "POST / no-json", "PUT /k-empty", "GET /k-empty",
         "GET /status", "GET /health", "GET /metrics", "GET /members", "GET /members?add=x", "GET /members?remove=x",
-            "PUT /status x", "PATCH /k x",
+            "PUT /status x", "PATCH /k x", "POST /members?add=x", "GET /members?with=configuration",
+        "HEAD /status", "HEAD /health", "HEAD /metrics", "HEAD /members", "HEAD /owner?key=k", "HEAD /history?key=k",
+        "GET /_paxi/keys", "GET /_paxi/keys?of=1.1,1.2", "GET /_paxi/keys?of=1.1",
+        "GET / | Accept: text/html", "GET /_paxi/live.js", "GET /_paxi/live.css", PageState,
+        "POST /_paxi/fault?at=1.2&kind=slow&id=1.3&ms=1&t=0.01", "POST /drop?id=1.2&t=0.01",
+            "POST /slow?id=1.2&ms=1&t=0.01", "POST /flaky?id=1.2&p=0.1&t=0.01", "POST /partition?ids=1.1&t=0.01",
         "GET /drop?id=1.2&t=0.01", "GET /slow?id=1.2&ms=1&t=0.01", "GET /flaky?id=1.2&p=0.1&t=0.01",
-            "GET /partition?ids=1.1&t=0.01", "GET /crash?t=0.01", "GET /crash",
+            "GET /partition?ids=1.1&t=0.01", "GET /crash?t=0.01", "GET /crash", "POST /crash",
     ];
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
+    /// <summary>A write's header takes the value from the last answer that had it.</summary>
+    private static readonly string[] SiblingRequests =
+    [
+        "PUT /k one", "GET /k | Paxi-Siblings: all", "PUT /k two | Paxi-Context", "GET /k | Paxi-Siblings: all",
+        "DELETE /k | Paxi-Context",
+    ];
+
+    private readonly Dictionary<string, string> _lastHeaders = [];
 
     [Fact]
-    public async Task Routes_remain()
-    {
-        var data = Directory.CreateTempSubdirectory("paxi-rest-").FullName;
-        using var stop = new CancellationTokenSource();
-        var ports = FreePorts.Take(6);
-        var file = Path.Combine(data, "cluster.hocon");
-        var lines = Enumerable.Range(0, 3).Select(index =>
-            $"address.\"1.{index + 1}\" = \"akka.tcp://paxi@127.0.0.1:{ports[index]}\"\n"
-            + $"http-address.\"1.{index + 1}\" = \"http://127.0.0.1:{ports[index + 3]}\"\n");
-        await File.WriteAllTextAsync(file,
-            $"paxi {{ algorithm = paxos, admin = on, journal = memory\n{string.Concat(lines)}}}");
-        var settings = PaxiSettings.Load(file, SettingsOverrides.None);
-        var running = Task.Run(() => NodeHost.RunUpAsync(settings, new SilentConsole(), stop.Token));
-        try
-        {
-            using var http =
-                new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{ports[3]}"), Timeout = Patience };
-            await UntilServedAsync(http, running);
-            var present = new List<string>();
-            foreach (var request in Requests)
-            {
-                present.AddRange(await DescribeAsync(http, request));
-            }
+    public Task Routes_remain() => CheckAsync("rest.txt", "algorithm = paxos, admin = on", Requests);
 
-            Released.AssertKept("rest.txt", () => present, released => released.Except(present).Select(static line => $"{line}: is gone"));
-        }
-        finally
+    [Fact]
+    public Task Sibling_headers_remain() => CheckAsync("rest-dynamo.txt", "algorithm = dynamo", SiblingRequests);
+
+    private async Task CheckAsync(string file, string settings, string[] requests)
+    {
+        await using var cluster = await LocalCluster.StartAsync(3, settings);
+        var present = new List<string>();
+        foreach (var request in requests)
         {
-            await stop.CancelAsync();
-            await running.WaitAsync(Patience);
-            Directory.Delete(data, recursive: true);
+            present.AddRange(await DescribeAsync(cluster.Http, request));
         }
+
+        Released.AssertKept(file, present);
     }
 
-    private static async Task UntilServedAsync(HttpClient http, Task running)
+    private HttpRequestMessage Parse(string request)
     {
-        using var patience = new CancellationTokenSource(Patience);
-        while (!running.IsCompleted)
-        {
-            try
-            {
-                using var answer = await http.GetAsync(new Uri("/health", UriKind.Relative), patience.Token);
-                if (answer.IsSuccessStatusCode)
-                {
-                    return;
-                }
-            }
-            catch (HttpRequestException)
-            {
-                // Nobody listens yet.
-            }
-
-            await Task.Delay(25, patience.Token);
-        }
-
-        await running;
-    }
-
-    private static async Task<IEnumerable<string>> DescribeAsync(HttpClient http, string request)
-    {
-        var words = request.Split(' ', 3);
-        using var message = new HttpRequestMessage(new HttpMethod(words[0]), words[1]);
+        var parts = request.Split(" | ");
+        var words = parts[0].Split(' ', 3);
+        var message = new HttpRequestMessage(new HttpMethod(words[0]), words[1]);
         if (words.Length > 2)
         {
             message.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(words[2]));
         }
 
+        if (parts.Length > 1)
+        {
+            var header = parts[1].Split(": ");
+            message.Headers.Add(header[0], header.Length > 1 ? header[1] : _lastHeaders[header[0]]);
+        }
+
+        return message;
+    }
+
+    private async Task<IEnumerable<string>> DescribeAsync(HttpClient http, string request)
+    {
+        using var message = Parse(request);
         using var answer = await http.SendAsync(message);
-        var headers = ((HttpHeaders)answer.Headers).Concat(answer.Content.Headers).Select(static header => header.Key)
-            .Where(static name => name is not ("Date" or "Transfer-Encoding" or "Content-Length"));
-        var lines = new List<string> { $"{request} -> {(int)answer.StatusCode}" };
-        lines.AddRange(headers.Order(StringComparer.Ordinal).Select(name => $"{request} -> header {name}"));
+        var lines = new List<string> { $"{(int)answer.StatusCode}" };
+        foreach (var (name, values) in ((HttpHeaders)answer.Headers).Concat(answer.Content.Headers)
+            .Where(static header => header.Key is not ("Date" or "Transfer-Encoding" or "Content-Length"))
+            .OrderBy(static header => header.Key, StringComparer.Ordinal))
+        {
+            _lastHeaders[name] = values.First();
+            lines.Add($"header {name}");
+            if (name is "Content-Type" or "Paxi-Value")
+            {
+                lines.Add($"header {name} is {values.First().Split(';')[0]}");
+            }
+        }
+
         var body = await answer.Content.ReadAsStringAsync();
         if (answer.Content.Headers.ContentType?.MediaType == "application/json")
         {
-            using var json = JsonDocument.Parse(body);
-            lines.AddRange(Fields("", json.RootElement).Distinct().Select(field => $"{request} -> field {field}"));
+            if (message.Method != HttpMethod.Head && request != PageState)
+            {
+                using var json = JsonDocument.Parse(body);
+                lines.AddRange(Fields("", json.RootElement).Distinct().Select(static field => $"field {field}"));
+            }
         }
-        else if (words[1].StartsWith("/k", StringComparison.Ordinal) && answer.IsSuccessStatusCode)
+        else if (request.Contains(" /k", StringComparison.Ordinal) && answer.IsSuccessStatusCode)
         {
-            lines.Add($"{request} -> body '{body}'");
+            lines.Add($"body '{body}'");
         }
 
-        return lines;
+        return lines.Select(line => $"{request} -> {line}");
     }
 
     /// <summary>Without what roles tell of themselves, which is for people.</summary>

@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
+using Paxi.Protocols;
 using Xunit;
 
 namespace Paxi.Compatibility.Tests;
@@ -10,6 +11,26 @@ namespace Paxi.Compatibility.Tests;
 /// </summary>
 public sealed class SettingsTests
 {
+    private const string Token = "0123456789abcdef0123456789abcdef";
+
+    /// <summary>What the defaults do not show. Extend this list before a release is recorded.</summary>
+    private static readonly string[] Choices =
+    [
+        .. OneOf("journal", "disk", "memory"),
+        .. OneOf("read", "log", "leader", "quorum", "any"),
+        .. OneOf("store.revisions", "on-use", "on", "off"),
+        .. OneOf("epochs.changes", "off", "local", "on"),
+        .. OneOf("steal.policy", "null", "immediate", "consecutive", "majority", "ema"),
+        .. OneOf("admin", "on", "off", "true", "false"),
+        "http-address.\"1.1\" = \"http://127.0.0.1:8080\"",
+        "etcd-address.\"1.1\" = \"http://127.0.0.1:2379\"",
+        $"access.users.app {{ token = \"{Token}\", may = [read, write, members, faults] }}",
+        $"access.users.app {{ token-sha256 = \"{Token}{Token}\", may = [read] }}",
+        "access.users.app { token-file = \"FOLDER/token\", may = [replicate] }",
+        "access.users.app { certificate = app, may = [read] }",
+        $"access {{ anonymous = [read], users.app {{ token = \"{Token}\", may = [write] }} }}",
+    ];
+
     [Fact]
     public void Settings_and_their_defaults_remain()
     {
@@ -17,6 +38,9 @@ public sealed class SettingsTests
             ?? throw new InvalidOperationException("Paxi.Actors holds no reference.conf");
         using var reader = new StreamReader(stream);
         var present = Flatten("paxi", ConfigurationFactory.ParseString(reader.ReadToEnd()).GetValue("paxi"))
+            .Concat(ProtocolList.All.Select(static protocol => (protocol.Name, Own: protocol.Settings.In(Config.Empty)))
+                .Where(static protocol => !protocol.Own.IsEmpty)
+                .SelectMany(static protocol => Flatten($"paxi.protocol.{protocol.Name}", protocol.Own.Root)))
             .Order(StringComparer.Ordinal).ToList();
         Released.AssertKept("settings.txt", () => present, released => released.Except(present).Select(line =>
         {
@@ -25,6 +49,36 @@ public sealed class SettingsTests
                 ? $"{line} is now {now}" : $"{line} is gone";
         }));
     }
+
+    [Fact]
+    public void Values_and_keys_without_a_default_are_still_accepted()
+    {
+        var folder = Directory.CreateTempSubdirectory("paxi-settings-").FullName;
+        try
+        {
+            File.WriteAllText(Path.Combine(folder, "token"), Token);
+            Assert.NotNull(Rejection(folder, "access.users.app { unknown = 1 }"));
+            Released.AssertKept("settings-accepted.txt", () => Choices, released => released
+                .Select(line => Rejection(folder, line) is { } reason ? $"{line} is rejected: {reason}" : null)
+                .OfType<string>());
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
+    /// <returns>Null when a file with that line in its section <c>paxi</c> is accepted.</returns>
+    private static string? Rejection(string folder, string line)
+    {
+        var file = Path.Combine(folder, "cluster.hocon");
+        var setting = line.Replace("FOLDER", folder.Replace('\\', '/'), StringComparison.Ordinal);
+        File.WriteAllText(file, $"paxi {{\naddress.\"1.1\" = \"akka.tcp://paxi@127.0.0.1:1735\"\n{setting}\n}}");
+        return Record.Exception(() => PaxiSettings.Load(file, SettingsOverrides.None))?.Message;
+    }
+
+    private static IEnumerable<string> OneOf(string key, params string[] words) =>
+        words.Select(word => $"{key} = {word}");
 
     private static IEnumerable<string> Flatten(string path, HoconValue value)
     {

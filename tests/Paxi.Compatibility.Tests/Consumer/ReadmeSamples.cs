@@ -13,7 +13,7 @@ using Paxi.Protocols;
 
 namespace Consumer;
 
-/// <summary>The C# of the README of a502d1f, word for word.</summary>
+/// <summary>The C# of the README of 0.1.0, word for word.</summary>
 internal static class ReadmeSamples
 {
     public static async Task<string?> TypedAsync(string file)

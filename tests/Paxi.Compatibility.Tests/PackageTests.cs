@@ -1,0 +1,57 @@
+using System.Text.Json.Nodes;
+using System.Xml.Linq;
+using Xunit;
+
+namespace Paxi.Compatibility.Tests;
+
+/// <summary>The names that users install, and the version that a build gives itself.</summary>
+public sealed class PackageTests
+{
+    [Fact]
+    public void Packages_tools_and_templates_remain() =>
+        Released.AssertKept("packages.txt", [.. Package.All().SelectMany(Describe)]);
+
+    [Fact]
+    public void A_build_has_a_higher_version_than_every_release()
+    {
+        var next = XDocument.Parse(Read("src/Directory.Build.props")).Descendants("MinVerMinimumMajorMinor").Single();
+        Assert.All(Released.Numbers, number => Assert.True(Version.Parse($"{next.Value}.0") > Version.Parse(number),
+            $"{number} is released. Raise MinVerMinimumMajorMinor in src/Directory.Build.props."));
+        Assert.Contains($"ARG VERSION={next.Value}.0-", Read("Dockerfile"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void CI_builds_every_release_from_the_commit_in_the_documentation()
+    {
+        var rows = Read("docs/upgrading.md").Split('\n')
+            .Select(static line => line.Split('|', StringSplitOptions.TrimEntries)).ToList();
+        Assert.All(Released.Numbers, number =>
+        {
+            var commit = Assert.Single(rows, cells => cells.Length > 2 && cells[1] == number)[2];
+            Assert.Contains($"[{number}]={commit}", Read(".ci/released.sh"), StringComparison.Ordinal);
+        });
+    }
+
+    private static string Read(string path) => File.ReadAllText(Path.Combine(Released.Repository, path));
+
+    private static IEnumerable<string> Describe(Package package) => package switch
+    {
+        { Command: { } command } => [$"{package.Id}: tool {command}"],
+        { Assembly: { } assembly } => [$"{package.Id}: library {assembly}"],
+        _ => Directory.GetFiles(package.Folder, "template.json", SearchOption.AllDirectories)
+            .SelectMany(DescribeTemplate).Select(line => $"{package.Id}: {line}"),
+    };
+
+    private static IEnumerable<string> DescribeTemplate(string file)
+    {
+        var template = JsonNode.Parse(File.ReadAllText(file))!;
+        var name = $"template {template["shortName"]}";
+        return
+        [
+            $"{name}, identity {template["identity"]}",
+            $"{name} --name, default {template["defaultName"]}",
+            .. template["symbols"]!.AsObject().Where(static symbol => (string?)symbol.Value!["type"] == "parameter")
+                .Select(symbol => $"{name} --{symbol.Key}, default {symbol.Value!["defaultValue"]}"),
+        ];
+    }
+}
