@@ -1,19 +1,47 @@
-# What released versions promised: their programs, built from this repository's history, and what they stored.
+# Checks against the releases: their programs, built from this repository's history, and their stored data.
+# build_releases and check_releases use step and count of .ci/run and the functions of .ci/live.sh.
 
-released_version=a502d1f
+declare -gA release_commit=([0.1.0]=a502d1f [0.2.0]=679b48a)
+releases=($(printf '%s\n' "${!release_commit[@]}" | sort -V))
+declare -gA release_program=()
 
-build_released() { # build_released FOLDER [COMMIT [env SETTING...]]: builds paxi of that commit; the program is in $released afterwards
-  local folder=$1 commit=${2:-$released_version} log=$1.log
+build_release() { # build_release FOLDER NUMBER|COMMIT [env SETTING...]: builds paxi there and sets $released to it
+  local folder=$1 commit=${release_commit[$2]:-$2} version=0.0.0-commit log=$1.log
+  [ "$commit" = "$2" ] || version=$2
+  released=$folder/src/Paxi.Node/bin/Release/net10.0/paxi.dll
+  [ -f "$folder/built-$commit" ] && return
   if ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
-    echo "commit $commit is not in this clone; 'git fetch --unshallow' brings it"
+    echo "Commit $commit is not in this clone. Run 'git fetch --unshallow'."
     return 1
   fi
   mkdir -p "$folder"
   git archive "$commit" | tar x -C "$folder" || return 1
-  # From there, so that the global.json and the properties of that commit hold.
-  (cd "$folder" && "${@:3}" dotnet build src/Paxi.Node -c Release -p:RunAnalyzers=false) >"$log" 2>&1 ||
+  # In that folder, so that the release's own global.json applies. A later advisory must not fail its restore.
+  (cd "$folder" && "${@:3}" timeout 10m dotnet build src/Paxi.Node -c Release -p:RunAnalyzers=false \
+    -p:GenerateDocumentationFile=false -p:NuGetAudit=false "-p:MinVerVersionOverride=$version") >"$log" 2>&1 ||
     { grep -m 5 error "$log"; return 1; }
-  released=$folder/src/Paxi.Node/bin/Release/net10.0/paxi.dll
+  touch "$folder/built-$commit"
+}
+
+build_releases() { # build_releases FOLDER [env SETTING...]: a release that is already built in FOLDER is reused
+  local number
+  for number in "${releases[@]}"; do
+    echo "----- release $number, after $SECONDS s"
+    build_release "$1/$number" "$number" "${@:2}" && release_program[$number]=$released
+    count "release $number is built" $?
+  done
+}
+
+check_releases() { # check_releases PAXI_DLL: call build_releases first
+  local number opens=.ci/opens
+  # A larger set of samples may lie beside the checkout.
+  [ -f ../shared/released/opens ] && opens=../shared/released/opens
+  step "released data opens" 15 env DOTNET_TieredPGO=0 bash "$opens" "$1"
+  for number in "${releases[@]}"; do
+    [ -n "${release_program[$number]:-}" ] || { count "release $number was built before its checks" 1; continue; }
+    check_released_client "$1" "$number"
+    step "upgrade from $number under load" 8 .ci/upgrade "$1" paxos,wpaxos 4 "${release_program[$number]}"
+  done
 }
 
 is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
@@ -28,29 +56,67 @@ free_ports() { # free_ports COUNT: below those that the kernel gives to outgoing
   done
 }
 
-live_released_client() { # live_released_client PAXI_DLL: a client of the released version works with replicas of the present one
-  local index before=$failed config=$scratch/released.hocon
-  local ports
+check_released_client() { # check_released_client PAXI_DLL NUMBER: that release's client works with present replicas
+  local present=$1 number=$2 folder=$scratch/client-$2 index before=$failed ports
+  local config=$folder/cluster.hocon
   ports=($(free_ports 6))
-  echo "----- a client of $released_version"
+  echo "----- a client of $number, after $SECONDS s"
+  mkdir -p "$folder"
   for index in 0 1 2; do
     echo "paxi.address.\"1.$((index + 1))\" = \"akka.tcp://paxi@127.0.0.1:${ports[$index]}\""
     echo "paxi.http-address.\"1.$((index + 1))\" = \"http://127.0.0.1:${ports[$((index + 3))]}\""
   done >"$config"
-  start "$scratch/released-up.log" dotnet "$1" up --algorithm paxos --config "$config" --data "$scratch/released-up"
+  start "$folder/up.log" dotnet "$present" up --algorithm paxos --config "$config" --data "$folder/data"
   local up=$group
   wait_for 60 put_and_get "${ports[3]}" "${ports[5]}" k zero
-  printf '%s\n' 'put k one' 'get k' 'cas k one two' 'history k' 'delete k' 'get k --json' 'members' |
-    timeout 60 dotnet "$released" shell --config "$config" >"$scratch/said" 2>&1
-  sed -E 's/"(slot|executed)":[0-9]+/"\1":N/g; s/"(ballot|leader)":"[0-9.]+"/"\1":"B"/g' "$scratch/said" | diff - <(
-    printf '%s\n' ok one ok '1  zero' '2  one' '3  two' ok
-    echo '{"key":"k","outcome":"done","error":null,"value":null,"encoding":null,"slot":N,"ballot":"B","executed":N,"leader":"B"}'
-    echo 'epoch 1: 1.1, 1.2, 1.3'
-  )
-  count "put, get, cas, history, delete, members" $?
-  timeout 30 dotnet "$released" status --config "$config" | tee "$scratch/said" | grep -q '3 of 3 replicas answer'
-  count "status" $?
-  [ "$failed" -eq "$before" ] || cat "$scratch/said"
+  client_reads_and_writes
+  [ "$number" = 0.1.0 ] || client_uses_revisions
   end "$up"
-  show_if_failed "$before" "$scratch/released-up.log"
+  show_if_failed "$before" "$folder/up.log" "$folder/errors"
+}
+
+# The functions below use the variables of check_released_client.
+
+old_paxi() { # old_paxi COMMAND ARGUMENT...
+  DOTNET_TieredPGO=0 timeout 60 dotnet "${release_program[$number]}" "$1" --config "$config" "${@:2}" \
+    2>>"$folder/errors"
+}
+
+old_shell() { printf '%s\n' "$@" | old_paxi shell; } # old_shell LINE...
+
+expect() { # expect NAME OUTPUT LINE...
+  diff <(echo "$2") <(printf '%s\n' "${@:3}")
+  count "client of $number: $1" $?
+}
+
+client_reads_and_writes() {
+  local output absent='{"key":"k","outcome":"done","error":null,"value":null,"encoding":null,'
+  output=$(old_shell 'put k one' 'get k' 'cas k one two' 'history k' 'delete k' 'get k --json' 'members' |
+    sed -E 's/"(slot|executed)":[0-9]+/"\1":N/g; s/"(ballot|leader)":"[0-9.]+"/"\1":"B"/g')
+  expect "put, get, cas, history, delete, members" "$output" ok one ok '1  zero' '2  one' '3  two' ok \
+    "$absent"'"slot":N,"ballot":"B","executed":N,"leader":"B"}' 'epoch 1: 1.1, 1.2, 1.3'
+  expect "status" "$(old_paxi status | grep -o '[0-9]* of 3 replicas answer')" '3 of 3 replicas answer'
+}
+
+client_uses_revisions() { # what 0.2.0 added
+  local output
+  wait_for 30 old_paxi get s/ --prefix
+  output=$(old_shell 'put s/a 1' 'put s/b 2' 'get s/ --prefix')
+  expect "scan" "$output" ok ok $'s/a\t1' $'s/b\t2'
+
+  # From the first revision, so that the watch misses nothing while it starts. It ends when the key has expired.
+  output=$(old_shell 'put t/key brief --ttl 1' 'watch t/ --prefix --from 1 --limit 2' | cut -s -f 2-4)
+  expect "TTL and watch" "$output" $'put\tt/key\tbrief' $'delete\tt/key'
+
+  # The command runs under the lock, and there a second client must fail to acquire it.
+  output=$(old_paxi lock job -- bash -c 'echo "${PAXI_LOCK_KEY%/*}"; "$@"; echo "second: $?"' - \
+    dotnet "${release_program[$number]}" lock job --try --config "$config" -- true
+    old_paxi lock job --try -- echo released)
+  expect "lock" "$output" job 'second: 1' released
+
+  output=$(old_paxi backup "$folder/backup" >/dev/null && old_shell 'delete s/ --prefix' 'get s/a' >/dev/null &&
+    old_paxi restore "$folder/backup" >/dev/null && old_shell 'get s/ --prefix' 'put s/a changed' &&
+    timeout 60 dotnet "$present" restore "$folder/backup" --overwrite --config "$config" >/dev/null &&
+    curl_ -f "http://127.0.0.1:${ports[3]}/s/a")
+  expect "backup, restored by that release and by the present program" "$output" $'s/a\t1' $'s/b\t2' ok 1
 }

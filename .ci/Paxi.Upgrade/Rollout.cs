@@ -26,6 +26,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
             await replicas.UntilReadyAsync(index);
         }
 
+        var revisions = await RevisionCheck.BeginAsync(replicas, before, Writer.PrefixOf(RestWriters), _progress);
         using var stop = new CancellationTokenSource();
         var writers = new List<Writer>();
         for (var number = 0; number < RestWriters + ShellWriters; number++)
@@ -55,10 +56,12 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         await stop.CancelAsync();
         await Task.WhenAll(running);
         _progress.NoteEnd();
-        return await JudgeAsync([.. writers.SelectMany(static writer => writer.Keys)]);
+        Key[] keys = [.. writers.SelectMany(static writer => writer.Keys)];
+        await (revisions?.CheckWatchAsync(keys) ?? Task.CompletedTask);
+        return await JudgeAsync(keys, revisions);
     }
 
-    private async Task<bool> JudgeAsync(Key[] keys)
+    private async Task<bool> JudgeAsync(Key[] keys, RevisionCheck? revisions)
     {
         await CheckAsync(keys, "after the upgrade");
         for (var index = 0; index < Replicas.Count; index++)
@@ -72,6 +75,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
         }
 
         await CheckAsync(keys, "after all were killed and started again");
+        await (revisions?.CheckLeaseAsync() ?? Task.CompletedTask);
         if (_progress.Gap > LongestGap)
         {
             _progress.Problem($"no write was acknowledged for {_progress.Gap.TotalSeconds:0.0} s {_progress.GapEvent}");

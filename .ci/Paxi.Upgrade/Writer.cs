@@ -20,11 +20,15 @@ internal sealed class Writer(int number, IClient client, Replicas replicas, Prog
     private const int WritesPerRead = 16;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
 
-    private readonly Key[] _open = [.. Enumerable.Range(0, OpenKeys).Select(place => new Key($"w{number}-{place}"))];
+    private readonly Key[] _open =
+        [.. Enumerable.Range(0, OpenKeys).Select(place => new Key($"{PrefixOf(number)}{place}"))];
+
     private readonly List<Key> _closed = [];
 
     /// <summary>Those that were written. To be read when the writer has ended.</summary>
     public IEnumerable<Key> Keys => _closed.Concat(_open).Where(static key => key.Acknowledged > 0 || key.Unknown > 0);
+
+    public static string PrefixOf(int number) => $"w{number}-";
 
     public async Task RunAsync(CancellationToken stop)
     {

@@ -1,0 +1,100 @@
+using System.Collections.Concurrent;
+using System.Globalization;
+
+namespace Paxi.Upgrade;
+
+/// <summary>
+/// Enables revisions before the upgrade, so that both builds exchange the log entries and snapshots of a store with
+/// revisions. A watch of the old program must see every write once, and a key must keep its revisions and its lease.
+/// </summary>
+internal sealed class RevisionCheck(Replicas replicas, string program, string prefix, Progress progress)
+{
+    private const string LeasedKey = "leased";
+
+    private readonly ConcurrentDictionary<string, long> _watched = new();
+    private string _leased = "";
+
+    /// <param name="program">The old program.</param>
+    /// <param name="prefix">The keys to watch.</param>
+    /// <returns>Null when the old program or the protocol has no revisions.</returns>
+    public static async Task<RevisionCheck?> BeginAsync(
+        Replicas replicas, string program, string prefix, Progress progress)
+    {
+        var check = new RevisionCheck(replicas, program, prefix, progress);
+        var hasRevisions = false;
+        await Replicas.UntilAsync("the old program writes a key with a TTL", async () =>
+        {
+            var (status, output) = await check.RunAsync("put", LeasedKey, "1", "--ttl", "86400");
+            hasRevisions = status == 0;
+
+            // Status 2 is a wrong command line: release 0.1.0 has no --ttl.
+            return status is 0 or 2 || output.Contains("has no order of all commands", StringComparison.Ordinal);
+        });
+        Console.WriteLine(hasRevisions ? "      with revisions, a lease and a watch" : "      without revisions");
+        if (!hasRevisions)
+        {
+            return null;
+        }
+
+        check._leased = await check.ReadLeasedAsync();
+        var watch = replicas.Run(
+            program, "watch", prefix, "--prefix", "--from", "1", "--config", replicas.Configuration);
+        watch.OutputDataReceived += (_, line) => check.Note(line.Data);
+        watch.BeginOutputReadLine();
+        return check;
+    }
+
+    public async Task CheckWatchAsync(IEnumerable<Key> keys)
+    {
+        var written = keys.Where(key => key.Name.StartsWith(prefix, StringComparison.Ordinal)).ToList();
+        if (written.Count == 0)
+        {
+            progress.Problem("no watched key was written");
+        }
+
+        await Replicas.UntilAsync("the old program's watch reports every acknowledged write",
+            () => Task.FromResult(written.TrueForAll(key => key.MayHold(_watched.GetValueOrDefault(key.Name)))));
+    }
+
+    public async Task CheckLeaseAsync()
+    {
+        if (await ReadLeasedAsync() is var now && now != _leased)
+        {
+            progress.Problem($"the key with a lease was {_leased} and is now {now}");
+        }
+    }
+
+    /// <summary>The entries of a scan, without the store's current revision before them.</summary>
+    private async Task<string> ReadLeasedAsync()
+    {
+        var (status, output) = (0, "");
+        await Replicas.UntilAsync("the old program scans the key with a lease", async () =>
+        {
+            (status, output) = await RunAsync("get", LeasedKey, "--prefix");
+            return status == 0;
+        });
+        return output[output.IndexOf("\"entries\"", StringComparison.Ordinal)..].Trim();
+    }
+
+    private void Note(string? line)
+    {
+        if (line?.Split('\t') is [_, "put", var key, var text])
+        {
+            var (last, value) = (_watched.GetValueOrDefault(key), long.Parse(text, CultureInfo.InvariantCulture));
+            if (value != last + 1)
+            {
+                progress.Problem($"{progress.Event} the watch reported {value} after {last} for {key}");
+            }
+
+            _watched[key] = value;
+        }
+    }
+
+    private async Task<(int Status, string Output)> RunAsync(params string[] arguments)
+    {
+        var process = replicas.Run(program, [.. arguments, "--json", "--config", replicas.Configuration]);
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        return (process.ExitCode, output);
+    }
+}
