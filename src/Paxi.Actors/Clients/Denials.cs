@@ -6,7 +6,7 @@ namespace Paxi.Actors.Clients;
 
 /// <summary>
 /// The answer to commands whose caller lacks a right. It names no replica as the proposer, which tells it from a gateway's
-/// refusal. They are not invalid: a client of a502d1f would call that a failure, though another copy may have taken effect.
+/// refusal. They are not invalid: a client of 0.1.0 would call that a failure, though another copy may have taken effect.
 /// </summary>
 internal static class Denials
 {

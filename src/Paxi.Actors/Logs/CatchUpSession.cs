@@ -58,7 +58,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
 
     private ReplicaId Peer => context.Members[_peer];
 
-    /// <summary>Replicas of a502d1f know no more than one chunk for a question; an id of the deployment tells that none of them votes any more.</summary>
+    /// <summary>Replicas of 0.1.0 know no more than one chunk for a question; an id of the deployment tells that none of them votes any more.</summary>
     private int Chunks => context.Epoch.Identity is null ? 1 : EntryChunks;
 
     private int MostFruitless => Download is null ? context.Members.Length : TriesForSnapshot * context.Members.Length;

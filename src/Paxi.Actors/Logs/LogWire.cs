@@ -54,7 +54,7 @@ public static class LogWire
 
     private static SyncAnswer ReadSyncAnswer(ref WireReader reader, ReplicaId from) => new(from, reader.VarInt(), reader.VarInt(), reader.Ballot());
 
-    // What replicas of a502d1f do not know stands at the end, and only where it says more than its absence.
+    // What replicas of 0.1.0 do not know stands at the end, and only where it says more than its absence.
 
     private static void WriteCatchUp(CatchUp message, WireWriter writer)
     {

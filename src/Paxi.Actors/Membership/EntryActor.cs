@@ -175,7 +175,7 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>
-    /// Those that wait to get in count for this side. A node of a502d1f, which does not say where it serves REST, would never
+    /// Those that wait to get in count for this side. A node of 0.1.0, which does not say where it serves REST, would never
     /// hear a removed one again, nor join anew itself.
     /// </summary>
     private bool MayDownSilent(ClusterEvent.CurrentClusterState state) =>

@@ -78,7 +78,7 @@ internal sealed class MachineWatch(IStateMachine judge, TimeSpan compareInterval
 
     /// <summary>
     /// Whether that replica never tells what it refused: its beats say so; or it sends none, in a deployment without an id,
-    /// where it may be of a502d1f.
+    /// where it may be of 0.1.0.
     /// </summary>
     public bool IsMute(ReplicaId peer, Epoch epoch)
     {

@@ -6,7 +6,7 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Where a peer's links are. A node of Paxi's own, and every replica of a502d1f, has them at <c>/user/links</c>; a guest of an
+/// Where a peer's links are. A node of Paxi's own, and every replica of 0.1.0, has them at <c>/user/links</c>; a guest of an
 /// application at <c>/user/paxi/links</c>, and the other name may be the application's. A peer may come back as another
 /// version, so it is asked again and again while there is something to send. Thread-safe.
 /// </summary>

@@ -156,7 +156,7 @@ internal sealed class StoreGate(
 
     private void Begin()
     {
-        // Without an identity a voter may be of a502d1f, which counts each question as a fault.
+        // Without an identity a voter may be of 0.1.0, which counts each question as a fault.
         if (IsStore && context.Epoch.Identity is not null)
         {
             Consent.Ask();

@@ -14,7 +14,7 @@ namespace Paxi.Actors.StoreGates;
 //     | all agree: ConsentNote --> |
 //
 // That all have agreed holds for ever. So whoever knows it writes it to its journal and tells who asks, and from then on no
-// voter is needed for it. It counts only in an epoch with an identity: no replica of a502d1f can follow or join one.
+// voter is needed for it. It counts only in an epoch with an identity: no replica of 0.1.0 can follow or join one.
 
 /// <summary>What a replica says to the commands of <c>Store/</c>.</summary>
 internal enum Consent : byte

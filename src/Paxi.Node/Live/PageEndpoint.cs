@@ -20,7 +20,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
 
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    /// <summary>For a node to say whether it takes faults. One of a502d1f does not say, and is sent the fault after that.</summary>
+    /// <summary>For a node to say whether it takes faults. One of 0.1.0 does not say, and is sent the fault after that.</summary>
     private static readonly TimeSpan FaultsPatience = TimeSpan.FromSeconds(1.5);
 
     /// <summary>So long all viewers get the same answer; a little less than the second after which each asks again.</summary>

@@ -23,7 +23,7 @@ internal sealed class SurveyActor(ReplicaAccess access, Func<Handout> roster, Re
 
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>Who has not reported for so long may be of a502d1f, or a guest of an application, and is asked for its status too.</summary>
+    /// <summary>Who has not reported for so long may be of 0.1.0, or a guest of an application, and is asked for its status too.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1.5);
 
     private readonly Dictionary<ReplicaId, Heard> _heard = [];

@@ -36,7 +36,7 @@ public sealed class ClientDenialTests : ClientSpec
         Assert.Equal((Outcome.Unknown, $"timed out before it was answered; one copy was denied: {Reason}"), (reply.Outcome, reply.Error));
     }
 
-    /// <summary>A client of a502d1f knows no denials, and goes by the status alone, as this one does where a replica is named.</summary>
+    /// <summary>A client of 0.1.0 knows no denials, and goes by the status alone, as this one does where a replica is named.</summary>
     [Fact]
     public void By_its_status_alone_the_denial_of_a_second_copy_is_no_failure()
     {

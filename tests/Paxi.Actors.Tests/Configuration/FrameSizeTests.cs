@@ -75,7 +75,7 @@ public sealed class FrameSizeTests
         Assert.StartsWith("akka.remote.mine.maximum-frame-size = 1m;", fault.Message, StringComparison.Ordinal);
     }
 
-    /// <summary>Who makes the transport alone may know that its messages are small, as programs of a502d1f did.</summary>
+    /// <summary>Who makes the transport alone may know that its messages are small, as programs of 0.1.0 did.</summary>
     [Fact]
     public async Task A_transport_of_ones_own_warns_of_small_frames()
     {

@@ -145,7 +145,7 @@ public sealed class GuestTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Paxis_actors_are_below_one_name_and_the_names_of_a502d1f_lead_there()
+    public async Task Paxis_actors_are_below_one_name_and_the_names_of_release_0_1_0_lead_there()
     {
         var system = await StartAsync(0, Guest.Replica, "akka.actor.provider = cluster", "membership");
         var own = system.ActorSelection("/user/membership");
@@ -161,7 +161,7 @@ public sealed class GuestTests : IAsyncLifetime
         Assert.Equal("links", (await system.ActorSelection("/user/links").Ask<RoleStatus>(StatusQuery.Instance, Patience)).Role);
     }
 
-    /// <summary>With <c>paxi</c> taken the actors are where a502d1f has them; the client is another program.</summary>
+    /// <summary>With <c>paxi</c> taken the actors are where 0.1.0 has them; the client is another program.</summary>
     [Theory]
     [InlineData("links", "links")]
     [InlineData("links", "own")]
