@@ -68,7 +68,9 @@ check_released_client() { # check_released_client PAXI_DLL NUMBER: that release'
   done >"$config"
   start "$folder/up.log" dotnet "$present" up --algorithm paxos --config "$config" --data "$folder/data"
   local up=$group
-  wait_for 60 put_and_get "${ports[3]}" "${ports[5]}" k zero
+  # A read, because a write that timed out and was repeated could appear twice in the key's history.
+  wait_for 60 curl_ -f "http://127.0.0.1:${ports[3]}/k"
+  wait_for 60 curl_ -f "http://127.0.0.1:${ports[5]}/health"
   client_reads_and_writes
   [ "$number" = 0.1.0 ] || client_uses_revisions
   end "$up"
@@ -91,9 +93,9 @@ expect() { # expect NAME OUTPUT LINE...
 
 client_reads_and_writes() {
   local output absent='{"key":"k","outcome":"done","error":null,"value":null,"encoding":null,'
-  output=$(old_shell 'put k one' 'get k' 'cas k one two' 'history k' 'delete k' 'get k --json' 'members' |
+  output=$(old_shell 'put k zero' 'put k one' 'get k' 'cas k one two' 'history k' 'delete k' 'get k --json' members |
     sed -E 's/"(slot|executed)":[0-9]+/"\1":N/g; s/"(ballot|leader)":"[0-9.]+"/"\1":"B"/g')
-  expect "put, get, cas, history, delete, members" "$output" ok one ok '1  zero' '2  one' '3  two' ok \
+  expect "put, get, cas, history, delete, members" "$output" ok ok one ok '1  zero' '2  one' '3  two' ok \
     "$absent"'"slot":N,"ballot":"B","executed":N,"leader":"B"}' 'epoch 1: 1.1, 1.2, 1.3'
   expect "status" "$(old_paxi status | grep -o '[0-9]* of 3 replicas answer')" '3 of 3 replicas answer'
 }
