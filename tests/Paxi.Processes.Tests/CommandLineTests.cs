@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -12,7 +13,7 @@ namespace Paxi.Processes.Tests;
 /// </summary>
 public sealed class CoordinationMeasurement(ITestOutputHelper output)
 {
-    [Measurement]
+    [MeasurementFact]
     public async Task One_client_has_a_thousand_watches_and_then_a_hundred_thousand_leases()
     {
         await using var cluster = new ProcessCluster(3, "store.revisions = on");
@@ -74,10 +75,5 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
             $"leases of 15 s: {(Environment.CpuUsage.TotalTime - before).TotalSeconds / 30:P1} of a core");
         Assert.DoesNotContain(leases, static lease => lease.Lost.IsCancellationRequested);
         Assert.Equal(leases.Count, ((StoreStatus)(await client.SendAsync(new GetStoreStatus())).Store!).Leases);
-    }
-
-    private sealed class MeasurementAttribute : FactAttribute
-    {
-        public MeasurementAttribute() => Skip = RecordedClients.IsMeasuring ? null : "a measurement; set PAXI_MEASURE";
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -60,19 +61,6 @@ public sealed class FullOutputTests
     }
 }
 
-/// <summary>A test of what only Linux has.</summary>
-[AttributeUsage(AttributeTargets.Method)]
-public sealed class LinuxTheoryAttribute : TheoryAttribute
-{
-    public LinuxTheoryAttribute()
-    {
-        if (!OperatingSystem.IsLinux())
-        {
-            Skip = "needs /dev/full and /proc";
-        }
-    }
-}
-
 /// <summary>A test that needs a disk of its own, which only root may make.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class SmallDiskFactAttribute : FactAttribute
@@ -81,7 +69,7 @@ public sealed class SmallDiskFactAttribute : FactAttribute
     {
         if (!SmallDisk.CanMount.Value)
         {
-            Skip = "needs the right to mount a tmpfs";
+            Skip = "This test mounts a tmpfs. Run it on Linux as root, with permission to mount.";
         }
     }
 }

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;
@@ -16,7 +17,7 @@ internal sealed class RecordedClients : IAsyncDisposable
     private const int Keys = 5;
 
     /// <summary>Whether figures are wanted. Then tests take as long as that takes; otherwise there are other tests that want the cores.</summary>
-    public static readonly bool IsMeasuring = Environment.GetEnvironmentVariable("PAXI_MEASURE") is not null;
+    public static readonly bool IsMeasuring = MeasurementSwitch.IsOn;
 
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(IsMeasuring ? 2 : 5);
     private static readonly TimeSpan PauseInZones = TimeSpan.FromMilliseconds(IsMeasuring ? 20 : 50);

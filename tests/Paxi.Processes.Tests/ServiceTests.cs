@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net.Sockets;
 using System.Text;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -12,7 +13,7 @@ namespace Paxi.Actors.Tests.Clients;
 /// </summary>
 public sealed class ClientMeasurement(ITestOutputHelper output)
 {
-    [SkippableByEnvironmentFact]
+    [MeasurementFact]
     public async Task Commands_a_second_through_one_client_actor()
     {
         using var system = ActorSystem.Create("measure", Reference.Whole);
@@ -46,16 +47,5 @@ public sealed class ClientMeasurement(ITestOutputHelper output)
         }
 
         return count;
-    }
-
-    private sealed class SkippableByEnvironmentFactAttribute : FactAttribute
-    {
-        public SkippableByEnvironmentFactAttribute()
-        {
-            if (Environment.GetEnvironmentVariable("PAXI_MEASURE") is null)
-            {
-                Skip = "a measurement; set PAXI_MEASURE to run it";
-            }
-        }
     }
 }

@@ -3,7 +3,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Xunit;
+using Paxi.Tests;
 using Xunit.Abstractions;
 
 namespace Paxi.Actors.Tests.Revisions;
@@ -22,14 +22,9 @@ public sealed class LargeCommandsMeasurement(ITestOutputHelper output)
     private readonly byte[] _value = new byte[100];
     private readonly KeyValueStore _store = Stores.Begun();
 
-    [Fact]
+    [MeasurementFact]
     public void Processor_time()
     {
-        if (Environment.GetEnvironmentVariable("PAXI_MEASURE") is null)
-        {
-            return;
-        }
-
         Fill();
         var visited = KeyRange.Between(Key(0), Key(StoreLimits.VisitedKeys));
         for (var round = 0; round < 3; round++)

@@ -4,7 +4,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
-using Xunit;
+using Paxi.Tests;
 using Xunit.Abstractions;
 
 namespace Paxi.Actors.Tests.Revisions;
@@ -23,14 +23,9 @@ public sealed class RevisionsMeasurement(ITestOutputHelper output)
     private readonly byte[] _value = new byte[100];
     private readonly Random _random = new(1);
 
-    [Fact]
+    [MeasurementFact]
     public void Memory_and_longest_calls()
     {
-        if (Environment.GetEnvironmentVariable("PAXI_MEASURE") is null)
-        {
-            return;
-        }
-
         Writes("Set without revisions", new KeyValueStore(), key => new Set(key, _value));
         Writes("Set with revisions", Stores.Begun(), key => new Set(key, _value));
         Writes("Put", Stores.Begun(), key => new Put(key, _value));

@@ -5,6 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Paxi.Actors.Scheduling;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Scheduling;
@@ -100,14 +101,9 @@ public sealed class DeadlineSchedulerTests : IDisposable
     }
 
     /// <summary>The time since the start as Linux shows it has what the machine was suspended.</summary>
-    [Fact]
+    [LinuxFact]
     public void The_clock_is_one_that_goes_on_while_the_machine_is_suspended()
     {
-        if (!OperatingSystem.IsLinux())
-        {
-            return;
-        }
-
         var before = MachineClock.Ticks;
         var uptime = double.Parse(File.ReadAllText("/proc/uptime").Split(' ')[0], CultureInfo.InvariantCulture) * TimeSpan.TicksPerSecond;
         var after = MachineClock.Ticks;

@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -17,8 +18,6 @@ public sealed class PartsMeasurement(ITestOutputHelper output)
 {
     private const int PartBytes = 256 << 10;
 
-    private static readonly bool IsAsked = Environment.GetEnvironmentVariable("PAXI_MEASURE") is not null;
-
     private readonly SortedDictionary<string, List<double>> _times = new(StringComparer.Ordinal);
     private readonly ArrayBufferWriter<byte> _result = new(2 << 20);
     private readonly WireWriter _command = new(2 << 20);
@@ -27,16 +26,11 @@ public sealed class PartsMeasurement(ITestOutputHelper output)
     /// <param name="keys">How many.</param>
     /// <param name="valueBytes">The length of each value.</param>
     /// <param name="writes">After each part, half of them to keys that are there, the others to new ones and as deletes.</param>
-    [Theory]
+    [MeasurementTheory]
     [InlineData(5_000_000, 200, 400)]
     [InlineData(1_000, 1 << 20, 4)]
     public void Longest_calls_of_the_store(int keys, int valueBytes, int writes)
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         var value = new byte[valueBytes];
         _random.NextBytes(value);
         var store = new KeyValueStore();
@@ -74,14 +68,9 @@ public sealed class PartsMeasurement(ITestOutputHelper output)
         Show();
     }
 
-    [Fact]
+    [MeasurementFact]
     public void Longest_calls_with_the_sessions_at_their_limits()
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         var limits = new SessionLimits();
         var state = new ReplicatedState(new KeyValueStore(), limits);
         var value = new byte[(int)(limits.MaxResultBytes / limits.MaxSessions)];

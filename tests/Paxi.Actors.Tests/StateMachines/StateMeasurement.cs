@@ -3,6 +3,7 @@ using System.Globalization;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -16,19 +17,12 @@ public sealed class StateMeasurement(ITestOutputHelper output)
     private const int Keys = 1_000_000;
     private const int Rounds = 3;
 
-    private static readonly bool IsAsked = Environment.GetEnvironmentVariable("PAXI_MEASURE") is not null;
-
-    [Theory]
+    [MeasurementTheory]
     [InlineData(1_000, true)]
     [InlineData(1_000, false)]
     [InlineData(Keys, true)]
     public void Commands_of_sessions_per_second(int keys, bool wantsResults)
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         const int sessions = 64, perBlock = 16, blocks = 4_000;
         var random = new Random(1);
         var batches = new List<Batch>();
@@ -69,16 +63,11 @@ public sealed class StateMeasurement(ITestOutputHelper output)
         }
     }
 
-    [Theory]
+    [MeasurementTheory]
     [InlineData(1_000)]
     [InlineData(Keys)]
     public void Commands_of_the_store_alone_per_second(int keys)
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         const int commands = 2_000_000;
         var random = new Random(1);
         var store = new KeyValueStore();
@@ -105,17 +94,12 @@ public sealed class StateMeasurement(ITestOutputHelper output)
         Assert.Equal(keys, store.Count);
     }
 
-    [Theory]
+    [MeasurementTheory]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(16)]
     public void Bytes_per_key(int versions)
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         var before = GC.GetTotalMemory(forceFullCollection: true);
         var store = new KeyValueStore();
         var result = new System.Buffers.ArrayBufferWriter<byte>(4096);
@@ -145,16 +129,11 @@ public sealed class StateMeasurement(ITestOutputHelper output)
         Assert.Equal(Keys, store.Count);
     }
 
-    [Theory]
+    [MeasurementTheory]
     [InlineData(1)]
     [InlineData(8)]
     public void Bytes_per_object_with_sessions(int writers)
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         var before = GC.GetTotalMemory(forceFullCollection: true);
         var states = new ReplicatedObjects(new KeyValueStore(), new SessionLimits());
         var keys = new ObjectKey[Keys];

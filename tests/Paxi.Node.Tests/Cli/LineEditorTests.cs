@@ -1,4 +1,6 @@
+using System.Runtime.Versioning;
 using Paxi.Node.Cli.Shell;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Cli;
@@ -67,16 +69,21 @@ public sealed class LineEditorTests : IDisposable
     }
 
     [Fact]
+    public void TheHistoryIsKept()
+    {
+        _history.Add("second");
+        _history.Save();
+        Assert.Equal(["first", "second"], ShellHistory.Load(Path.Combine(_directory, "paxi", "history")).Lines);
+    }
+
+    [UnixFact]
+    [UnsupportedOSPlatform("windows")]
     public void TheHistoryIsKeptForItsOwnerOnly()
     {
         _history.Add("second");
         _history.Save();
-        var file = Path.Combine(_directory, "paxi", "history");
-        Assert.Equal(["first", "second"], ShellHistory.Load(file).Lines);
-        if (!OperatingSystem.IsWindows())
-        {
-            Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
-        }
+        var mode = File.GetUnixFileMode(Path.Combine(_directory, "paxi", "history"));
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, mode);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;
@@ -191,13 +192,12 @@ public sealed class HoconTests : ConfigurationFiles
         Assert.Equal(message, Refused(text));
     }
 
-    [Fact]
+    [LinuxFact]
     public void A_device_that_never_ends_is_no_configuration()
     {
-        if (OperatingSystem.IsLinux())
-        {
-            Assert.Equal("/dev/zero has more than 1048576 bytes; it is no configuration (included at test.hocon:1)", Refused("include \"/dev/zero\""));
-        }
+        Assert.Equal(
+            "/dev/zero has more than 1048576 bytes; it is no configuration (included at test.hocon:1)",
+            Refused("include \"/dev/zero\""));
     }
 
     [Fact]

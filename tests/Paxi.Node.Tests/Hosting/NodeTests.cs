@@ -2,6 +2,7 @@ using Akka.Cluster;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Hosting;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -183,14 +184,9 @@ public sealed class NodeTests
         await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up");
     }
 
-    [Fact]
+    [IPv6Fact]
     public async Task Addresses_may_be_IPv6()
     {
-        if (!System.Net.Sockets.Socket.OSSupportsIPv6)
-        {
-            return;
-        }
-
         await using var cluster = new TestCluster(3, "journal = memory", host: "[::1]");
         await cluster.StartAsync(1, 2, 3);
         await cluster.UntilMembersAsync(1, "1.1:Up 1.2:Up 1.3:Up");

@@ -67,5 +67,7 @@ internal sealed class Etcdctl : IDisposable
 /// <summary>A test that is skipped where <c>etcdctl</c> is not installed.</summary>
 internal sealed class EtcdctlFactAttribute : FactAttribute
 {
-    public EtcdctlFactAttribute() => Skip = Etcdctl.Program is null ? "etcdctl is not installed (Debian: etcd-client)" : null;
+    public EtcdctlFactAttribute() => Skip = Etcdctl.Program is null
+        ? "This test needs etcdctl on the PATH. Install it (Debian: etcd-client) to run the test."
+        : null;
 }

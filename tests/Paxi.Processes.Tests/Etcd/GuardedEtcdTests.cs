@@ -70,12 +70,6 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             new Auth.AuthClient(channel).AuthenticateAsync(new AuthenticateRequest { Password = new string('x', 5000) })
                 .ResponseAsync);
         Assert.DoesNotContain("authentication failed", login.Status.Detail);
-        if (Etcdctl.Program is not null)
-        {
-            Assert.Equal((0, "k 2"), await EtcdctlAsync("--user", "reader:reads"));
-            Assert.Equal((0, "k 2"), await EtcdctlAsync("--cert", Certificate, "--key", Key));
-            Assert.Contains("Error: etcdserver: authentication failed", (await EtcdctlAsync("--user", "app:reads")).Output);
-        }
 
         using var stream = new Lease.LeaseClient(channel).LeaseKeepAlive(As("both"));
         await new Cluster.ClusterClient(channel).MemberListAsync(new MemberListRequest(), As("both"));
@@ -83,6 +77,17 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         await FailsAsync(() => stream.ResponseStream.MoveNext(), StatusCode.Unavailable, "etcdserver: server stopped");
         Assert.Equal(0, await _replica.ExitStatusAsync(Patience));
         Assert.All(_replica.Errors, static line => Assert.Contains("warning: refused 127.0.0.1 (etcd): ", line));
+    }
+
+    [EtcdctlFact]
+    public async Task Etcdctl_authenticates_with_a_password_or_a_certificate()
+    {
+        using var channel = GrpcChannel.ForAddress(Endpoint, new GrpcChannelOptions { HttpHandler = Trusting() });
+        await new KV.KVClient(channel).PutAsync(new PutRequest { Key = Bytes("k"), Value = Bytes("2") }, As("writes"));
+
+        Assert.Equal((0, "k 2"), await EtcdctlAsync("--user", "reader:reads"));
+        Assert.Equal((0, "k 2"), await EtcdctlAsync("--cert", Certificate, "--key", Key));
+        Assert.Contains("Error: etcdserver: authentication failed", (await EtcdctlAsync("--user", "app:reads")).Output);
     }
 
     private static Metadata As(string token) => new() { { "token", token } };

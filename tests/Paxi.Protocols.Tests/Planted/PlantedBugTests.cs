@@ -42,14 +42,9 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         output.WriteLine($"{planted}: seed {found.Seed}: {found.Violation}");
     }
 
-    [Fact]
+    [TableFact]
     public void The_table_is_what_is_found()
     {
-        if (s_range is not null)
-        {
-            return;
-        }
-
         // A world on each core.
         Parallel.ForEach(PlantedBugs.All, bug => FindingOf(bug));
         var findings = PlantedBugs.All.Select(FindingOf).ToList();
@@ -104,5 +99,11 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         Assert.Empty(PlantedSearch.FaultsOfCorrectCode(bug, first, last));
         Assert.True(findings.Count > 0, $"'{bug}': no seed of {range} finds it");
         Assert.All(findings, found => Assert.True(found.IsExpected, $"seed {found.Seed}: {found.Violation}"));
+    }
+
+    private sealed class TableFactAttribute : FactAttribute
+    {
+        public TableFactAttribute() =>
+            Skip = s_range is null ? null : "PAXI_SEEDS selects other seeds than the table. Unset it to run this test.";
     }
 }

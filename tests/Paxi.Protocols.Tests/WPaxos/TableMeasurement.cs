@@ -2,6 +2,7 @@ using System.Globalization;
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.WPaxos;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -11,18 +12,12 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class TableMeasurement(ITestOutputHelper output)
 {
     private static readonly ReplicaId One = new(1, 1);
-    private static readonly bool IsAsked = Environment.GetEnvironmentVariable("PAXI_MEASURE") is not null;
 
-    [Theory]
+    [MeasurementTheory]
     [InlineData(725_000)]
     [InlineData(1_000_000)]
     public void Bytes_per_object(int objects)
     {
-        if (!IsAsked)
-        {
-            return;
-        }
-
         var ballot = Ballot.Zero.Next(One);
         var keys = new ObjectKey[objects];
         var total = Measure("names of 7 bytes, once", () =>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.Linearizability;
+using Paxi.Tests;
 using Xunit;
 using Xunit.Abstractions;
 
@@ -12,7 +13,7 @@ namespace Paxi.TestKit.Tests.Linearizability;
 /// </summary>
 public class SpeedMeasurement(ITestOutputHelper output)
 {
-    [Fact]
+    [MeasurementFact]
     public void Of_a_million_operations_on_a_thousand_keys()
     {
         foreach ((string name, int values, double cas, double unknown) in new (string, int, double, double)[]
@@ -33,7 +34,7 @@ public class SpeedMeasurement(ITestOutputHelper output)
         }
     }
 
-    [Theory]
+    [MeasurementTheory]
     [InlineData("unique values", 0, 0, 0)]
     [InlineData("unique values, unknown 5 %", 0, 0, 0.05)]
     [InlineData("values repeat", 5, 0, 0)]
@@ -61,11 +62,6 @@ public class SpeedMeasurement(ITestOutputHelper output)
 
     private void Measure(string name, RandomShape shape, Verdict? expected, bool throughFile)
     {
-        if (Environment.GetEnvironmentVariable("PAXI_MEASURE") is null)
-        {
-            return;
-        }
-
         List<Operation> operations = new RandomHistory(new Random(1), shape).Make();
         if (expected is null)
         {
