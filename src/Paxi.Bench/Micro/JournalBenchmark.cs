@@ -53,6 +53,11 @@ public class JournalBenchmark : IDisposable
     [Benchmark]
     public void Disk() => Commit(_disk!);
 
+    /// <summary>Counts the durable records in each journal.</summary>
+    internal (int Memory, int Disk) CountDurable() => (CountDurable(_memory!), CountDurable(_disk!));
+
+    private static int CountDurable(IJournalStore store) => store.ReadDurable(Table).Count();
+
     private void Commit(IJournalStore store)
     {
         var writes = new JournalWrite[Records];

@@ -146,7 +146,7 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
 
         var paxi = PaxiExtension.Get(host.Services.GetRequiredService<ActorSystem>());
         Assert.Null(paxi.Replica);
-        await paxi.Client.InvokeAsync(CountingMachine.Add(2)).WaitAsync(Patience);
+        await AssertReachesTheReplicasAsync(paxi.Client, 2);
         await host.StopAsync();
     }
 
@@ -160,7 +160,7 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
         var settings = PaxiSettings.Load(file, SettingsOverrides.None);
 
         await using var client = PaxiClient.Connect(settings, new ReplicaId(1, 2));
-        await client.InvokeAsync(CountingMachine.Add(4)).WaitAsync(Patience);
+        await AssertReachesTheReplicasAsync(client, 4);
         var fault = Assert.Throws<ConfigurationException>(() => PaxiClient.Connect(settings, new ReplicaId(7, 7)));
         Assert.Contains("no such replica", fault.Message, StringComparison.Ordinal);
     }
@@ -169,7 +169,7 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
     public async Task A_system_that_never_heard_of_the_reference_configuration_gets_a_client_by_the_extension()
     {
         var system = Create("plain", CounterHosts.Remoting(0).WithFallback(new PaxiClientOptions { Addresses = counters.Addresses }.ToHocon()));
-        await PaxiExtension.Get(system).Client.InvokeAsync(CountingMachine.Add(3)).WaitAsync(Patience);
+        await AssertReachesTheReplicasAsync(PaxiExtension.Get(system).Client, 3);
     }
 
     [Fact]
@@ -210,6 +210,21 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
         var paxi = PaxiExtension.Get(counters.Hosts[0].Services.GetRequiredService<ActorSystem>());
         var options = new PaxiOptions { Self = CounterHosts.Ids[0], Protocol = ProtocolList.Find("paxos") };
         Assert.Throws<InvalidOperationException>(() => paxi.StartReplica(options));
+    }
+
+    /// <summary>The client and the replicas' own hosts increment the same counter in turn.</summary>
+    /// <param name="counter">A counter that no other test uses.</param>
+    private async Task AssertReachesTheReplicasAsync(PaxiClient client, long counter)
+    {
+        var embedded = PaxiExtension.Get(counters.Hosts[0].Services.GetRequiredService<ActorSystem>()).Client;
+        var counts = new List<long>();
+        foreach (var caller in (PaxiClient[])[client, embedded, client])
+        {
+            var result = await caller.InvokeAsync(CountingMachine.Add(counter)).WaitAsync(Patience);
+            counts.Add(BinaryPrimitives.ReadInt64LittleEndian(result.Span));
+        }
+
+        Assert.Equal([1, 2, 3], counts);
     }
 
     private ActorSystem Create(string name, Config config)

@@ -29,12 +29,15 @@ public sealed class MicroTests
     [Theory]
     [InlineData(1)]
     [InlineData(100)]
-    public void Commits_end(int records)
+    public void Each_commit_stores_its_records_in_its_own_journal(int records)
     {
         using var benchmark = new JournalBenchmark { Records = records };
         benchmark.Open();
         benchmark.Memory();
+        Assert.Equal((records, 0), benchmark.CountDurable());
         benchmark.Disk();
+        benchmark.Disk();
+        Assert.Equal((records, 2 * records), benchmark.CountDurable());
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
@@ -131,8 +132,7 @@ public sealed class LostAgainTests
         cluster.World.Run(null, TimeSpan.FromSeconds(10));
         cluster.Node(s_first).Start();
         cluster.World.Run(null, TimeSpan.FromSeconds(20));
-        var read = cluster.AddClient().Execute(new Get("k"), TimeSpan.FromSeconds(20));
-        Assert.False(read is { Outcome: Outcome.Done, Value: null }, "an acknowledged write reads as absent, and its disk is there");
+        AssertOnlyTheFirstClusterExists(cluster);
     }
 
     /// <summary>Right: who was asked to remove one replica brings no other back, however slow its disk is.</summary>
@@ -227,8 +227,9 @@ public sealed class LostAgainTests
         cluster.World.Run(null, TimeSpan.FromSeconds(10));
         cluster.Network.Heal();
         cluster.World.Run(null, TimeSpan.FromSeconds(10));
-        var read = cluster.AddClient().Execute(new Get("k"), TimeSpan.FromSeconds(20));
-        Assert.False(read is { Outcome: Outcome.Done, Value: null }, "an acknowledged write reads as absent, and its disk is there");
+        AssertOnlyTheFirstClusterExists(cluster);
+        var local = cluster.AddClient([s_first]).Execute(new Get("k") { Mode = ReadMode.Any });
+        Assert.Equal("v"u8.ToArray(), local.Value?.ToArray());
     }
 
     /// <summary>Right: where the others are enough, all that lost their disks together get their votes back.</summary>
@@ -320,6 +321,20 @@ public sealed class LostAgainTests
         cluster.World.Run(() => answers.Count > 0, TimeSpan.FromSeconds(60));
         Assert.Null(Assert.Single(answers).Error);
         Run(cluster, 2);
+    }
+
+    /// <summary>
+    /// Only 1.1 has the data, so there is no quorum and a linearizable read cannot succeed. The others must have
+    /// learned of that cluster instead of bootstrapping an empty one.
+    /// </summary>
+    private static void AssertOnlyTheFirstClusterExists(SimulatedCluster cluster)
+    {
+        var clusterId = EpochJournal.Find(cluster.Node(s_first).Store)!.Identity!.Id;
+        Assert.Null(EpochJournal.Find(cluster.Node(s_second).Store));
+        Assert.Null(EpochJournal.Find(cluster.Node(s_third).Store));
+        Assert.Equal(clusterId, EpochJournal.FindPast(cluster.Node(s_second).Store)?.Identity?.Id);
+        Assert.NotEqual(Outcome.Done, cluster.AddClient().Execute(new Get("k"), TimeSpan.FromSeconds(20)).Outcome);
+        cluster.ThrowIfFailed();
     }
 
     private static void Lose(SimulatedCluster cluster, ReplicaId id)
