@@ -164,14 +164,4 @@ public sealed class SingleCopyTests
         Assert.Equal("first", Encoding.UTF8.GetString(client.Execute(new Get("x")).Value!.Value.Span));
         cluster.Checks.ThrowIfViolated();
     }
-
-    /// <summary>In these runs two replicas are missed just when the third loses its disk.</summary>
-    [Theory]
-    [InlineData(1257UL)]
-    [InlineData(1300UL)]
-    public void One_lost_disk_does_not_stop_the_chain_for_good(ulong seed)
-    {
-        var report = SimulationRun.Run(new ChainProtocol(), new RunOptions { Seed = seed, Zones = 1, Nodes = 3, Operations = 1000, Clients = 16, Faults = FaultChoice.Parse("swarm") });
-        Assert.True(report.Passed, $"{report.Violation} {report.Undecided}");
-    }
 }

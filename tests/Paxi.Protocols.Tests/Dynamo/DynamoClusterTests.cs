@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Protocols.Dynamo;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Xunit;
 using Versions = Paxi.Protocols.Dynamo.Versions;
 
@@ -137,6 +138,52 @@ public sealed class DynamoClusterTests : IDisposable
         var client = _cluster.AddClient([list[3]]);
         Assert.Equal(Outcome.Done, client.Execute(new SetAfter("k0", new byte[11_000], "")).Outcome);
         SetAll(client, 1);
+    }
+
+    /// <summary>The round trip exceeds <c>suspect-after</c>. Suspected owners would get empty stand-ins.</summary>
+    [Fact]
+    public void Owners_that_answer_slowly_are_waited_for()
+    {
+        // Answers of the background repair would also end the suspicion.
+        Start(new ClusterOptions { Nodes = 5, Settings = "protocol.dynamo.repair-interval = 600s" });
+        var list = new Ring(_cluster.Replicas, 64).PreferenceList(Ring.PartitionOf(new ObjectKey("k0")));
+        SetAll(_cluster.AddClient([list[0]]), 1);
+        var coordinator = list[3];
+        foreach (var owner in list[..3])
+        {
+            _cluster.Network.Link(owner, coordinator).Delay = DelayDistribution.Constant(TimeSpan.FromSeconds(0.7));
+        }
+
+        // The stand-ins answer the first read, which shows the coordinator how long the owners take.
+        var client = _cluster.AddClient([coordinator]);
+        Assert.True(client.Execute(new Get("k0")) is { Outcome: Outcome.Done, Value: null });
+        _cluster.World.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(s_value, client.Execute(new Get("k0")).Value?.ToArray());
+    }
+
+    /// <summary>It forwards all sessions to one voter. Each voter is down in turn, so that one is among them.</summary>
+    [Fact]
+    public void A_replica_without_a_vote_stops_forwarding_to_a_dead_voter()
+    {
+        Start(new ClusterOptions { Nodes = 4 });
+        var removed = _cluster.Replicas[^1];
+        var ended = _cluster.ChangeMembers(_cluster.Replicas[0], [], [removed]);
+        _cluster.World.Advance(TimeSpan.FromSeconds(10));
+        Assert.Null(Assert.Single(ended).Error);
+        var client = _cluster.AddClient([removed]);
+        SetAll(client, 1);
+
+        foreach (var voter in _cluster.Replicas.Remove(removed))
+        {
+            // A write whose session was at the dead voter has an unknown outcome.
+            _cluster.Node(voter).Crash();
+            client.Execute(new Set("k0", s_value));
+            SetAll(client, 1);
+            _cluster.Node(voter).Start();
+            _cluster.World.Advance(TimeSpan.FromSeconds(3));
+        }
+
+        _cluster.ThrowIfFailed();
     }
 
     private static void AssertFails(SimulatedClient client, Command command, string words)

@@ -47,10 +47,7 @@ public sealed class DynamoSwarmTests
             words => Assert.Equal(hasAnomaly, output.ToString().Contains(words, StringComparison.Ordinal)));
     }
 
-    [Fact]
-    public void A_version_that_a_failed_disk_never_had_may_be_given_again() => Assert.Null(SimulationRun.Run(
-        new DynamoProtocol(), new RunOptions { Seed = 695, Zones = 1, Nodes = 5, Operations = 1000, Clients = 16 }).Violation);
-
+    /// <summary>A version that never reached a disk may be used again after a restart.</summary>
     [Theory]
     [InlineData("", false, true, false)]
     [InlineData("", false, false, true)]
@@ -70,11 +67,4 @@ public sealed class DynamoSwarmTests
         check.Writes(replica, "k", version, context, default);
         Assert.Equal(isViolation, Record.Exception(cluster.ThrowIfFailed) is ViolationException);
     }
-
-    /// <summary>Round trips longer than <c>suspect-after</c>; and a removed replica that passes writes on while voters are down.</summary>
-    [Theory]
-    [InlineData(1673UL, 1, 5, "swarm")]
-    [InlineData(2833UL, 3, 3, "swarm,lasting")]
-    public void Slow_and_dead_replicas_are_told_apart(ulong seed, int zones, int nodes, string faults) => Assert.Null(SimulationRun.Run(
-        new DynamoProtocol(), new RunOptions { Seed = seed, Zones = zones, Nodes = nodes, Operations = 300, Faults = FaultChoice.Parse(faults) }).Violation);
 }

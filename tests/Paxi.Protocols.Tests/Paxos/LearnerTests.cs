@@ -371,6 +371,30 @@ public sealed class LearnerTests()
         Assert.Equal(11, Sent<CatchUp>()[0].FirstSlot);
     }
 
+    /// <summary>The sender falls silent. The next replica has only an old snapshot, so it has the log.</summary>
+    [Fact]
+    public void A_download_ends_where_the_next_replica_has_the_log_instead()
+    {
+        var (old, snapshot) = SnapshotOfAnother();
+        for (var slot = 1; slot <= 10; slot++)
+        {
+            Learn(slot);
+        }
+
+        Advance(10);
+        Tell(new CommitSeen(20, Third));
+        Receive(new CatchUpEntries(Third, 20, 20, []));
+        Receive(Chunk(snapshot, 20, 0, Third));
+        Assert.True(Assert.Single(Told<Installing>()).IsUnderWay);
+        World.Run(() => Sent<SnapshotRequest>(Second).Count > 0, TimeSpan.FromSeconds(10));
+        Assert.StartsWith("snapshot 20 from 1.2", Status("catch_up"), StringComparison.Ordinal);
+
+        Receive(Chunk(snapshot, old, 0, Second));
+        Assert.False(Assert.Single(Told<Installing>()).IsUnderWay);
+        Tell(new CommitSeen(20, Second));
+        Assert.Equal(11, Assert.Single(Sent<CatchUp>(Second)).FirstSlot);
+    }
+
     [Theory]
     [InlineData(long.MaxValue)]
     [InlineData(-5)]

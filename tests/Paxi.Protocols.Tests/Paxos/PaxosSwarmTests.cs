@@ -29,16 +29,25 @@ public sealed class PaxosSwarmTests(ITestOutputHelper output)
 
     /// <summary>By policy, while the other faults of the seed go on.</summary>
     [Theory]
-    [InlineData("paxos", 14)]
-    [InlineData("wpaxos", 14)]
     [Trait("Category", "swarm")]
-    public void A_voter_that_nobody_hears_is_removed(string algorithm, ulong seed)
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public void A_voter_that_nobody_hears_is_removed(string algorithm)
     {
-        var report = SimulationRun.Run(ProtocolList.Find(algorithm), new RunOptions { Seed = seed });
-        Assert.True(report.Violation is null, $"{algorithm}, seed {seed}: {report.Violation}");
-        Assert.True(report.Coverage["unreachable voters removed"] > 0, $"{algorithm}, seed {seed}: nobody was removed");
-        Assert.Contains(report.Plan.Used, static family => family != FaultPlan.Members);
+        var protocol = ProtocolList.Find(algorithm);
+        var runs = Enumerable.Range(1, 1000).Select(static seed => new RunOptions { Seed = (ulong)seed })
+            .Where(run => HasUnreachableVoterAndOtherFaults(SimulationRun.DrawPlan(protocol, run)));
+        Assert.Contains(runs.Take(5), run =>
+        {
+            var report = SimulationRun.Run(protocol, run);
+            Assert.True(report.Violation is null, $"{algorithm}, seed {run.Seed}: {report.Violation}");
+            return report.Coverage["unreachable voters removed"] > 0;
+        });
     }
+
+    private static bool HasUnreachableVoterAndOtherFaults(FaultPlan plan) =>
+        plan.Events.Any(static fault => fault is MembersEvent { Change: MembersChange.Dies or MembersChange.IsCutOff })
+        && plan.Used.Any(static family => family != FaultPlan.Members);
 
     private static (ulong First, ulong Last) Seeds(string text)
     {

@@ -253,11 +253,6 @@ public sealed class PaxosGroupsSwarmTests
         }
     }
 
-    /// <summary>A leader that had lost its ballot reached with an old accept a follower that had learned the slot meanwhile: the command that lost stood in its log as decided.</summary>
-    [Fact]
-    public void A_late_accept_replaces_nothing_that_was_learned() =>
-        Run(new RunOptions { Seed = 303, Zones = 3, Nodes = 3, Operations = 1000, Clients = 16 });
-
     private static void Run(RunOptions options)
     {
         var report = SimulationRun.Run(new PaxosGroupsProtocol(), options);

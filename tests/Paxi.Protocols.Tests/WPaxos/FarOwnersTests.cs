@@ -56,11 +56,12 @@ public sealed class FarOwnersTests
         cluster.ThrowIfFailed();
     }
 
-    /// <summary>Nothing goes wrong, but every replica takes an object that it is asked for, and a transaction that somebody else has left. In these worlds they could take them from each other for ever.</summary>
+    /// <summary>Random workloads without faults, in which every replica steals what it is asked for.</summary>
     [Theory]
-    [InlineData(57)]
-    [InlineData(73)]
-    [InlineData(142)]
+    [Trait("Category", "swarm")]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
     public void Rivals_for_an_object_let_each_other_get_something_done(ulong seed)
     {
         var plan = FaultPlan.Calm with

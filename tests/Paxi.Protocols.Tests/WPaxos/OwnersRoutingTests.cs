@@ -19,6 +19,32 @@ public sealed class RoutingTests() : OwnersSpec("steal.policy = consecutive, ste
         Assert.Empty(Sent<Prepare>());
     }
 
+    /// <summary>3.1 has missed a steal by 2.1 and still sends its requests here, to the former owner.</summary>
+    [Theory]
+    [InlineData("x=1")]
+    [InlineData("x,y=1")]
+    public void A_replica_that_has_missed_a_steal_is_told_the_owner(string command)
+    {
+        Tell(new BallotSeen(Key("x"), Ballot(3, "2.1")));
+        Propose(command, asked: "3.1", hops: 1);
+        Assert.Empty(Sent<Reject>());
+
+        Advance(500);
+        Propose(command, asked: "3.1", hops: 1, sequence: 2);
+        var (to, reject) = Assert.Single(Sent<Reject>());
+        Assert.Equal((Replica("3.1"), Key("x"), Ballot(3, "2.1")), (to, reject.Object, reject.Promised));
+        Assert.Equal([Replica("2.1"), Replica("2.1")], Told<PassOn>().Select(static passed => passed.To));
+    }
+
+    [Fact]
+    public void A_replica_that_is_told_of_a_steal_sends_its_requests_to_the_new_owner()
+    {
+        Tell(new BallotSeen(Key("x"), Ballot(2, "3.1")));
+        Tell(new Reject(Replica("3.1"), Key("x"), Ballot(3, "2.1"), Ballot(3, "2.1")));
+        Propose("x=1");
+        Assert.Equal(Replica("2.1"), Assert.Single(Told<PassOn>()).To);
+    }
+
     [Fact]
     public void A_request_that_was_passed_on_too_often_is_served_here()
     {

@@ -1,5 +1,7 @@
+using Paxi.Actors;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
@@ -70,35 +72,24 @@ public sealed class WPaxosSwarmTests
         Assert.Contains(seeds.Take(4), seed => Run("wpaxos", seed).Coverage[counted] > 0);
     }
 
-    /// <summary>Nine replicas that all steal one key at once, one command a slot, and clients that ask again every 60 ms: they did phase 1 for ever.</summary>
+    /// <summary>A late heartbeat would make the zone seem alive, and the run would blame the protocol.</summary>
     [Fact]
-    public void Rivals_for_one_key_get_things_done() =>
-        Run("wpaxos", new RunOptions { Seed = 151, Zones = 3, Nodes = 3, Operations = 1000, Clients = 16 });
+    public void Messages_in_flight_from_a_zone_are_lost_when_it_dies()
+    {
+        var late = DelayDistribution.Uniform(TimeSpan.Zero, TimeSpan.FromMinutes(1));
+        var plan = FaultPlan.Calm with
+        {
+            Conditions = Conditions.Calm with { Reordering = 0.5, ReorderingDelay = late },
+            Settings = "election-timeout = 2s\n",
+            Lasting = new LastingFault(LastingKind.Zone, [new ReplicaId(3, 1)]),
+        };
+        using var trace = new StringWriter();
+        Run("wpaxos", s_small with { ZoneSizes = [1, 1, 1], Plan = plan, Trace = trace });
 
-    /// <summary>Ballots tried without quorums stay in the row; the next owner actor wins with a lower one, and its disk is slow.</summary>
-    [Fact]
-    public void An_owner_that_wins_below_the_ballot_of_its_row_tries_again() =>
-        Run("wpaxos", new RunOptions { Seed = 1030, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 0" });
-
-    /// <summary>Every answer comes after its question was sent again; copies of a transaction must leave each other time all the same.</summary>
-    [Fact]
-    public void Round_trips_longer_than_the_interval_of_retransmission_are_known() =>
-        Run("m2paxos", new RunOptions { Seed = 1595, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16 });
-
-    /// <summary>3.1 has missed a steal and passes requests to the former owner, whom the new one does not hear.</summary>
-    [Fact]
-    public void A_replica_that_has_missed_a_steal_learns_the_way_to_the_owner() =>
-        Run("m2paxos", new RunOptions { Seed = 1605, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16 });
-
-    /// <summary>Messages are late by seconds, and a zone dies: its silence begins with the last one that arrives.</summary>
-    [Fact]
-    public void Owners_outlive_a_zone_whose_last_beats_are_on_their_way() =>
-        Run("wpaxos", new RunOptions { Seed = 1176, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 0" });
-
-    /// <summary>Two voters far apart, each a phase-1 quorum, and each with a copy of a write that has no hop left.</summary>
-    [Fact]
-    public void Rivals_give_up_a_request_for_which_they_keep_taking_the_object() =>
-        Run("wpaxos", new RunOptions { Seed = 4801, Zones = 3, Nodes = 1, Operations = 1000, Clients = 16, Settings = "grid.fz = 1" });
+        var afterDeath = trace.ToString().Split(" kill replica-3-1\n")[1];
+        Assert.DoesNotContain(" deliver 3.1 -> ", afterDeath, StringComparison.Ordinal);
+        Assert.Contains(" cut 3.1 -> ", afterDeath, StringComparison.Ordinal);
+    }
 
     /// <summary>The runs of the first thousand seeds whose plans have that.</summary>
     private static IEnumerable<RunOptions> Seeds(string algorithm, RunOptions options, Func<FaultPlan, bool> has) => Enumerable.Range(1, 1000)

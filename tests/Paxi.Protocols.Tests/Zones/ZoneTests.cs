@@ -154,13 +154,6 @@ public sealed class ZoneTests
     }
 
     [Fact]
-    public void A_download_ends_where_the_next_replica_has_the_log_instead()
-    {
-        var options = new RunOptions { Seed = 472, Operations = 200, Faults = FaultChoice.Parse("swarm,lasting") };
-        Assert.Null(SimulationRun.Run(ProtocolList.Find("wankeeper"), options).Violation);
-    }
-
-    [Fact]
     public void Only_a_window_of_states_is_under_way_to_a_group()
     {
         var (errands, state) = (new Errands(TimeSpan.FromSeconds(1)), new byte[Errands.MaxBytes / 2]);
