@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
+using Paxi.Bench.Comparisons;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Versus;
@@ -86,9 +87,16 @@ internal static class VersusEtcdCommand
     {
         var version = spec.Systems.Contains(Contender.Etcd) ? await EtcdVersionAsync(spec.Program, cancellation) : null;
         var names = spec.Systems.Select(system => system == Contender.Paxi ? "paxi (paxos)" : $"etcd {version}");
-        output.WriteLine($"{string.Join(" and ", names)}: three members with disks, gRPC to the leader on up to {spec.Connections} connections, "
+        output.WriteLine($"{string.Join(" and ", names)}: three members with disks, "
+            + $"{EtcdConnection.Library} to the leader on up to {spec.Connections} connections, "
             + $"{Environment.ProcessorCount} cores for all");
-        var report = new Dictionary<string, object?> { ["host"] = HostFacts.Gather().ToDictionary(), ["etcd"] = version, ["sizes"] = spec };
+        var report = new Dictionary<string, object?>
+        {
+            ["host"] = HostFacts.Gather().ToDictionary(),
+            ["etcd"] = version,
+            ["client"] = EtcdConnection.Library,
+            ["sizes"] = spec,
+        };
         var isSound = true;
         foreach (var part in parts)
         {
@@ -133,7 +141,7 @@ internal static class VersusEtcdCommand
         try
         {
             await using var etcd = ChildProcess.Start("etcd", program, ["--version"]);
-            await Task.WhenAny(etcd.Exited, Task.Delay(Session.Patience, cancellation));
+            await Task.WhenAny(etcd.Exited, Task.Delay(Session.Timeout, cancellation));
             cancellation.ThrowIfCancellationRequested();
             if (etcd.LastLines.FirstOrDefault(static line => line.StartsWith(Label, StringComparison.Ordinal)) is { } found)
             {

@@ -1,41 +1,25 @@
-using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Net.Client;
 using Paxi.Bench.Loads;
 using Paxi.Bench.Processes;
 using Paxi.Bench.Workloads;
+using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Bench.Comparisons;
 
 /// <summary>
-/// etcd's v3 API over gRPC: <c>KV/Put</c> and <c>KV/Range</c> (linearizable, which is its default), all of it to the member that leads, since a follower would only pass it on.
+/// etcd's v3 API over gRPC: <c>Put</c>, <c>Txn</c> and <c>Range</c> (linearizable, which is its default). All calls go
+/// to the leader, since a follower would only forward them.
 /// </summary>
-/// <remarks>Of the messages only the fields that are needed are written and read here; their numbers are those of etcd's <c>rpc.proto</c> and <c>kv.proto</c>.</remarks>
 internal sealed class EtcdDriver : IDriver
 {
-    private const int Key = 1;
-    private const int PutValue = 2;
-    private const int RangeKeyValues = 2;
-    private const int KeyValueValue = 5;
-    private const int StatusHeader = 1;
-    private const int StatusLeader = 4;
-    private const int HeaderMember = 2;
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
-    private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(static bytes => bytes, static bytes => bytes);
-    private static readonly Method<byte[], byte[]> Put = new(MethodType.Unary, "etcdserverpb.KV", "Put", Bytes, Bytes);
-    private static readonly Method<byte[], byte[]> Range = new(MethodType.Unary, "etcdserverpb.KV", "Range", Bytes, Bytes);
-    private static readonly Method<byte[], byte[]> Status = new(MethodType.Unary, "etcdserverpb.Maintenance", "Status", Bytes, Bytes);
+    private readonly EtcdConnection[] _connections;
 
-    private readonly GrpcChannel[] _channels;
-    private readonly CallInvoker[] _calls;
-
-    private EtcdDriver(GrpcChannel[] channels)
-    {
-        _channels = channels;
-        _calls = [.. channels.Select(static channel => channel.CreateCallInvoker())];
-    }
+    /// <param name="connections">The clients share them, and the driver disposes them.</param>
+    public EtcdDriver(EtcdConnection[] connections) => _connections = connections;
 
     /// <summary>Waits for a leader and connects to it.</summary>
     /// <param name="connections">How many connections the clients share.</param>
@@ -52,7 +36,7 @@ internal sealed class EtcdDriver : IDriver
             {
                 if (await IsLeaderAsync(member, cancellation))
                 {
-                    return new EtcdDriver([.. Enumerable.Range(0, connections).Select(_ => Connect(member))]);
+                    return new EtcdDriver(EtcdConnection.Many(member, connections));
                 }
             }
 
@@ -64,12 +48,24 @@ internal sealed class EtcdDriver : IDriver
 
     public async ValueTask<LoadResult> SendAsync(int client, LoadOperation operation)
     {
+        var keys = _connections[client % _connections.Length].Keys;
+        var options = EtcdConnection.Within(CallTimeout);
         try
         {
-            var call = _calls[client % _calls.Length].AsyncUnaryCall(
-                operation.IsRead ? Range : Put, null, new CallOptions(deadline: DateTime.UtcNow + Patience), Request(operation));
-            var answer = await call.ResponseAsync.ConfigureAwait(false);
-            return LoadResult.Done(operation.IsRead ? Value(answer) : null);
+            if (operation.Parts is { } parts)
+            {
+                var request = new TxnRequest { Success = { parts.Select(TransactionPart) } };
+                var response = await keys.TxnAsync(request, options).ConfigureAwait(false);
+                return LoadResult.DoneTransaction([.. response.Responses.Select(static part => Value(part.Range))]);
+            }
+
+            if (operation.IsRead)
+            {
+                return LoadResult.Done(Value(await keys.RangeAsync(Range(operation), options).ConfigureAwait(false)));
+            }
+
+            await keys.PutAsync(Put(operation), options).ConfigureAwait(false);
+            return LoadResult.Done();
         }
         catch (RpcException fault)
         {
@@ -79,88 +75,30 @@ internal sealed class EtcdDriver : IDriver
 
     public ValueTask DisposeAsync()
     {
-        foreach (var channel in _channels)
-        {
-            channel.Dispose();
-        }
-
+        Array.ForEach(_connections, static connection => connection.Dispose());
         return default;
     }
 
-    private static GrpcChannel Connect(Uri member) => GrpcChannel.ForAddress(member, new GrpcChannelOptions
-    {
-        HttpHandler = new SocketsHttpHandler { UseProxy = false, EnableMultipleHttp2Connections = true },
-        DisposeHttpClient = true,
-    });
+    private static RequestOp TransactionPart(LoadOperation part) =>
+        part.IsRead ? new RequestOp { Range = Range(part) } : new RequestOp { Put = Put(part) };
+
+    private static RangeRequest Range(LoadOperation read) => new() { Key = ByteString.CopyFromUtf8(read.Key) };
+
+    private static PutRequest Put(LoadOperation write) =>
+        new() { Key = ByteString.CopyFromUtf8(write.Key), Value = UnsafeByteOperations.UnsafeWrap(write.Value) };
+
+    private static ReadOnlyMemory<byte>? Value(RangeResponse? range) => range?.Kvs.FirstOrDefault()?.Value.Memory;
 
     private static async Task<bool> IsLeaderAsync(Uri member, CancellationToken cancellation)
     {
-        using var channel = Connect(member);
+        using var connection = new EtcdConnection(member);
         try
         {
-            var call = channel.CreateCallInvoker().AsyncUnaryCall(
-                Status, null, new CallOptions(deadline: DateTime.UtcNow.AddSeconds(2), cancellationToken: cancellation), []);
-            var answer = await call.ResponseAsync;
-            var leader = Number(answer, StatusLeader);
-            return leader != 0 && leader == Number(Field(answer, StatusHeader) ?? [], HeaderMember);
+            return await connection.IsLeaderAsync(EtcdConnection.Within(StatusTimeout)).WaitAsync(cancellation);
         }
         catch (RpcException)
         {
-            cancellation.ThrowIfCancellationRequested();
             return false;
         }
-    }
-
-    private static byte[] Request(LoadOperation operation)
-    {
-        using var buffer = new MemoryStream(64);
-        using (var output = new CodedOutputStream(buffer, leaveOpen: true))
-        {
-            output.WriteTag(Key, WireFormat.WireType.LengthDelimited);
-            output.WriteBytes(ByteString.CopyFrom(operation.Key, Encoding.UTF8));
-            if (operation.Value is { } value)
-            {
-                output.WriteTag(PutValue, WireFormat.WireType.LengthDelimited);
-                output.WriteBytes(UnsafeByteOperations.UnsafeWrap(value));
-            }
-        }
-
-        return buffer.ToArray();
-    }
-
-    /// <summary>Of the first pair of a range, or null when there is none.</summary>
-    private static ReadOnlyMemory<byte>? Value(byte[] answer) =>
-        Field(answer, RangeKeyValues) is { } pair ? Field(pair, KeyValueValue) ?? [] : default(ReadOnlyMemory<byte>?);
-
-    private static byte[]? Field(byte[] message, int field)
-    {
-        using var input = new CodedInputStream(message);
-        for (uint tag; (tag = input.ReadTag()) != 0;)
-        {
-            if (WireFormat.GetTagFieldNumber(tag) == field && WireFormat.GetTagWireType(tag) == WireFormat.WireType.LengthDelimited)
-            {
-                return input.ReadBytes().ToByteArray();
-            }
-
-            input.SkipLastField();
-        }
-
-        return null;
-    }
-
-    private static ulong Number(byte[] message, int field)
-    {
-        using var input = new CodedInputStream(message);
-        for (uint tag; (tag = input.ReadTag()) != 0;)
-        {
-            if (WireFormat.GetTagFieldNumber(tag) == field && WireFormat.GetTagWireType(tag) == WireFormat.WireType.Varint)
-            {
-                return input.ReadUInt64();
-            }
-
-            input.SkipLastField();
-        }
-
-        return 0;
     }
 }

@@ -80,7 +80,7 @@ internal sealed class Contender(
                 var leader = -1;
                 for (var index = 0; index < members.Count; index++)
                 {
-                    await using var session = await Session.OpenAsync(members[index], index, 1, cancellation);
+                    using var session = await Session.OpenAsync(members[index], index, 1, cancellation);
                     await session.MarkAsync(cancellation);
                     leader = await session.IsLeaderAsync(cancellation) ? index : leader;
                 }

@@ -43,7 +43,7 @@ internal sealed class LeasePart
 
     public static async Task<IFinding> RunAsync(VersusSpec spec, Contender system, TextWriter output, CancellationToken cancellation)
     {
-        await using var session = await system.ConnectAsync(spec.Connections, cancellation);
+        using var session = await system.ConnectAsync(spec.Connections, cancellation);
         var found = await new LeasePart(spec, session).MeasureAsync(system, cancellation);
         output.WriteLine($"  {found.System,-6} {found.GrantSeconds,9:0.0} {found.Renewals,10:N0} {found.Reopened,8} {found.Lost,6} {found.Keys,8:N0} "
             + $"{found.Early,6} {found.Unended,7} {"",8} {found.LateSeconds?.ToString(),27} {"",14} {found.ProcessorUs}");
@@ -53,9 +53,8 @@ internal sealed class LeasePart
     private async Task<Finding> MeasureAsync(Contender system, CancellationToken cancellation)
     {
         var (key, end) = Session.Keys(Prefix);
-        var ends = new Ends(this);
         var deletions = new WatchCreateRequest { Key = key, RangeEnd = end, Filters = { WatchCreateRequest.Types.Filter.NoPut } };
-        _session[0].Begin(Session.Watch, ends, new WatchRequest { Create = deletions });
+        var watching = _session.WatchAsync(0, deletions, RecordDeletions);
         using var renew = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var renewing = RenewAsync(renew.Token);
         double granted;
@@ -78,8 +77,8 @@ internal sealed class LeasePart
         }
 
         var left = Now;
-        var patience = Session.Patience + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / LeastEndsPerSecond));
-        await Session.UntilAsync(() => _ended >= _spec.Leases || ends.HasEnded, patience, cancellation);
+        var patience = Session.Timeout + TimeSpan.FromSeconds(_spec.LeaseTtl + (_spec.Leases / LeastEndsPerSecond));
+        await Session.UntilAsync(() => _ended >= _spec.Leases || watching.IsCompleted, patience, cancellation);
         double[] late = [.. _lives.Where(static life => life.Ended > 0).Select(life => life.Ended - life.Confirmed - _spec.LeaseTtl).Order()];
         var lost = _lives.Count(life => life.IsRefused || (life.Ended > 0 && life.Ended < left));
         return new Finding(
@@ -109,7 +108,7 @@ internal sealed class LeasePart
     /// <summary>Goes round and round the leases until it is cancelled. One that waits for its answer is left out.</summary>
     private async Task RenewAsync(CancellationToken cancellation)
     {
-        var streams = new Keeper?[_spec.Connections];
+        var streams = new KeepAliveStream?[_spec.Connections];
         for (long next = 0; ; await Task.Delay(Step, cancellation))
         {
             var (now, due) = (Now, new List<long>());
@@ -123,24 +122,42 @@ internal sealed class LeasePart
                 }
             }
 
+            var writes = new List<Task>();
             foreach (var ids in due.Distinct().GroupBy(id => (int)(id % streams.Length)))
             {
-                var isNew = streams[ids.Key] is null or { HasEnded: true };
-                _reopened += streams[ids.Key] is { HasEnded: true } ? 1 : 0;
-                var stream = streams[ids.Key] = isNew ? new Keeper(this) : streams[ids.Key]!;
+                var stream = streams[ids.Key];
+                if (stream is null or { HasEnded: true })
+                {
+                    _reopened += stream is null ? 0 : 1;
+                    stream = streams[ids.Key] = new KeepAliveStream(_session[ids.Key], RecordRenewal);
+                }
+
                 foreach (var id in ids)
                 {
                     (_lives[id].Sent, _lives[id].Awaits) = (now, stream);
                 }
 
-                var requests = ids.Select(static id => new LeaseRequest { Id = id });
-                if (isNew)
-                {
-                    _session[ids.Key].Begin(Session.KeepAlive, stream, requests.First());
-                }
-
-                _session[ids.Key].Send(stream, requests.Skip(isNew ? 1 : 0));
+                writes.Add(stream.SendAsync([.. ids]));
             }
+
+            await Task.WhenAll(writes).WaitAsync(cancellation);
+        }
+    }
+
+    private void RecordRenewal(LeaseTimeResponse answer)
+    {
+        ref var life = ref _lives[answer.Id];
+        (life.Confirmed, life.IsRefused) = answer.Seconds > 0 ? (life.Sent, false) : (life.Confirmed, true);
+        life.Awaits = null;
+        Interlocked.Increment(ref _renewals);
+    }
+
+    private void RecordDeletions(WatchResponse response)
+    {
+        foreach (var change in response.Events)
+        {
+            _lives[int.Parse(change.Kv.Key.Span[2..], CultureInfo.InvariantCulture)].Ended = Now;
+            Interlocked.Increment(ref _ended);
         }
     }
 
@@ -151,41 +168,7 @@ internal sealed class LeasePart
         public double Confirmed;
         public double Ended;
         public bool IsRefused;
-        public volatile Keeper? Awaits;
-    }
-
-    private sealed class Keeper(LeasePart part) : GrpcCall
-    {
-        public bool HasEnded { get; private set; }
-
-        public override void End() => HasEnded = true;
-
-        protected override void Hear(ReadOnlySpan<byte> message)
-        {
-            var answer = LeaseTimeResponse.Parser.ParseFrom(message);
-            ref var life = ref part._lives[answer.Id];
-            (life.Confirmed, life.IsRefused) = answer.Seconds > 0 ? (life.Sent, false) : (life.Confirmed, true);
-            life.Awaits = null;
-            Interlocked.Increment(ref part._renewals);
-        }
-    }
-
-    private sealed class Ends(LeasePart part) : GrpcCall
-    {
-        public bool HasEnded { get; private set; }
-
-        public override void End() => HasEnded = true;
-
-        protected override void Hear(ReadOnlySpan<byte> message)
-        {
-            var response = WatchResponse.Parser.ParseFrom(message);
-            HasEnded |= response.Canceled;
-            foreach (var change in response.Events)
-            {
-                part._lives[int.Parse(change.Kv.Key.Span[2..], CultureInfo.InvariantCulture)].Ended = part.Now;
-                Interlocked.Increment(ref part._ended);
-            }
-        }
+        public volatile KeepAliveStream? Awaits;
     }
 
     private sealed record Lateness(double Least, double P50, double P99, double Most)

@@ -13,10 +13,7 @@ internal static class MemoryPart
     private const int Clients = 16;
 
     /// <summary>etcd takes 128.</summary>
-    private const int MostPuts = 100;
-
-    /// <summary>Of a put in a transaction, besides its value.</summary>
-    private const int PutBytes = 32;
+    private const int Puts = 100;
 
     public static void Announce(VersusSpec spec, TextWriter output)
     {
@@ -27,15 +24,14 @@ internal static class MemoryPart
 
     public static async Task<IFinding> RunAsync(VersusSpec spec, Contender system, TextWriter output, CancellationToken cancellation)
     {
-        await using var session = await system.ConnectAsync(Math.Min(Clients, spec.Connections), cancellation);
+        using var session = await system.ConnectAsync(Math.Min(Clients, spec.Connections), cancellation);
         var empty = Mebibytes(system, "VmRSS:");
         var value = ByteString.CopyFrom(Session.Value(spec.ValueBytes));
-        var puts = Math.Min(MostPuts, GrpcConnection.MaxFrameBytes / (spec.ValueBytes + PutBytes));
         var start = Stopwatch.GetTimestamp();
         await Session.LoopAsync(Clients, async (client, step) =>
         {
             var request = new TxnRequest();
-            for (var key = step * puts; key < Math.Min(spec.MemoryKeys, (step + 1) * puts); key++)
+            for (var key = step * Puts; key < Math.Min(spec.MemoryKeys, (step + 1) * Puts); key++)
             {
                 request.Success.Add(new RequestOp { Put = new PutRequest { Key = Session.Key(Prefix, key), Value = value } });
             }

@@ -1,50 +1,49 @@
 using System.Diagnostics;
 using Google.Protobuf;
+using Grpc.Core;
+using Paxi.Bench.Comparisons;
 using Paxi.Bench.Processes;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Bench.Versus;
 
 /// <summary>Connections to one member, which clients share in turn, and the calls of etcd's interface that the loads make.</summary>
-internal sealed class Session : IAsyncDisposable
+internal sealed class Session : IDisposable
 {
-    public static readonly byte[] Watch = GrpcConnection.Method("Watch/Watch");
-    public static readonly byte[] KeepAlive = GrpcConnection.Method("Lease/LeaseKeepAlive");
+    /// <summary>The deadline of each unary call, and the longest wait for an expected event.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
 
-    /// <summary>For so long nothing at all may be answered.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
-    private static readonly byte[] Put = GrpcConnection.Method("KV/Put");
-    private static readonly byte[] Txn = GrpcConnection.Method("KV/Txn");
-    private static readonly byte[] Range = GrpcConnection.Method("KV/Range");
-    private static readonly byte[] Grant = GrpcConnection.Method("Lease/LeaseGrant");
-    private static readonly byte[] Status = GrpcConnection.Method("Maintenance/Status");
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
-    private readonly List<GrpcConnection> _connections = [];
+    private readonly EtcdConnection[] _connections;
 
-    private Session(int leader) => Leader = leader;
+    private Session(int leader, EtcdConnection[] connections) => (Leader, _connections) = (leader, connections);
 
     /// <summary>Which member it is, from 0.</summary>
     public int Leader { get; }
 
-    public GrpcConnection this[int client] => _connections[client % _connections.Count];
+    public EtcdConnection this[int client] => _connections[client % _connections.Length];
 
-    public static async Task<Session> OpenAsync(Uri address, int member, int connections, CancellationToken cancellation)
+    private static CallOptions Options => EtcdConnection.Within(Timeout);
+
+    /// <summary>Makes one call on each connection, so that no measurement includes the time to connect.</summary>
+    /// <exception cref="BenchException">The member does not answer.</exception>
+    public static async Task<Session> OpenAsync(
+        Uri address, int member, int connections, CancellationToken cancellation)
     {
-        var session = new Session(member);
+        var session = new Session(member, EtcdConnection.Many(address, connections));
         try
         {
-            while (session._connections.Count < connections)
+            foreach (var connection in session._connections)
             {
-                session._connections.Add(await GrpcConnection.OpenAsync(address, cancellation));
+                await RequireAsync("Status", connection.IsLeaderAsync(Options), cancellation);
             }
 
             return session;
         }
         catch
         {
-            await session.DisposeAsync();
+            session.Dispose();
             throw;
         }
     }
@@ -65,35 +64,24 @@ internal sealed class Session : IAsyncDisposable
 
     /// <summary>Runs clients that each take one step after the other, until it says that there is no more.</summary>
     /// <param name="step">Gets the client's number and its own, which counts the steps of all from 0.</param>
-    /// <exception cref="BenchException">No step ended for <see cref="Patience"/>.</exception>
-    public static async Task LoopAsync(int clients, Func<int, long, Task<bool>> step, CancellationToken cancellation)
+    public static Task LoopAsync(int clients, Func<int, long, Task<bool>> step, CancellationToken cancellation)
     {
         long steps = 0;
-        var all = Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
+        return Task.WhenAll(Enumerable.Range(0, clients).Select(async client =>
         {
             while (await step(client, Interlocked.Increment(ref steps) - 1))
             {
                 cancellation.ThrowIfCancellationRequested();
             }
-        }));
-        for (long seen = -1; !all.IsCompleted;)
-        {
-            var now = Volatile.Read(ref steps);
-            seen = now > seen ? now : throw Silent();
-            await Task.WhenAny(all, Task.Delay(Patience, cancellation));
-            cancellation.ThrowIfCancellationRequested();
-        }
-
-        // What follows may block, so it leaves the thread that reads the sockets.
-        await all.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        })).WaitAsync(cancellation);
     }
 
-    /// <returns>False when the patience is over first.</returns>
-    public static async Task<bool> UntilAsync(Func<bool> condition, TimeSpan patience, CancellationToken cancellation)
+    /// <returns>False when the timeout passes first.</returns>
+    public static async Task<bool> UntilAsync(Func<bool> condition, TimeSpan timeout, CancellationToken cancellation)
     {
         for (var start = Stopwatch.GetTimestamp(); !condition(); await Task.Delay(Poll, cancellation))
         {
-            if (Stopwatch.GetElapsedTime(start) > patience)
+            if (Stopwatch.GetElapsedTime(start) > timeout)
             {
                 return false;
             }
@@ -102,50 +90,76 @@ internal sealed class Session : IAsyncDisposable
         return true;
     }
 
-    /// <returns>Null when it ended with an error; so do the next two.</returns>
+    /// <returns>Null when it ended with an error or timed out; so do the next two.</returns>
     public Task<PutResponse?> PutAsync(int client, ByteString key, ByteString value, long lease = 0) =>
-        this[client].CallAsync(Put, new PutRequest { Key = key, Value = value, Lease = lease }, PutResponse.Parser);
+        OrNullAsync(this[client].Keys.PutAsync(new PutRequest { Key = key, Value = value, Lease = lease }, Options));
 
-    public Task<HeaderResponse?> TransactAsync(int client, TxnRequest request) => this[client].CallAsync(Txn, request, HeaderResponse.Parser);
+    public Task<TxnResponse?> TransactAsync(int client, TxnRequest request) =>
+        OrNullAsync(this[client].Keys.TxnAsync(request, Options));
 
     public Task<LeaseTimeResponse?> GrantAsync(int client, long id, int seconds) =>
-        this[client].CallAsync(Grant, new LeaseGrantRequest { Id = id, Seconds = seconds }, LeaseTimeResponse.Parser);
+        OrNullAsync(this[client].Leases.LeaseGrantAsync(new LeaseGrantRequest { Id = id, Seconds = seconds }, Options));
+
+    /// <summary>Opens a stream with one watch, and passes each response to <paramref name="receive"/>.</summary>
+    /// <returns>A task that completes when the server ends the watch or the session is disposed.</returns>
+    public async Task WatchAsync(int client, WatchCreateRequest request, Action<WatchResponse> receive)
+    {
+        using var call = this[client].Watches.Watch();
+        try
+        {
+            await call.RequestStream.WriteAsync(new WatchRequest { Create = request });
+            while (await call.ResponseStream.MoveNext() && call.ResponseStream.Current is { Canceled: false } response)
+            {
+                receive(response);
+            }
+        }
+        catch (RpcException)
+        {
+            // The caller reports the events that it did not receive.
+        }
+    }
 
     /// <summary>Writes a key that no load has.</summary>
     /// <returns>The revision of that.</returns>
-    public async Task<long> MarkAsync(CancellationToken cancellation) =>
-        (await AnswerAsync("Put", PutAsync(0, Key('r', 0), ByteString.Empty), cancellation)).Header.Revision;
+    public async Task<long> MarkAsync(CancellationToken cancellation)
+    {
+        var call = this[0].Keys.PutAsync(new PutRequest { Key = Key('r', 0) }, Options);
+        return (await RequireAsync("Put", call.ResponseAsync, cancellation)).Header.Revision;
+    }
 
     public async Task<long> CountAsync(char prefix, CancellationToken cancellation)
     {
         var request = new RangeRequest { Key = Keys(prefix).Key, RangeEnd = Keys(prefix).End, CountOnly = true };
-        return (await AnswerAsync("Range", this[0].CallAsync(Range, request, RangeResponse.Parser), cancellation)).Count;
+        var call = this[0].Keys.RangeAsync(request, Options);
+        return (await RequireAsync("Range", call.ResponseAsync, cancellation)).Count;
     }
 
-    public async Task<bool> IsLeaderAsync(CancellationToken cancellation)
-    {
-        var status = await AnswerAsync("Status", this[0].CallAsync(Status, new Nothing(), StatusResponse.Parser), cancellation);
-        return status.Leader == status.Header.MemberId;
-    }
+    public Task<bool> IsLeaderAsync(CancellationToken cancellation) =>
+        RequireAsync("Status", this[0].IsLeaderAsync(Options), cancellation);
 
-    public async ValueTask DisposeAsync()
+    public void Dispose() => Array.ForEach(_connections, static connection => connection.Dispose());
+
+    private static async Task<T?> OrNullAsync<T>(AsyncUnaryCall<T> call) where T : class
     {
-        foreach (var connection in _connections)
+        try
         {
-            await connection.DisposeAsync();
+            return await call;
         }
-
-        await Task.Yield();
+        catch (RpcException)
+        {
+            return null;
+        }
     }
 
-    private static BenchException Silent() => new($"nothing was answered for {Patience.TotalSeconds} s");
-
-    private static async Task<T> AnswerAsync<T>(string method, Task<T?> call, CancellationToken cancellation)
+    private static async Task<T> RequireAsync<T>(string method, Task<T> call, CancellationToken cancellation)
     {
-        await Task.WhenAny(call, Task.Delay(Patience, cancellation));
-        cancellation.ThrowIfCancellationRequested();
-        return call.IsCompleted
-            ? await call.ConfigureAwait(ConfigureAwaitOptions.ForceYielding) ?? throw new BenchException($"{method} ended with an error")
-            : throw Silent();
+        try
+        {
+            return await call.WaitAsync(cancellation);
+        }
+        catch (RpcException fault)
+        {
+            throw new BenchException($"{method} failed with {fault.StatusCode}: {fault.Status.Detail}", fault);
+        }
     }
 }

@@ -43,21 +43,20 @@ internal static class WatchPart
     {
         var connections = Math.Min(spec.Watchers, spec.Connections);
         LongHistogram[] delays = [.. Enumerable.Range(0, connections).Select(static _ => Turns.NewHistogram())];
-        await using var writer = await system.ConnectAsync(1, cancellation);
+        using var writer = await system.ConnectAsync(1, cancellation);
         Watcher[] watchers;
+        Task[] streams;
         long first, last, failed;
         Cost cost;
-        await using (var session = await system.ConnectAsync(connections, cancellation))
+        using (var session = await system.ConnectAsync(connections, cancellation))
         {
             first = await writer.MarkAsync(cancellation);
             watchers = [.. Enumerable.Range(0, spec.Watchers).Select(index => new Watcher(first, delays[index % connections]))];
             var (key, end) = Session.Keys(Prefix);
-            foreach (var (index, watcher) in watchers.Index())
-            {
-                session[index].Begin(Session.Watch, watcher, new WatchRequest { Create = new WatchCreateRequest { Key = key, RangeEnd = end } });
-            }
-
-            if (!await Session.UntilAsync(() => watchers.All(static watcher => watcher.IsCreated), Session.Patience, cancellation))
+            var request = new WatchCreateRequest { Key = key, RangeEnd = end };
+            streams = [.. watchers.Select((watcher, index) => session.WatchAsync(index, request, watcher.Receive))];
+            if (!await Session.UntilAsync(
+                () => watchers.All(static watcher => watcher.IsCreated), Session.Timeout, cancellation))
             {
                 throw new BenchException($"{system.Name} has created only {watchers.Count(static watcher => watcher.IsCreated)} of the watchers");
             }
@@ -65,10 +64,13 @@ internal static class WatchPart
             var before = Turns.Sample(system);
             var answers = await WriteAsync(spec, writer, seconds, cancellation);
             (last, failed) = (answers.Max(answer => answer?.Header.Revision ?? first), answers.Count(static answer => answer is null));
-            await Session.UntilAsync(() => watchers.All(watcher => watcher.Revision >= last || watcher.HasEnded), Session.Patience, cancellation);
+            await Session.UntilAsync(
+                () => watchers.Zip(streams).All(pair => pair.First.Revision >= last || pair.Second.IsCompleted),
+                Session.Timeout, cancellation);
             cost = Turns.CostSince(before, system, session.Leader, watchers.Sum(static watcher => watcher.Events));
         }
 
+        await Task.WhenAll(streams);
         return new Turn(
             watchers.Sum(static watcher => watcher.Events), watchers.Sum(watcher => watcher.Skipped + Math.Max(0, last - watcher.Revision)),
             watchers.Sum(static watcher => watcher.Disordered), failed, Turns.Percentiles(delays), cost);
@@ -88,19 +90,14 @@ internal static class WatchPart
             puts[index] = writer.PutAsync(0, Session.Key(Prefix, index % spec.Keys), ByteString.CopyFrom(value));
         }
 
-        var all = Task.WhenAll(puts);
-        return await Session.UntilAsync(() => all.IsCompleted, Session.Patience, cancellation)
-            ? await all
-            : throw new BenchException($"a Put was not answered for {Session.Patience.TotalSeconds} s");
+        return await Task.WhenAll(puts).WaitAsync(cancellation);
     }
 
     /// <param name="revision">The last before its first change.</param>
     /// <param name="delays">Shared by the watchers of one connection.</param>
-    internal sealed class Watcher(long revision, LongHistogram delays) : GrpcCall
+    internal sealed class Watcher(long revision, LongHistogram delays)
     {
         public bool IsCreated { get; private set; }
-
-        public bool HasEnded { get; private set; }
 
         /// <summary>The highest that it has seen.</summary>
         public long Revision { get; private set; } = revision;
@@ -112,15 +109,16 @@ internal static class WatchPart
         /// <summary>Changes that came again, or behind a later one.</summary>
         public long Disordered { get; private set; }
 
-        public override void End() => HasEnded = true;
-
-        protected override void Hear(ReadOnlySpan<byte> message)
+        public void Receive(WatchResponse response)
         {
-            var response = WatchResponse.Parser.ParseFrom(message);
-            (IsCreated, HasEnded) = (IsCreated || response.Created, HasEnded || response.Canceled);
+            IsCreated |= response.Created;
             foreach (var change in response.Events)
             {
-                delays.RecordSince(BinaryPrimitives.ReadInt64LittleEndian(change.Kv.Value.Span));
+                lock (delays)
+                {
+                    delays.RecordSince(BinaryPrimitives.ReadInt64LittleEndian(change.Kv.Value.Span));
+                }
+
                 Events++;
                 Disordered += change.Kv.ModRevision <= Revision ? 1 : 0;
                 Skipped += Math.Max(0, change.Kv.ModRevision - Revision - 1);

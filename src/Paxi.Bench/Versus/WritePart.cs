@@ -37,7 +37,7 @@ internal static class WritePart
     private static async Task<Turn> TurnAsync(VersusSpec spec, Contender system, int clients, double seconds, CancellationToken cancellation)
     {
         var connections = Math.Min(clients, spec.Connections);
-        await using var session = await system.ConnectAsync(connections, cancellation);
+        using var session = await system.ConnectAsync(connections, cancellation);
         var value = ByteString.CopyFrom(Session.Value(spec.ValueBytes));
         LongHistogram[] latencies = [.. Enumerable.Range(0, connections).Select(static _ => Turns.NewHistogram())];
         long done = 0, failed = 0;

@@ -13,18 +13,35 @@ namespace Paxi.Bench.Tests.Versus;
 public sealed class VersusEtcdTests
 {
     [Fact]
+    [Trait("Category", "processes")]
     public async Task Paxi_alone_is_measured_and_nothing_is_left()
     {
-        using var data = new TemporaryDirectory(null);
-        const string Words = "versus-etcd --without etcd --only watches --warm-up 0 --turns 2 --seconds 0.2 --watchers 10 --json";
-        var printed = new List<string>();
-        await using var bench = ChildProcess.StartDotnet("bench", "paxi-bench.dll", [.. Words.Split(' '), "--data", data.Path], printed.Add);
-        await bench.Exited.WaitAsync(TimeSpan.FromMinutes(3));
-        Assert.True(bench.ExitCode == ExitStatus.Good, string.Join('\n', bench.LastLines));
-        using var report = JsonDocument.Parse(Assert.Single(printed));
-        var found = Assert.Single(report.RootElement.GetProperty("watches").EnumerateArray());
-        Assert.Equal(2 * 20 * 10, found.GetProperty("events").GetInt64());
-        Assert.Empty(Directory.GetFileSystemEntries(data.Path));
+        var report = await MeasureAsync("--only watches --warm-up 0 --turns 2 --seconds 0.2 --watchers 10");
+        Assert.Equal(2 * 20 * 10, Finding(report, "watches").GetProperty("events").GetInt64());
+        Assert.Matches(@"^Grpc\.Net\.Client \d+\.\d+\.\d+$", report.GetProperty("client").GetString());
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Writes_and_transactions_with_the_largest_values_succeed()
+    {
+        var report = await MeasureAsync("--only writes,memory --value-bytes 8192 --warm-up 0 --turns 1 --seconds 0.2 "
+            + "--clients 16 --memory-keys 250 --memory-rest 0");
+        var writes = Finding(report, "writes");
+        Assert.Equal(0, writes.GetProperty("failed").GetInt64());
+        Assert.True(writes.GetProperty("per_second").GetProperty("median").GetDouble() > 0);
+        Assert.Equal(250, Finding(report, "memory").GetProperty("keys").GetInt64());
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Leases_outlive_their_ttl_while_they_are_renewed_and_then_expire()
+    {
+        var report = await MeasureAsync("--only leases --leases 300 --lease-ttl 9 --lease-seconds 11 --connections 2");
+        var leases = Finding(report, "leases");
+        Assert.Equal(300, leases.GetProperty("keys").GetInt64());
+        Assert.True(leases.GetProperty("renewals").GetInt64() >= 300);
+        Assert.Equal(0, leases.GetProperty("unended").GetInt64());
     }
 
     [Theory]
@@ -38,26 +55,33 @@ public sealed class VersusEtcdTests
         Assert.Contains(part, Assert.Single(error.ToString().TrimEnd().Split('\n')), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(7)]
-    [InlineData(1000)]
-    public void A_watcher_tells_a_gap_and_a_repetition_wherever_frames_end(int frameBytes)
+    [Fact]
+    public void A_watcher_counts_gaps_and_repetitions()
     {
-        static byte[] Response(long revision)
-        {
-            var value = ByteString.CopyFrom(BitConverter.GetBytes(Stopwatch.GetTimestamp()));
-            var response = new WatchResponse { Events = { new WatchEvent { Kv = new KeyValue { ModRevision = revision, Value = value } } } };
-            return [0, 0, 0, 0, (byte)response.CalculateSize(), .. response.ToByteArray()];
-        }
-
+        var value = ByteString.CopyFrom(BitConverter.GetBytes(Stopwatch.GetTimestamp()));
         var watcher = new WatchPart.Watcher(10, Turns.NewHistogram());
-        long[] revisions = [11, 12, 12, 15];
-        foreach (var frame in revisions.SelectMany(Response).Chunk(frameBytes))
+        foreach (var revision in (long[])[11, 12, 12, 15])
         {
-            watcher.Take(frame);
+            var change = new WatchEvent { Kv = new KeyValue { ModRevision = revision, Value = value } };
+            watcher.Receive(new WatchResponse { Events = { change } });
         }
 
         Assert.Equal((4, 2, 1, 15), (watcher.Events, watcher.Skipped, watcher.Disordered, watcher.Revision));
+    }
+
+    private static JsonElement Finding(JsonElement report, string part) =>
+        Assert.Single(report.GetProperty(part).EnumerateArray());
+
+    /// <summary>Runs the command on Paxi alone, and checks that it succeeds and removes its data.</summary>
+    private static async Task<JsonElement> MeasureAsync(string options)
+    {
+        using var data = new TemporaryDirectory(null);
+        string[] arguments = ["versus-etcd", "--without", "etcd", "--json", "--data", data.Path, .. options.Split(' ')];
+        var printed = new List<string>();
+        await using var bench = ChildProcess.StartDotnet("bench", "paxi-bench.dll", arguments, printed.Add);
+        await bench.Exited.WaitAsync(TimeSpan.FromMinutes(3));
+        Assert.True(bench.ExitCode == ExitStatus.Good, string.Join('\n', bench.LastLines));
+        Assert.Empty(Directory.GetFileSystemEntries(data.Path));
+        return JsonElement.Parse(Assert.Single(printed));
     }
 }
