@@ -15,6 +15,10 @@ namespace Paxi.Actors.StoreGates;
 //
 // That all have agreed holds for ever. So whoever knows it writes it to its journal and tells who asks, and from then on no
 // voter is needed for it. It counts only in an epoch with an identity: no replica of 0.1.0 can follow or join one.
+//
+// A cluster that has had its identity since epoch 1 was bootstrapped by release 0.2.0 or later. No replica of 0.1.0 has
+// ever taken part in it or can, so a silent voter will execute these commands like any other. There, asking only lets
+// a voter object: the consent counts as given by all when a majority agrees and no other voter objects in time.
 
 /// <summary>What a replica says to the commands of <c>Store/</c>.</summary>
 internal enum Consent : byte
@@ -25,7 +29,7 @@ internal enum Consent : byte
     /// <summary>It executes them.</summary>
     Given,
 
-    /// <summary>All voters of some epoch have said so.</summary>
+    /// <summary>All voters of some epoch have said so, or all that had to.</summary>
     GivenByAll,
 }
 
@@ -51,6 +55,12 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
 {
     private const byte KernelTable = 0;
 
+    /// <summary>
+    /// The silent voters get this many intervals between two calls of <see cref="Ask"/> to object after a majority has
+    /// agreed. That ends before a waiting command is refused.
+    /// </summary>
+    private const int RoundsToObject = 2;
+
     private static readonly byte[] Key = "store-consent"u8.ToArray();
 
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
@@ -58,8 +68,9 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
 
     /// <summary>Null until the journal was looked into.</summary>
     private bool? _isKept;
+    private int _roundsWithMajority;
 
-    /// <summary>By all voters.</summary>
+    /// <summary>By all voters that must give it.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>
     public bool IsGiven => context.StoreWatch is { HasBegun: true } || IsKept;
 
@@ -71,11 +82,31 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
             var against = agrees ? _peers.Where(peer => _heard.GetValueOrDefault(peer, Consent.Given) == Consent.Withheld).ToArray()
                 : [context.Self];
             var silent = _peers.Where(peer => !_heard.ContainsKey(peer)).ToArray();
+            if (IsBootstrappedWithId && against.Length == 0)
+            {
+                return HasMajority ? "the first use of this command waits a moment for the other voters; retry"
+                    : "the first use of this command needs a majority of the voters, and replica "
+                        + $"{string.Join(" and ", silent.Take(3))} has not answered: down or out of reach";
+            }
+
             return "the first use of this command needs every voter, and " + (
                 against.Length > 0 ? $"replica {against[0]} has paxi.store.revisions = off"
                 : silent.Length > 0
                     ? $"replica {string.Join(" and ", silent.Take(3))} has not answered: down, out of reach, or of an earlier Paxi"
                 : "they have not yet agreed on the id of the deployment, which follows their upgrade; retry");
+        }
+    }
+
+    private bool IsBootstrappedWithId => context.Epoch.Identity is { Since: 1 };
+
+    /// <summary>Whether a majority of the voters agrees, and none is known to object.</summary>
+    private bool HasMajority
+    {
+        get
+        {
+            var members = context.Epoch.Members;
+            var agreeing = members.Count(id => id == context.Self || _heard.GetValueOrDefault(id) == Consent.Given);
+            return agrees && !_heard.ContainsValue(Consent.Withheld) && 2 * agreeing > members.Length;
         }
     }
 
@@ -85,6 +116,7 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
     /// <summary>Asks those who have not agreed.</summary>
     public void Ask()
     {
+        _roundsWithMajority = IsBootstrappedWithId && HasMajority ? _roundsWithMajority + 1 : 0;
         Count();
         foreach (var peer in IsGiven ? [] : _peers)
         {
@@ -119,8 +151,9 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
 
     private void Count()
     {
-        if (!IsGiven && agrees && context.Epoch.Identity is not null
-            && _peers.All(peer => _heard.GetValueOrDefault(peer) == Consent.Given))
+        var isEnough = _peers.All(peer => _heard.GetValueOrDefault(peer) == Consent.Given)
+            || _roundsWithMajority >= RoundsToObject;
+        if (!IsGiven && agrees && context.Epoch.Identity is not null && isEnough)
         {
             Keep();
             foreach (var peer in _peers)

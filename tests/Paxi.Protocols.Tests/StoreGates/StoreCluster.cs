@@ -9,10 +9,11 @@ namespace Paxi.Protocols.Tests.StoreGates;
 /// <summary>A simulated cluster that runs, with a client.</summary>
 internal sealed class StoreCluster : IDisposable
 {
-    public StoreCluster(string algorithm, ClusterOptions? options = null)
+    /// <param name="start">Starts the replicas; null starts all voters.</param>
+    public StoreCluster(string algorithm, ClusterOptions? options = null, Action<SimulatedCluster>? start = null)
     {
         Cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
-        Cluster.Start();
+        (start ?? (static cluster => cluster.Start()))(Cluster);
         Client = Cluster.AddClient();
         Advance(2);
     }

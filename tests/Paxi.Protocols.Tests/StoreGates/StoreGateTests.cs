@@ -48,34 +48,6 @@ public sealed class StoreGateTests
         Assert.NotEqual(FirstLease(1), FirstLease(2));
     }
 
-    [Theory]
-    [InlineData("paxos")]
-    [InlineData("wpaxos")]
-    [InlineData("epaxos")]
-    public void The_first_use_needs_every_voter_and_no_later_one_does(string algorithm)
-    {
-        using var store = new StoreCluster(algorithm);
-        var third = store.Cluster.Node("1.3");
-        third.Crash();
-        store.Advance(3);
-        Assert.Contains("replica 1.3 has not answered", store.Refused(Create, StoreFault.NotBegun), StringComparison.Ordinal);
-        Assert.Null(store.Client.Execute(new Get("k")).Value);
-
-        third.Start();
-        Assert.True(store.Do<ConditionalResult>(Create).Succeeded);
-
-        store.Advance(1);
-        third.Crash();
-        store.Cluster.Node("1.1").Restart();
-        store.Cluster.Node("1.2").Restart();
-        store.Advance(3);
-        var again = store.Do<ConditionalResult>(Create);
-        Assert.False(again.Succeeded);
-        Assert.Equal("1", Assert.Single(Assert.IsType<ScanResult>(Assert.Single(again.Results)).Entries).Text);
-        third.Start();
-        store.AssertSound();
-    }
-
     [Fact]
     public void Old_commands_do_not_wait_with_those_that_are_kept_out()
     {
@@ -225,7 +197,7 @@ public sealed class StoreGateTests
         return body.ToArray();
     }
 
-    private sealed class Echo : IStateMachine
+    internal sealed class Echo : IStateMachine
     {
         public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => result.Write(command);
 

@@ -1,0 +1,188 @@
+using System.Collections.Immutable;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.StoreGates;
+
+/// <summary>Which voters must run for the first scan, watch, lease or lock.</summary>
+public sealed class FirstUseTests
+{
+    private static readonly ImmutableArray<ReplicaId> Voters = [new(1, 1), new(1, 2), new(1, 3)];
+    private static readonly ClusterOptions New = new() { IsNew = true };
+    private static readonly Scan All = new(KeyRange.All);
+    private static readonly Conditional Create = new([Condition.Absent("k")], [new Put("k", "1"u8.ToArray())], []);
+
+    public static TheoryData<string> WithOneLog { get; } =
+        [.. ProtocolList.All.Where(static each => each.Promises.OneLog).Select(static each => each.Name)];
+
+    [Theory]
+    [MemberData(nameof(WithOneLog))]
+    public void A_new_cluster_needs_no_voter_that_has_crashed(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, New);
+        store.Cluster.Node("1.3").Crash();
+        store.Advance(10);
+
+        Assert.Empty(store.Do<ScanResult>(All).Entries);
+        store.Lease(60);
+
+        store.Cluster.Node("1.3").Start();
+        store.AssertSound();
+    }
+
+    [Theory]
+    [MemberData(nameof(WithOneLog))]
+    public void A_new_cluster_needs_no_voter_that_never_started_even_after_restarts(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, New, static cluster => Start(cluster, "1.1", "1.2"));
+        store.Advance(15);
+        store.Cluster.Node("1.1").Restart();
+        store.Cluster.Node("1.2").Restart();
+        store.Advance(10);
+
+        store.Lease(60);
+
+        store.Cluster.Node("1.3").Start();
+        store.Advance(5);
+        store.AssertSound();
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("epaxos")]
+    public void The_first_conditional_of_a_protocol_without_one_log_needs_no_minority_either(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, New);
+        store.Cluster.Node("1.3").Crash();
+        store.Advance(3);
+
+        Assert.True(store.Do<ConditionalResult>(Create).Succeeded);
+
+        store.Cluster.Node("1.3").Start();
+        store.Cluster.ThrowIfFailed();
+    }
+
+    [Fact]
+    public void A_new_cluster_needs_no_minority_after_its_voters_have_changed()
+    {
+        using var store = new StoreCluster("paxos", New with { SpareZones = 1 });
+        store.Cluster.StartSpares();
+        store.Advance(2);
+        var answers = store.Cluster.ChangeMembers(Voters[0], store.Cluster.Spares, [Voters[2]]);
+        store.Advance(5);
+        Assert.Null(Assert.Single(answers).Error);
+        store.Cluster.Node("1.2").Crash();
+        store.Cluster.Node("2.3").Crash();
+        store.Advance(3);
+
+        store.Lease(60);
+
+        store.Cluster.ThrowIfFailed();
+    }
+
+    [Fact]
+    public void A_minority_of_a_new_cluster_does_not_decide_for_the_others()
+    {
+        using var store = new StoreCluster("paxos", New);
+        store.Cluster.Node("1.2").Crash();
+        store.Cluster.Node("1.3").Crash();
+
+        var line = store.Refused(All with { Mode = ReadMode.Any }, StoreFault.NotBegun);
+
+        Assert.Contains("needs a majority of the voters, and replica 1.2 and 1.3", line, StringComparison.Ordinal);
+    }
+
+    /// <summary>A replica with a custom state machine objects, as one with <c>revisions = off</c> does.</summary>
+    [Fact]
+    public void A_running_voter_of_a_new_cluster_can_still_object()
+    {
+        using var store = new StoreCluster("paxos", New, static cluster =>
+        {
+            cluster.Machines[Voters[2]] = static () => new StoreGateTests.Echo();
+            cluster.Start();
+        });
+
+        Assert.Contains("replica 1.3 has paxi", store.Refused(All, StoreFault.NotBegun), StringComparison.Ordinal);
+    }
+
+    /// <summary>Release 0.1.0 bootstraps itself from the configuration, into an epoch without a cluster ID.</summary>
+    [Fact]
+    public void A_voter_without_the_cluster_ID_executes_nothing_of_a_new_cluster()
+    {
+        using var store = new StoreCluster("paxos", New, static cluster => Start(cluster, "1.1", "1.2"));
+        store.Advance(10);
+        store.Lease(60);
+
+        store.Cluster.Node("1.3").Disk.Store(EpochJournal.Decided(new Epoch(1, Voters)));
+        store.Cluster.Node("1.3").Start();
+        store.Advance(10);
+
+        Assert.True(store.Do<ConditionalResult>(Create).Succeeded);
+        Assert.Equal(0, store.Cluster.Ledger.PositionsOf(Voters[2]).Sum(static position => position.Value));
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    [InlineData("epaxos")]
+    public void An_upgraded_cluster_needs_every_voter_for_the_first_use_and_for_no_later_one(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, New, static cluster =>
+        {
+            KeepJournalsWithoutId(cluster);
+            cluster.Start();
+        });
+        store.Advance(10);
+        Assert.Equal(2, store.Cluster.Epochs.Newest.Identity?.Since);
+        var third = store.Cluster.Node("1.3");
+        third.Crash();
+        store.Advance(3);
+        var line = store.Refused(Create, StoreFault.NotBegun);
+        Assert.Contains("needs every voter, and replica 1.3 has not answered", line, StringComparison.Ordinal);
+        Assert.Null(store.Client.Execute(new Get("k")).Value);
+
+        third.Start();
+        Assert.True(store.Do<ConditionalResult>(Create).Succeeded);
+
+        store.Advance(1);
+        third.Crash();
+        store.Cluster.Node("1.1").Restart();
+        store.Cluster.Node("1.2").Restart();
+        store.Advance(3);
+        var again = store.Do<ConditionalResult>(Create with { Else = [new Scan(KeyRange.Of("k"))] });
+        Assert.False(again.Succeeded);
+        Assert.Equal("1", Assert.Single(Assert.IsType<ScanResult>(Assert.Single(again.Results)).Entries).Text);
+        third.Start();
+        store.AssertSound();
+    }
+
+    [Fact]
+    public void A_cluster_whose_upgrade_is_not_complete_refuses_the_first_use()
+    {
+        using var store = new StoreCluster("paxos", New, static cluster =>
+        {
+            KeepJournalsWithoutId(cluster);
+            Start(cluster, "1.1", "1.2");
+        });
+        store.Advance(10);
+
+        Assert.Contains("needs every voter", store.Refused(All, StoreFault.NotBegun), StringComparison.Ordinal);
+    }
+
+    /// <summary>The journals that release 0.1.0 leaves behind.</summary>
+    private static void KeepJournalsWithoutId(SimulatedCluster cluster)
+    {
+        foreach (var voter in Voters)
+        {
+            cluster.Node(voter).Disk.Store(EpochJournal.Decided(new Epoch(1, Voters)));
+        }
+    }
+
+    private static void Start(SimulatedCluster cluster, params string[] ids) =>
+        Array.ForEach(ids, id => cluster.Node(id).Start());
+}
