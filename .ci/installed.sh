@@ -16,6 +16,7 @@ installed() { # installed FOLDER [env SETTING...]
   count "dotnet pack" $?
   (cd "$folder" && tool paxi && tool paxi-bench) >>"$log" 2>&1
   count "the tools are installed" $?
+  first_run "$folder/empty"
 
   ports=($(free_ports 5))
   for index in 1 2 3; do
@@ -41,6 +42,29 @@ installed() { # installed FOLDER [env SETTING...]
   (cd "$folder" && template) >>"$log" 2>&1
   count "a protocol from the template passes its tests" $?
   show_if_failed "$before" "$log" "$folder/up.log"
+}
+
+first_run() { # first_run EMPTY-FOLDER: the installed tool without a file, then with the one that it writes
+  local before=$failed empty=$1 here=(env -C "$1" -u PAXI_AT "${brief[@]}") program=$folder/tools/paxi
+  mkdir "$empty"
+  serves_put_and_get sample && grep -q 'built-in sample' "$empty.sample.log"
+  count "the tool paxi serves a put and a get in an empty folder" $?
+  # The folder now has the journals of another protocol.
+  "${here[@]}" timeout 60 "$program" init >"$empty.init.log" 2>&1 && serves_put_and_get written &&
+    grep -q 'paxos, 3 replicas' "$empty.written.log"
+  count "the configuration of paxi init runs in the same folder" $?
+  show_if_failed "$before" "$empty".*.log
+}
+
+serves_put_and_get() { # serves_put_and_get NAME: starts paxi up for first_run, and ends it
+  local output=$empty.$1.log status
+  start "$output" "${here[@]}" "$program" up
+  wait_for 90 grep -q '^ready' "$output" &&
+    "${here[@]}" timeout 90 "$program" put greeting "$1" --timeout 60 >>"$empty.client.log" 2>&1 &&
+    [ "$("${here[@]}" timeout 90 "$program" get greeting --timeout 60 2>>"$empty.client.log")" = "$1" ]
+  status=$?
+  end "$group"
+  return $status
 }
 
 tool() { "${elsewhere[@]}" dotnet tool install "$1" --version "$version" --tool-path tools; }

@@ -68,6 +68,14 @@ public sealed record PaxiSettings
     /// <exception cref="ConfigurationException">The one line to print.</exception>
     public static PaxiSettings Load(string? configPath, SettingsOverrides overrides) => SettingsLoader.Load(configPath, overrides);
 
+    /// <summary>Like <see cref="Load"/>, for a configuration that is given as text.</summary>
+    /// <param name="source">Its name in messages. Includes are relative to it.</param>
+    /// <param name="text">The configuration, in HOCON.</param>
+    /// <param name="overrides">They take precedence over the text.</param>
+    /// <exception cref="ConfigurationException">The text or an override is wrong; the message is one line.</exception>
+    public static PaxiSettings Parse(string source, string text, SettingsOverrides overrides) =>
+        SettingsLoader.Parse(source, text, overrides);
+
     /// <summary>
     /// From the section <c>paxi</c> of an actor system that embeds a replica or a client. Its own name and the names of the replicas' systems are free.
     /// </summary>

@@ -26,7 +26,21 @@ internal static class SettingsLoader
             return CreateFromFile("no configuration file", replicas, Config.Empty, Config.Empty, overrides);
         }
 
-        var file = Read(path);
+        return FromFile(path, Read(path), local, overrides);
+    }
+
+    /// <inheritdoc cref="PaxiSettings.Parse"/>
+    public static PaxiSettings Parse(string source, string text, SettingsOverrides overrides)
+    {
+        var local = Local(overrides);
+        CheckOptions(overrides);
+        return FromFile(source, Checked(HoconFile.Parse(source, text)), local, overrides);
+    }
+
+    /// <param name="local">The replicas that take the place of the file's; null for none.</param>
+    private static PaxiSettings FromFile(
+        string path, HoconFile file, ImmutableArray<ReplicaAddress>? local, SettingsOverrides overrides)
+    {
         var (section, akka) = Sections(file);
         var listed = local is null ? ReplicaAddresses.Read(file) : ReplicaAddresses.Secured(local.Value, section, akka);
         return CreateFromFile(path, listed, section, akka, overrides);
@@ -40,7 +54,11 @@ internal static class SettingsLoader
             throw new ConfigurationException("--config needs the name of a file");
         }
 
-        var file = HoconFile.Load(path);
+        return Checked(HoconFile.Load(path));
+    }
+
+    private static HoconFile Checked(HoconFile file)
+    {
         SettingsCheck.Check(file);
         foreach (var open in OfAkka.Where(file.Content.HasPath))
         {

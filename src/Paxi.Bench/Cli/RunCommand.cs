@@ -58,13 +58,17 @@ internal static class RunCommand
 
     private static async Task<PaxiSettings> SettingsAsync(string? at, string? config, SettingsOverrides credentials, CancellationToken cancellation)
     {
-        if (AtOption.Choose(at, config, Environment.GetEnvironmentVariable(AtOption.Variable), null, credentials) is not { } inquiry)
-        {
-            return AtOption.LoadFile(config, credentials);
-        }
-
+        var variable = Environment.GetEnvironmentVariable(AtOption.Variable);
+        var inquiry = AtOption.Choose(at, config, variable, null, credentials);
         try
         {
+            if (inquiry is null)
+            {
+                return LocalLookup.ReplicaToAsk(config) is { } local
+                    ? await LocalLookup.FindAsync(local, credentials, null, cancellation)
+                    : PaxiSettings.Load(config, credentials);
+            }
+
             var (told, source) = await inquiry.AskAsync(cancellation);
             var voters = told.Replicas.RemoveAll(replica => !told.HasVote(replica.Id));
             return (voters.IsEmpty ? told : told with { Replicas = voters }).ForClient(source, inquiry.Own);

@@ -6,7 +6,7 @@ namespace Paxi.Node.Cli;
 
 /// <summary>
 /// <c>--at</c>, and which deployment a client means: that of <c>--at</c> or <c>--config</c>, else that of the variable,
-/// else that of the file in the current directory.
+/// else that of the file in the current directory, else the one that <see cref="LocalLookup"/> finds.
 /// </summary>
 internal static class AtOption
 {
@@ -37,12 +37,4 @@ internal static class AtOption
         Inquiry Ask(string option, string text) => new(
             option, Contact.ParseList(option, text), patience ?? Patience, MachineSettings.Load(null, credentials ?? SettingsOverrides.None));
     }
-
-    /// <summary>For a client that means a file.</summary>
-    /// <exception cref="ConfigurationException">The one line to print.</exception>
-    public static PaxiSettings LoadFile(string? config, SettingsOverrides? credentials = null) =>
-        config is null && !Path.Exists(PaxiSettings.DefaultFile)
-        ? throw new ConfigurationException($"{PaxiSettings.DefaultFile} is not there; name a configuration file with "
-            + $"--config FILE, or a running replica with {Name} ADDRESS or {Variable}")
-        : PaxiSettings.Load(config, credentials ?? SettingsOverrides.None);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 using Spectre.Console;
 
 namespace Paxi.Node.Cli;
@@ -75,6 +76,9 @@ internal sealed class CliContext
     /// <summary>The value of <see cref="AtOption.Variable"/>; null in the shell, which has its cluster.</summary>
     public string? At { get; init; }
 
+    /// <summary>Whether a command without a file uses <see cref="LocalLookup"/>. The shell has its cluster.</summary>
+    public bool FindsLocalCluster { get; init; }
+
     /// <summary>This context, for the verbs that run inside the shell.</summary>
     public CliContext ForShell(Func<string?, IClusterAccess> openCluster) => new(this) { OpenCluster = openCluster };
 
@@ -93,7 +97,8 @@ internal sealed class CliContext
             StandardStreams.Output(), StandardStreams.Writer(StandardStreams.Error()), StandardStreams.Input(),
             !System.Console.IsOutputRedirected && Environment.GetEnvironmentVariable("TERM") != "dumb", ConsoleWidth)
         {
-            OpenCluster = static config => new ClusterAccess(AtOption.LoadFile(config)),
+            OpenCluster = static config => new ClusterAccess(PaxiSettings.Load(config, SettingsOverrides.None)),
+            FindsLocalCluster = true,
             At = Environment.GetEnvironmentVariable(AtOption.Variable),
             OutIsFile = StandardStreams.IsFile(1),
             ErrorIsFile = StandardStreams.IsFile(2),

@@ -56,9 +56,11 @@ internal sealed class JoinOptions
             throw new UsageException($"{stray.Name} goes with --address and --join");
         }
 
-        if (join is not null && config is null && !Path.Exists(PaxiSettings.DefaultFile))
+        // A server that has lost its file must not fall back to the sample, which lets everybody inject faults.
+        if (config is null && !Path.Exists(PaxiSettings.DefaultFile))
         {
-            throw new UsageException($"{PaxiSettings.DefaultFile} is not there; {OwnAddress}");
+            var remedy = join is null ? "write one with paxi init, or name one with --config FILE" : OwnAddress;
+            throw new UsageException($"{PaxiSettings.DefaultFile} is not there; {remedy}");
         }
 
         var settings = await Files.LoadAsync(() => PaxiSettings.Load(config, overrides), cancellation);

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Protocols;
 
@@ -14,7 +15,8 @@ internal static class RunVerbs
     /// <summary>What <c>up</c> runs where no file names a protocol: that of the sample configuration.</summary>
     private const string WithoutFile = "wpaxos";
 
-    public static IEnumerable<Verb> Create(CliContext context) => [Up(context), Server(context)];
+    public static IEnumerable<Verb> Create(CliContext context) =>
+        [Up(context), InitVerb.Create(context), Server(context)];
 
     public static Option<string?> Algorithm(string help) =>
         Inputs.Choice("--algorithm", "A", $"{help}: {Inputs.OneOf(AlgorithmNames)}", AlgorithmNames);
@@ -27,12 +29,21 @@ internal static class RunVerbs
         var zones = Inputs.Number("--zones", "Z", "with --nodes: so many zones on this machine instead of the file's addresses", 1, MaxZones);
         var nodes = Inputs.Number("--nodes", "N", "replicas in each zone", 1, MaxNodes);
         var etcd = Inputs.Number("--etcd-port", "PORT", "serve clients of etcd: the first replica there, the others at the next ports", 1, ushort.MaxValue);
-        var verb = new Verb("up", VerbGroup.Run, "All replicas of the cluster, in this process", "paxi up") { InShell = false };
+        var verb = new Verb("up", VerbGroup.Run, "All replicas of the cluster, in this process", "paxi up")
+        {
+            InShell = false,
+            Notes =
+            [
+                "Without a file it runs a built-in sample, nine replicas of wpaxos, which the other commands find. "
+                    + "paxi init writes a file for three replicas of paxos.",
+            ],
+        };
         shared.AddTo(verb, zones, nodes, etcd);
         verb.SetAction(async (parsed, cancellation) =>
         {
             var written = shared.Read(parsed);
-            var hasFile = parsed.GetValue(shared.Config) is not null || File.Exists(PaxiSettings.DefaultFile);
+            var config = parsed.GetValue(shared.Config);
+            var hasFile = config is not null || File.Exists(PaxiSettings.DefaultFile);
             var overrides = written with
             {
                 Algorithm = written.Algorithm ?? (hasFile ? null : WithoutFile),
@@ -40,7 +51,9 @@ internal static class RunVerbs
                 Nodes = parsed.GetValue(nodes),
                 EtcdPort = parsed.GetValue(etcd),
             };
-            var settings = await Files.LoadAsync(() => PaxiSettings.Load(parsed.GetValue(shared.Config), overrides), cancellation);
+            var settings = overrides is { Zones: null, Nodes: null } && SampleConfiguration.Applies(config)
+                ? SampleConfiguration.CheckData(SampleConfiguration.Load(overrides))
+                : await Files.LoadAsync(() => PaxiSettings.Load(config, overrides), cancellation);
             return await NodeHost.RunUpAsync(settings, shared.Log.Open(context, parsed), cancellation);
         });
         return verb;

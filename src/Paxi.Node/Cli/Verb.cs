@@ -80,8 +80,15 @@ internal sealed class Verb : Command
         var patience = Given<TimeSpan?>(parsed, "--timeout");
         if (await Files.LoadAsync(() => AtOption.Choose(at, config, context.At, patience, credentials), cancellation) is not { } inquiry)
         {
+            if (context.FindsLocalCluster && LocalLookup.ReplicaToAsk(config) is { } local)
+            {
+                return new ClusterAccess(await LocalLookup.FindAsync(local, credentials, patience, cancellation));
+            }
+
             return await Files.LoadAsync(
-                () => hasCredentials ? new ClusterAccess(AtOption.LoadFile(config, credentials)) : context.OpenCluster(config), cancellation);
+                () => hasCredentials ? new ClusterAccess(PaxiSettings.Load(config, credentials))
+                    : context.OpenCluster(config),
+                cancellation);
         }
 
         var (told, source) = await inquiry.AskAsync(cancellation);

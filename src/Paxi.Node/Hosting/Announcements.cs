@@ -34,6 +34,11 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
                 : "proof of work; final by depth and the votes of a majority",
             _ => deployment.Quorums.Name,
         };
+        if (_settings.Source == SampleConfiguration.Source)
+        {
+            output.Line($"no {PaxiSettings.DefaultFile} here: using {_settings.Source}; paxi init writes a file");
+        }
+
         output.Line($"{_settings.Algorithm}, {who} ({quorums})");
         output.Line(journal);
         if (Exposure.Warning(_settings, replicas, _settings.Akka) is { } exposed)
