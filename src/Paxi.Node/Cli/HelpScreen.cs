@@ -44,7 +44,7 @@ internal static class HelpScreen
             return;
         }
 
-        PrintWrapped(context, "", 0, "Every verb has --help, and --json for output that programs read. --at ADDRESS of a replica does for a file.", 0);
+        PrintWrapped(context, "", 0, "Every verb has --help and --json. --at ADDRESS of a replica replaces a file.", 0);
         PrintWrapped(context, "", 0, "Exit status: 0 good, 1 a violation or a failed operation, 2 wrong usage or configuration, 3 undecided, 4 done but not printed, 130 interrupted.", 0);
     }
 

@@ -16,7 +16,7 @@ internal static class RunVerbs
     private const string WithoutFile = "wpaxos";
 
     public static IEnumerable<Verb> Create(CliContext context) =>
-        [Up(context), InitVerb.Create(context), Server(context)];
+        [Up(context), Server(context), InitVerb.Create(context)];
 
     public static Option<string?> Algorithm(string help) =>
         Inputs.Choice("--algorithm", "A", $"{help}: {Inputs.OneOf(AlgorithmNames)}", AlgorithmNames);

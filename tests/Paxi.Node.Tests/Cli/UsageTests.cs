@@ -96,7 +96,7 @@ public sealed class UsageTests : CommandLineSpec
     public async Task UnknownCommandListsThemAll()
     {
         var error = await ErrorOfAsync("frobnicate");
-        Assert.StartsWith("paxi: there is no command 'frobnicate'; it may be up, server, get, put,", error, StringComparison.Ordinal);
+        Assert.StartsWith("paxi: there is no command 'frobnicate'; it may be up, server, init, get,", error, StringComparison.Ordinal);
     }
 
     [Fact]
