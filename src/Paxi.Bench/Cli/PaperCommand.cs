@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Paxi.Bench.Papers;
 using Paxi.Bench.Runs;
 using Paxi.Node.Cli;
@@ -10,10 +9,10 @@ using Spectre.Console;
 
 namespace Paxi.Bench.Cli;
 
-/// <summary><c>paper</c>: the published figures again, in virtual time.</summary>
+/// <summary><c>paper</c>: compares simulations with published numbers, models and orderings.</summary>
 internal static class PaperCommand
 {
-    private const int PlainWidth = 150;
+    private const int PlainWidth = 180;
 
     public static Command Create()
     {
@@ -22,7 +21,8 @@ internal static class PaperCommand
         var only = BenchOptions.Choice("--only", "one section (default: all)", names);
         var seed = BenchOptions.Whole("--seed", "of every choice", 1, 0, long.MaxValue);
         var output = new OutputOptions();
-        var command = new Command("paper", "The published figures again, in virtual time: expected, measured, within tolerance or not") { quick, only, seed };
+        const string Description = "Compare simulations with published numbers, models and expected orderings";
+        var command = new Command("paper", Description) { quick, only, seed };
         output.AddTo(command);
         command.SetAction((parsed, cancellation) => Task.FromResult(Run(
             new PaperScale(parsed.GetValue(quick), (ulong)parsed.GetValue(seed)), parsed.GetValue(only), output.CreateFolder(parsed), output.Json(parsed), CommandWords.Of(parsed), cancellation)));
@@ -53,6 +53,7 @@ internal static class PaperCommand
 
             results.Add(new PaperResult(section, findings, Stopwatch.GetElapsedTime(started).TotalSeconds));
             console.Write(ToTable(section, findings.Rows));
+            WriteLines(PaperSummary.Notes(findings.Rows));
             Console.Out.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{section.Name}: {results[^1].Seconds:0.0} s"));
 
             // After each section: what is there stays when a later one fails.
@@ -62,46 +63,44 @@ internal static class PaperCommand
         }
 
         PaperRow[] all = [.. results.SelectMany(static result => result.Rows)];
-        var outside = all.Count(static row => !row.IsWithin);
-        Console.Out.WriteLine($"{all.Length} figures, {all.Length - outside} within tolerance, {outside} outside");
+        WriteLines(PaperSummary.Counts(all));
         Console.Out.WriteLine($"folder     {folder.Path}");
-        json?.WriteLine(Json(all, outside));
-        return outside == 0 ? ExitStatus.Good : ExitStatus.Failed;
+        json?.WriteLine(PaperSummary.Json(all).ToJsonString());
+        return PaperSummary.HasFailed(all) ? ExitStatus.Failed : ExitStatus.Good;
+    }
+
+    private static void WriteLines(IEnumerable<string> lines)
+    {
+        foreach (var line in lines)
+        {
+            Console.Out.WriteLine(line);
+        }
     }
 
     private static Table ToTable(PaperSection section, IReadOnlyList<PaperRow> rows)
     {
         var table = new Table { Title = new TableTitle(Markup.Escape(section.Title)), Border = TableBorder.Simple };
-        foreach (var name in new[] { "source", "what", "expected", "measured", "difference", "tolerance", "" })
+        string[] names = ["kind", "source", "what", "expected", "measured", "difference", "tolerance", "verdict"];
+        foreach (var name in names)
         {
-            var column = new TableColumn(name) { NoWrap = name != "what" };
-            table.AddColumn(name is "source" or "what" or "" ? column : column.RightAligned());
+            var column = new TableColumn(name) { NoWrap = name is not ("source" or "what" or "verdict") };
+            table.AddColumn(name is "kind" or "source" or "what" or "verdict" ? column : column.RightAligned());
         }
 
         foreach (var row in rows)
         {
+            var color = row.Verdict switch
+            {
+                PaperVerdict.Agrees => "green",
+                PaperVerdict.Differs => "yellow",
+                _ => "red",
+            };
             table.AddRow(
-                Markup.Escape(row.Source), Markup.Escape(row.What), $"{PaperPage.Sign(row.Relation)}{PaperPage.Number(row.Expected)} {row.Unit}", PaperPage.Number(row.Measured),
-                PaperPage.Difference(row), PaperPage.Number(row.Tolerance), row.IsWithin ? "[green]within[/]" : "[red]OUTSIDE[/]");
+                PaperSummary.Name(row.Kind), Markup.Escape(row.Source), Markup.Escape(row.What),
+                $"{PaperPage.Sign(row.Relation)}{PaperPage.Number(row.Expected)} {row.Unit}", PaperPage.Number(row.Measured),
+                PaperPage.Difference(row), PaperPage.Number(row.Tolerance), $"[{color}]{PaperSummary.Verdict(row)}[/]");
         }
 
         return table;
     }
-
-    private static string Json(PaperRow[] rows, int outside) => new JsonObject
-    {
-        ["figures"] = rows.Length,
-        ["outside"] = outside,
-        ["rows"] = new JsonArray([.. rows.Select(static row => (JsonNode)new JsonObject
-        {
-            ["source"] = row.Source,
-            ["what"] = row.What,
-            ["unit"] = row.Unit,
-            ["expected"] = row.Expected,
-            ["measured"] = double.IsFinite(row.Measured) ? row.Measured : null,
-            ["tolerance"] = row.Tolerance,
-            ["relation"] = row.Relation.ToString(),
-            ["within"] = row.IsWithin,
-        })]),
-    }.ToJsonString();
 }

@@ -6,7 +6,7 @@ namespace Paxi.Bench.Papers;
 
 /// <summary>
 /// Every protocol under the loads of <see cref="Locality"/>: those with owners on three replicas in each region, the
-/// others on one. Leader, master and broker are in Ohio, as in the Paxi paper.
+/// others on one. Leader, master and broker are in Ohio.
 /// </summary>
 public static class AllProtocols
 {
@@ -24,10 +24,12 @@ public static class AllProtocols
         (string Name, string Algorithm, string More)[] lines = scale.IsQuick
             ? [.. s_compared.Select(static name => (name, name, ""))]
             : [.. ProtocolList.All.Select(static protocol => (protocol.Name, protocol.Name, "")), ("wpaxos, fz = 1", "wpaxos", "grid.fz = 1")];
-        var means = Array.ConvertAll(loads, load => lines
+        var samples = Array.ConvertAll(loads, load => lines
             .Zip(RunAll([.. lines.Select(line => Settings(scale, load.Sigma, load.Name == Shifting, line.Algorithm, line.More))], cancellation))
-            .ToDictionary(static run => run.First.Name, static run => MeansOf(run.Second)));
-        return new PaperFindings([.. loads.Zip(means).SelectMany(load => Rows(scale, load.First.Name, load.Second))])
+            .ToDictionary(static run => run.First.Name, static run => run.Second.Samples));
+        var means = Array.ConvertAll(
+            samples, static load => load.ToDictionary(static run => run.Key, static run => MeansOf(run.Value)));
+        return new PaperFindings([.. loads.Zip(samples).SelectMany(static load => Rows(load.First.Name, load.Second))])
         {
             Table = new PaperTable(
                 "Mean latency (ms) of the clients in five regions",
@@ -43,7 +45,7 @@ public static class AllProtocols
         };
     }
 
-    private static double[] MeansOf(WanResult result) => [.. s_matrix.Regions.Select((_, region) => result.Samples.Mean(region))];
+    private static double[] MeansOf(WanSamples samples) => [.. s_matrix.Regions.Select((_, region) => samples.Mean(region))];
 
     private static WanSettings Settings(PaperScale scale, double sigma, bool shifts, string algorithm, string more)
     {
@@ -69,20 +71,27 @@ public static class AllProtocols
         };
     }
 
-    private static IEnumerable<PaperRow> Rows(PaperScale scale, string load, Dictionary<string, double[]> means)
+    private static IEnumerable<PaperRow> Rows(string load, Dictionary<string, WanSamples> samples)
     {
         foreach (var (region, name) in s_matrix.Regions.Index())
         {
-            double Of(string algorithm) => means[algorithm][region];
-            PaperRow Row(string source, string algorithm, string against, double expected, double tolerance, PaperRelation relation) =>
-                new(source, $"{name}, {load}: mean of {algorithm}, against {against}", "ms", expected, Of(algorithm), tolerance, relation);
+            double Of(string algorithm) => samples[algorithm].Mean(region);
+            double Error(string algorithm) => StandardError(samples[algorithm].Done(region));
+            string What(string algorithm, string against) => $"{name}, {load}: mean of {algorithm}, against {against}";
+            PaperRow Compare(string algorithm, string other, PaperRelation relation = PaperRelation.AtMost) =>
+                Ordering(PaperSources.Own, What(algorithm, other), Of(other), Of(algorithm), relation);
 
             var byLeader = s_matrix[region, s_ohio] + s_matrix.Nearest(s_ohio)[1];
-            yield return Row("the matrix", "paxos", "the way to Ohio and its majority", byLeader, Tolerance, PaperRelation.Equal);
-            yield return Row("the matrix", "epaxos", "its fast path", EPaxosLatencies.FastTrip(region), Tolerance, PaperRelation.AtLeast);
-            yield return Row(PaxiPaper, "wpaxos", "epaxos", Of("epaxos"), 0, PaperRelation.AtMost);
-            yield return Row(PaxiPaper, "vpaxos", "wpaxos", Of("wpaxos"), (0.2 * Of("wpaxos")) + scale.Choose(6, 1), PaperRelation.Equal);
-            yield return Row(PaxiPaper, "wankeeper", "paxos", Of("paxos"), 0, PaperRelation.AtMost);
+            yield return new(PaperSources.Own, What("paxos", "the way to Ohio and its majority"), "ms",
+                byLeader, Of("paxos"), Tolerance);
+            yield return new(PaperSources.Own, What("epaxos", "its fast path"), "ms",
+                EPaxosLatencies.FastTrip(region), Of("epaxos"), Tolerance, PaperRelation.AtLeast);
+            yield return Compare("wpaxos", "epaxos");
+            yield return Compare("vpaxos", "wpaxos", PaperRelation.Equal) with
+            {
+                Tolerance = Chance * double.Hypot(Error("vpaxos"), Error("wpaxos")),
+            };
+            yield return Compare("wankeeper", "paxos");
         }
     }
 }

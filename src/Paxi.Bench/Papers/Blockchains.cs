@@ -12,8 +12,7 @@ namespace Paxi.Bench.Papers;
 /// <summary>Miners on links of one constant delay d, with a block every T: forks, waiting, and races.</summary>
 internal static class Blockchains
 {
-    private const string Poisson = "blocks as a Poisson process";
-    private const string Nakamoto = "Nakamoto 2008, section 11";
+    private const string Nakamoto = "Nakamoto's formula (2008)";
 
     /// <summary>T, in ms.</summary>
     private const double Interval = 20;
@@ -35,10 +34,7 @@ internal static class Blockchains
         ]);
     }
 
-    /// <summary>
-    /// While a block travels, the other four of five miners work at its height. With a delay near T some are still
-    /// below it, so there the formula is an upper bound.
-    /// </summary>
+    /// <summary>The formula assumes that the other four miners work at a block's height while it travels.</summary>
     private static PaperRow Forks(PaperScale scale, double delay, CancellationToken cancellation)
     {
         using var cluster = Start(scale, miners: 5, delay, "finality = depth, confirmations = 30");
@@ -47,10 +43,9 @@ internal static class Blockchains
         Executions(cluster, [first], heights, cancellation);
         cluster.ThrowIfFailed();
         var forks = double.Parse(cluster.StatusOf(first)!.Find("miner", "forks")!, CultureInfo.InvariantCulture);
-        return Share(Poisson, Invariant($"5 miners, d/T = {delay}: heights with a fork, 1 - exp(-0.8 d/T)"),
+        return Share(PaperSources.Own, Invariant($"5 miners, d/T = {delay}: heights with a fork, 1 - exp(-0.8 d/T)"),
             1 - Math.Exp(-0.8 * delay), forks, heights) with
         {
-            Relation = delay > 0.1 ? PaperRelation.AtMost : PaperRelation.Equal,
             Place = new PaperPlace(new PaperChart("Heights with a fork (%) over d/T") { IsLogarithmicOver = true }, "", delay),
         };
     }
@@ -62,7 +57,7 @@ internal static class Blockchains
         var (worlds, writes) = scale.Choose((1, 60), (10, 200));
         var mean = Enumerable.Range(0, worlds).Average(world =>
             MeanLatency(scale with { Seed = scale.Seed + (ulong)(world * (1000 + depth)) }, depth, writes, cancellation));
-        return new PaperRow(Poisson, Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
+        return new PaperRow(PaperSources.Own, Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
             "ms", depth * Interval, mean, Chance * Interval * Math.Sqrt((double)depth / (worlds * writes)))
         {
             Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the confirmations"), "", depth),

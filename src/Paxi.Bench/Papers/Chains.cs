@@ -13,14 +13,12 @@ namespace Paxi.Bench.Papers;
 /// </summary>
 public static class Chains
 {
-    private const string Craq = "CRAQ, ATC 2009, section 6";
-    private const string Chain = "Chain replication, OSDI 2004, section 3";
-
     private static readonly RegionMatrix s_local = new("lan", ["LAN"], new double[1, 1]);
 
     private static readonly MessageCosts s_costs = new(
         TimeSpan.FromMilliseconds(Machine.M5Large.Incoming + Machine.M5Large.Transmission), TimeSpan.FromMilliseconds(Machine.M5Large.Outgoing + Machine.M5Large.Transmission), TimeSpan.Zero);
 
+    /// <summary>The paper reports 3 and 7 times the reads of a chain with so many replicas.</summary>
     private static readonly int[] s_readers = [3, 7];
     private static readonly int[] s_writers = [3, 5, 7];
 
@@ -31,12 +29,14 @@ public static class Chains
         var writes = RunAll([.. s_writers.Select(nodes => Writes(scale, nodes))], cancellation);
         return new PaperFindings(
         [
-            .. s_readers.Select((nodes, index) => new PaperRow(Craq, $"CRAQ, {nodes} replicas: the most reads over those of the chain", "ratio",
-                nodes, Rate(reads[(2 * index) + 1]) / Rate(reads[2 * index]), 0.1 * nodes)
+            .. s_readers.Select((nodes, index) => Published(
+                PaperSources.Craq, $"CRAQ, {nodes} replicas: the most reads over those of the chain", "ratio",
+                nodes, Rate(reads[(2 * index) + 1]) / Rate(reads[2 * index])) with
             {
                 Place = new PaperPlace(new PaperChart("The most reads of CRAQ, in those of a chain, over the number of replicas"), "craq", nodes),
             }),
-            .. s_writers.Select((nodes, index) => new PaperRow(Chain, $"chain, {nodes} replicas: mean latency of a write, a round trip of the client and {nodes} hops", "ms",
+            .. s_writers.Select((nodes, index) => new PaperRow(
+                PaperSources.Own, $"chain, {nodes} replicas: mean latency of a write, a round trip of the client and {nodes} hops", "ms",
                 Local * (1 + (nodes / 2.0)), writes[index].Samples.Mean(), 0.1)
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the number of replicas"), "chain", nodes),

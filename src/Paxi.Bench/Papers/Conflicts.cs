@@ -11,6 +11,9 @@ public static class Conflicts
 {
     private const int KeysEach = 50;
 
+    /// <summary>In ms: two of three clients ask a replica of their region that is not the key's owner.</summary>
+    internal const double Forwarding = 2 * Local / 3;
+
     private static readonly int[] s_percents = [0, 20, 50, 80, 100];
 
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
@@ -25,13 +28,15 @@ public static class Conflicts
             var (percent, fz) = cases[index];
             for (var region = 0; region < regions; region++)
             {
-                var hot = matrix[region, ohio] + QuorumLatencies.Phase2[fz][ohio];
-                var own = QuorumLatencies.Phase2[fz][region];
+                double Commit(int owner) => fz == 0 ? Local : QuorumLatencies.Phase2[fz][owner];
+                var own = Forwarding + Commit(region);
+                var hot = region == ohio ? own : matrix[region, ohio] + Commit(ohio);
                 var expected = Local + (((percent * hot) + ((100 - percent) * own)) / 100);
                 var (part, count) = (percent / 100.0, results[index].Samples.Done(region).Count());
                 var drawn = Math.Abs(hot - own) * Math.Sqrt(part * (1 - part) / Math.Max(1, count));
-                rows.Add(new PaperRow($"{WPaxos}, fig. 9", $"{matrix.Regions[region]}: mean at {percent} % conflict, fz = {fz}", "ms", expected,
-                    results[index].Samples.Mean(region), Tolerance + Local + (Chance * drawn))
+                var what = $"{matrix.Regions[region]}: mean at {percent} % conflict, fz = {fz}";
+                rows.Add(new PaperRow(PaperSources.Own, what, "ms", expected,
+                    results[index].Samples.Mean(region), ToleranceOf(expected) + (Chance * drawn))
                 {
                     Place = new PaperPlace(new PaperChart($"Mean latency at fz = {fz} (ms) over the conflict (%)"), matrix.Regions[region], percent),
                 });

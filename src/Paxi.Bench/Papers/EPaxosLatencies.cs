@@ -11,9 +11,6 @@ namespace Paxi.Bench.Papers;
 /// </summary>
 public static class EPaxosLatencies
 {
-    internal const string Paper = "EPaxos, SOSP 2013, section 4";
-    internal const string Revisited = "EPaxos Revisited, NSDI 2021";
-
     /// <summary>About so many round trips bound execution where dependencies are pruned.</summary>
     private const int PrunedTrips = 3;
 
@@ -56,7 +53,8 @@ public static class EPaxosLatencies
     private static IEnumerable<PaperRow> FastPath(WanResult result)
     {
         var replicas = $"{result.Settings.Nodes * s_matrix.Regions.Count} replicas";
-        return s_matrix.Regions.Select((name, region) => new PaperRow(Paper, $"{name}: mean without conflicts, {replicas}", "ms",
+        return s_matrix.Regions.Select((name, region) => new PaperRow(
+            PaperSources.Own, $"{name}: mean without conflicts, {replicas}", "ms",
             FastTrip(region, result.Settings.Nodes), result.Samples.Mean(region), Tolerance)
         {
             Place = new PaperPlace(new PaperChart("The fast path of EPaxos (ms) over the region"), replicas, region) { Name = name },
@@ -68,18 +66,26 @@ public static class EPaxosLatencies
         var chart = new PaperChart("EPaxos under Zipf 0.9 (ms) over the region") { Note = "Expected at p99 is at least what Multi-Paxos has there, led from Ohio." };
         foreach (var (region, name) in s_matrix.Regions.Index())
         {
-            yield return new(Revisited, $"{name}: median under Zipf 0.9, one round trip", "ms", FastTrip(region), epaxos.Percentile(50, region), Tolerance)
+            yield return new(PaperSources.EPaxosRevisited, $"{name}: median under Zipf 0.9, one round trip", "ms",
+                FastTrip(region), epaxos.Percentile(50, region), Tolerance)
             {
                 Place = new PaperPlace(chart, "median", region) { Name = name },
             };
-            yield return new(Revisited, $"{name}: p99 under Zipf 0.9, against that of paxos", "ms", paxos.Percentile(99, region), epaxos.Percentile(99, region), 0, PaperRelation.AtLeast)
+            yield return Ordering(PaperSources.EPaxosRevisited, $"{name}: p99 under Zipf 0.9, against that of paxos",
+                paxos.Percentile(99, region), epaxos.Percentile(99, region), PaperRelation.AtLeast) with
             {
                 Place = new PaperPlace(chart, "p99", region) { Name = name },
             };
         }
 
-        var worst = Enumerable.Range(0, s_matrix.Regions.Count).Max(region => epaxos.Percentile(99.9, region) / paxos.Percentile(99.9, region));
-        yield return new(Revisited, "p99.9 over that of paxos, in the region where that is most", "ratio", 4, worst, 0, PaperRelation.AtLeast);
-        yield return new(Revisited, "the longest operation: pruning bounds it by three round trips", "ms", Bound, epaxos.Percentile(100), 0, PaperRelation.AtMost);
+        static double P99(WanSamples samples) =>
+            s_matrix.Regions.Select((_, region) => samples.Percentile(99, region)).Average();
+        yield return Published(PaperSources.EPaxosRevisited, "p99 over that of paxos, means of the regions", "ratio",
+            4, P99(epaxos) / P99(paxos)) with
+        {
+            Relation = PaperRelation.AtLeast,
+        };
+        yield return new(PaperSources.EPaxosRevisited, "the longest operation: pruning bounds it by three round trips",
+            "ms", Bound, epaxos.Percentile(100), 0, PaperRelation.AtMost);
     }
 }

@@ -11,7 +11,6 @@ namespace Paxi.Bench.Papers;
 /// </summary>
 public static class FastQuorums
 {
-    private const string Source = "Fast Flexible Paxos, ICDCN 2021";
     private const int Majority = 3;
 
     /// <summary>Virginia.</summary>
@@ -53,7 +52,8 @@ public static class FastQuorums
     };
 
     private static PaperRow Row(string series, int region, double expected, WanResult result) =>
-        new(Source, $"{Regions[region]}: {series}", "ms", expected + Local, result.Samples.Percentile(50, region), Tolerance + Local)
+        new(PaperSources.Own, $"{Regions[region]}: {series}", "ms",
+            expected + Local, result.Samples.Percentile(50, region), Tolerance)
         {
             Place = new PaperPlace(new PaperChart("A write of HPaxos (median, ms) over the regions"), series, region)
             {

@@ -9,7 +9,7 @@ namespace Paxi.Bench.Papers;
 /// </summary>
 public static class FaultSteps
 {
-    private const string Source = $"{WPaxos}, fig. 15";
+    private const string Source = $"{PaperSources.WPaxos}, fig. 15";
     private const int KeysEach = 20;
     private const int Virginia = 2;
     private static readonly PaperChart s_chart = new("Median latency in Virginia (ms) over the time when operations begin (s)")
@@ -47,7 +47,8 @@ public static class FaultSteps
         return new PaperFindings(
         [
             .. steps.Select(static item => item.Row),
-            new(Source, "operations lost or refused in all three", "", 0, results.Sum(static result => result.Samples.Count(WanOutcome.Failed) + result.Samples.Count(WanOutcome.Unknown)), 0),
+            new(PaperSources.Own, "operations lost or refused in all three", "", 0,
+                results.Sum(static result => result.Samples.Count(WanOutcome.Failed) + result.Samples.Count(WanOutcome.Unknown)), 0),
         ],
         [
             .. new[] { nodes, zone, partition }.Select(static course => course.Measured),
@@ -81,15 +82,26 @@ public static class FaultSteps
         }
     }
 
-    /// <param name="Commit">What a commit takes beyond the local network, in ms.</param>
+    /// <param name="Commit">The latency that the paper reports, in ms; 0 for a commit within the region.</param>
     private sealed record Step(Course Course, int Index, string What, double Commit)
     {
         private TimeSpan Begin => (Index * Course.Step) + s_settle;
 
         private TimeSpan End => (Index + 1) * Course.Step;
 
-        public PaperRow Row => new(Source, $"V: median, {What}", "ms", Commit + Local, Course.Result.Samples.Percentile(50, Virginia, Begin, End), Tolerance + Local);
+        /// <summary>
+        /// The round trips of the client and of the votes. With a client at each replica, most requests take a third
+        /// one to the owner.
+        /// </summary>
+        private double WithinRegion => (Course.Result.Settings.Clients > 1 ? 3 : 2) * Local;
 
-        public PaperCurve Expected => new(s_chart, Course.Name, [(Begin.TotalSeconds, Commit + Local), (End.TotalSeconds, Commit + Local)], IsExpected: true);
+        private double Median => Course.Result.Samples.Percentile(50, Virginia, Begin, End);
+
+        public PaperRow Row => Commit > 0
+            ? Published(Source, $"V: median, {What}", "ms", Commit, Median)
+            : new(PaperSources.Own, $"V: median, {What}", "ms", WithinRegion, Median, LocalTolerance);
+
+        public PaperCurve Expected => new(s_chart, Course.Name,
+            [(Begin.TotalSeconds, Row.Expected), (End.TotalSeconds, Row.Expected)], IsExpected: true);
     }
 }

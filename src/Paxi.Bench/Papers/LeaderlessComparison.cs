@@ -13,12 +13,6 @@ public static class LeaderlessComparison
     private static readonly RegionMatrix s_matrix = RegionMatrix.Composite;
     private static readonly string[] s_series = ["wpaxos, fz = 0", "wpaxos, fz = 1", "epaxos", "hpaxos"];
 
-    /// <summary>
-    /// Where the paper's order does not hold with fz = 1. A local commit saves 11 ms on the fast path in California and
-    /// 4 ms in Ireland, and an operation that is passed on to Tokyo takes 230 and 333 ms.
-    /// </summary>
-    private static readonly (string Region, int Locality)[] s_slowerAtOne = [("C", 70), ("I", 70), ("I", 95)];
-
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
     {
         var percents = scale.Choose<int[]>([0, 100], [0, 20, 50, 80, 100]);
@@ -49,22 +43,29 @@ public static class LeaderlessComparison
 
     private static IEnumerable<PaperRow> ConflictRows(int percent, IReadOnlyList<WanResult> results)
     {
-        var epaxos = results[2];
-        foreach (var fz in Enumerable.Range(0, 2))
-        {
-            yield return new($"{WPaxos}, fig. 9", $"{percent} % conflict: mean of {s_series[fz]}, against epaxos", "ms", Mean(epaxos), Mean(results[fz]), 0, PaperRelation.AtMost);
-        }
+        PaperRow Compare(string source, int series, int other) => Ordering(source,
+            $"{percent} % conflict: mean of {s_series[series]}, against {s_series[other]}",
+            Mean(results[other]), Mean(results[series]));
 
-        // Offers collide whatever their keys, so hpaxos loses where commands commute and wins where most do not.
-        yield return new("the matrix", $"{percent} % conflict: mean of hpaxos, against epaxos", "ms",
-            Mean(epaxos), Mean(results[3]), 0, percent < 50 ? PaperRelation.AtLeast : PaperRelation.AtMost);
+        yield return Compare(PaperSources.WPaxos, 0, 1);
+        yield return Compare(PaperSources.Own, 0, 2);
+        yield return Compare(PaperSources.Own, 1, 2);
+
+        // Offers collide whatever their keys, so the coordinator orders every command.
+        var virginia = s_matrix.IndexOf("V");
+        var toCoordinator = s_matrix.Regions.Select((_, region) => s_matrix[region, virginia]).Average();
+        yield return new(PaperSources.Own, $"{percent} % conflict: mean of hpaxos, by way of its coordinator", "ms",
+            Local + toCoordinator + s_matrix.Nearest(virginia)[1], Mean(results[3]), Tolerance);
         if (percent == 100)
         {
-            var california = s_matrix.IndexOf("C");
-            yield return new($"{WPaxos}, fig. 9", "C: mean of epaxos at 100 % conflict, two round trips or more", "ms",
-                2 * FastTrip(california), epaxos.Samples.Mean(california), Tolerance, PaperRelation.AtLeast);
-            yield return new(Revisited, "p99 of epaxos at 100 % conflict: pruning bounds it by three round trips", "ms",
-                Bound, epaxos.Samples.Percentile(99), 0, PaperRelation.AtMost);
+            var (california, epaxos) = (s_matrix.IndexOf("C"), results[2].Samples);
+            yield return Published(PaperSources.WPaxos, "C: mean of wpaxos, fz = 1 at 100 % conflict", "ms",
+                60, results[1].Samples.Mean(california));
+            yield return Published(PaperSources.WPaxos, "C: mean of epaxos at 100 % conflict", "ms",
+                98, epaxos.Mean(california));
+            yield return new(
+                PaperSources.EPaxosRevisited, "p99 of epaxos at 100 % conflict: pruning bounds it by three round trips",
+                "ms", Bound, epaxos.Percentile(99), 0, PaperRelation.AtMost);
         }
     }
 
@@ -81,10 +82,9 @@ public static class LeaderlessComparison
         {
             foreach (var (region, name) in s_matrix.Regions.Index())
             {
-                var isSlower = fz == 1 && s_slowerAtOne.Contains((name, percent));
-                yield return new(isSlower ? "the matrix, unlike the paper" : $"{WPaxos}, fig. 11",
-                    $"{name}: mean of {s_series[fz]} at {percent} % locality, against epaxos", "ms", results[2].Samples.Mean(region),
-                    results[fz].Samples.Mean(region), scale.Choose(Tolerance, 0), isSlower ? PaperRelation.AtLeast : PaperRelation.AtMost);
+                yield return Ordering(PaperSources.WPaxos,
+                    $"{name}: mean of {s_series[fz]} at {percent} % locality, against epaxos",
+                    results[2].Samples.Mean(region), results[fz].Samples.Mean(region));
             }
         }
     }

@@ -2,18 +2,19 @@ using Paxi.Bench.Model;
 using Paxi.Bench.Wan;
 using Paxi.Protocols;
 using Paxi.TestKit.World;
+using static System.FormattableString;
 using static Paxi.Bench.Papers.PaperExperiments;
 
 namespace Paxi.Bench.Papers;
 
 /// <summary>
 /// One region, and a time for each message at each replica: the capacity of one leader falls as 1/N, and latency rises with load as in an
-/// M/D/1 queue. The published figures count the network card
+/// M/D/1 queue. The authors' scripts count the network card
 /// once for a message to several peers, so its time is a part of t_i and t_o here.
 /// </summary>
 public static class LocalAreaModel
 {
-    private const string Source = $"{PaxiPaper}, model with m5.large";
+    private const string Source = PaperSources.PaxiModel;
     private const int Nodes = 9;
 
     /// <summary>A replica by itself is an M/D/1 queue to the letter: one message in, one out.</summary>
@@ -23,6 +24,9 @@ public static class LocalAreaModel
 
     /// <summary>In ms: what the round trips of the local network, which are drawn, and their order statistic in the model may be off by.</summary>
     private const double NetworkError = 0.02;
+
+    /// <summary>The tolerance of a capacity, as a fraction of it.</summary>
+    private const double Relative = 0.05;
 
     /// <summary>A batch is a command, as in the model, and as many are under way as come.</summary>
     private const string Unbatched = "batch.max-commands = 1\nbatch.pipeline = 1024";
@@ -47,9 +51,7 @@ public static class LocalAreaModel
     {
         var results = RunAll([.. s_sizes.Select(nodes => Most(scale, nodes)), InZones(scale, "paxos"), InZones(scale, "wpaxos")], cancellation);
         double[] rates = [.. results.Select(static result => result.Run.Report.OperationsPerSecond)];
-        const double Relative = 0.05;
-
-        // The load has each leader hear of the others' commands one by one, and no clients: so it is a bound.
+        var fall = Rounds(s_sizes[0]) / Rounds(s_sizes[^1]);
         var (zones, each) = (s_zones.Regions.Count, Nodes / s_zones.Regions.Count);
         var load = ProtocolLoad.WPaxos(zones, each).Capacity / ProtocolLoad.Paxos(Nodes).Capacity;
         return new PaperFindings(
@@ -58,8 +60,10 @@ public static class LocalAreaModel
             {
                 Place = new PaperPlace(new PaperChart("The most operations/s over the number of replicas"), "paxos", nodes),
             }),
-            new($"{PaxiPaper}, finding", "paxos, 25 and 3 replicas: the capacity falls as 1/N", "ratio", 25 / 3.0, rates[0] / rates[s_sizes.Length - 1], 0.1 * 25 / 3),
-            new($"{PaxiPaper}, load", $"wpaxos, {zones} × {each} replicas: the most operations over those of paxos with {Nodes}", "ratio", load, rates[^1] / rates[^2], 0, PaperRelation.AtLeast),
+            new(Source, "paxos: the capacity of 3 replicas over that of 25", "ratio",
+                fall, rates[0] / rates[s_sizes.Length - 1], Relative * fall),
+            new(Source, $"wpaxos, {zones} × {each} replicas: capacity over that of paxos with {Nodes}", "ratio",
+                load, rates[^1] / rates[^2], Relative * load),
         ]);
     }
 
@@ -85,12 +89,7 @@ public static class LocalAreaModel
         };
     }
 
-    /// <summary>
-    /// The published curve takes a round's whole work as one service, which a request waits for behind the rounds of all requests before
-    /// it. Here each message is served by itself: a request is not
-    /// behind the votes of those before it while these are still under way, so the curve is lower, and bends later, towards the same
-    /// ceiling. A replica by itself is an M/D/1 queue.
-    /// </summary>
+    /// <summary>Nine replicas against the model's M/D/1 curve, and one replica, which is exactly such a queue.</summary>
     public static PaperFindings HockeyStick(PaperScale scale, CancellationToken cancellation)
     {
         var curve = LatencyCurve.MultiPaxos(Nodes);
@@ -113,25 +112,25 @@ public static class LocalAreaModel
         for (var index = 0; index < s_rates.Length; index++)
         {
             var (rate, samples) = (s_rates[index], results[index].Samples);
-            rows.Add(new PaperRow(Source, FormattableString.Invariant($"paxos, {Nodes} replicas, {rate:N0} operations/s: mean latency, the M/D/1 model from above"), "ms", curve.At(rate),
-                samples.Mean(), NetworkError + (Chance * Queueing.MD1Error(rate, curve.ServiceTime, samples.Done().Count())), PaperRelation.AtMost)
+            rows.Add(new PaperRow(Source, Invariant($"paxos, {Nodes} replicas, {rate:N0} operations/s: mean latency"), "ms", curve.At(rate),
+                samples.Mean(), NetworkError + (Chance * Queueing.MD1Error(rate, curve.ServiceTime, samples.Done().Count())))
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of nine replicas (ms) over operations/s"), "paxos", rate),
             });
         }
 
-        var (least, most, over) = (results[0], results[s_rates.Length], results[s_rates.Length + 1]);
-        rows.Add(new PaperRow(Source, "paxos, 9 replicas, 500 operations/s: mean latency", "ms", curve.At(s_rates[0]), least.Samples.Mean(), 0.1));
-        rows.Add(new PaperRow(Source, $"paxos, 9 replicas: mean latency at {Saturating:N0} over that at 500 operations/s", "ratio", 2, most.Samples.Mean() / least.Samples.Mean(), 0, PaperRelation.AtLeast));
-
-        // Clients with more than one operation under way put several into a message, so that overload may even be carried a little above the model's ceiling.
-        rows.Add(new PaperRow(Source, $"paxos, 9 replicas, {TooMuch:N0} operations/s offered: the ceiling holds", "/s", curve.Capacity, over.Run.Report.OperationsPerSecond, 0.05 * curve.Capacity,
-            PaperRelation.AtLeast));
+        // So near the capacity a run is too short for the queue to reach its mean length; only the rise is checked.
+        var (below, most, over) = (results[s_rates.Length - 1], results[s_rates.Length], results[s_rates.Length + 1]);
+        rows.Add(Ordering(Source,
+            Invariant($"paxos, {Nodes} replicas: mean latency at {Saturating:N0}/s, against {s_rates[^1]:N0}/s"),
+            below.Samples.Mean(), most.Samples.Mean(), PaperRelation.AtLeast));
+        rows.Add(new PaperRow(Source, Invariant($"paxos, {Nodes} replicas: throughput when {TooMuch:N0}/s are offered"),
+            "/s", curve.Capacity, over.Run.Report.OperationsPerSecond, Relative * curve.Capacity));
         for (var index = 0; index < s_loads.Length; index++)
         {
             var (load, samples) = (s_loads[index], results[s_rates.Length + 2 + index].Samples);
             var rate = load / Alone * 1000;
-            rows.Add(new PaperRow("M/D/1 (Pollaczek, Khinchine)", FormattableString.Invariant($"one replica at {load:0 %} of its capacity: mean latency"), "ms",
+            rows.Add(new PaperRow("M/D/1 formula", Invariant($"one replica at {load:0 %} of its capacity: mean latency"), "ms",
                 Alone + PaperExperiments.Local + Queueing.MD1(rate, Alone), samples.Mean(), NetworkError + (Chance * Queueing.MD1Error(rate, Alone, samples.Done().Count())))
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of one replica (ms) over the part of its capacity"), "paxos", load),

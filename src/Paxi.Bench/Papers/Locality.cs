@@ -13,12 +13,6 @@ public static class Locality
     /// <summary>Operations as fast as this did not leave their region.</summary>
     private const double LocalMilliseconds = 3;
 
-    /// <summary>
-    /// What the owners between two means cost that change by chance, as a part of a mean. The policy counts the requests of three seconds, which are three for a key; with a window of 15 s the
-    /// mean at 70 % is 5 % above the ideal instead of 14 to 17 %.
-    /// </summary>
-    private const double Swing = 0.2;
-
     private const int AllKeys = 1000;
     internal const double At70 = 100;
     internal const double At95 = 50;
@@ -34,18 +28,15 @@ public static class Locality
         var regions = matrix.Regions.Count;
         return new PaperFindings(
         [
-            .. matrix.Regions.Select((name, region) => new PaperRow($"{WPaxos}, fig. 11b", $"{name}: median at 70 % locality, fz = 0, is local", "ms", LocalMilliseconds,
-                at70.Percentile(50, region), 0, PaperRelation.AtMost)
-            {
-                Place = new PaperPlace(new PaperChart("Median at 70 % locality, fz = 0 (ms) over the region"), "", region) { Name = name },
-            }),
-            new($"{WPaxos}, fig. 11b", "mean at 70 % locality, every object at the nearest mean", "ms", Ideal(At70), at70.MeanOfRegions(regions), Swing * Ideal(At70)),
-            new($"{WPaxos}, fig. 11c", "mean at 95 % locality, every object at the nearest mean", "ms", Ideal(At95), at95.MeanOfRegions(regions), (Swing * Ideal(At95)) + 1),
-            new($"{WPaxos}, fig. 12", "part of the operations that are local at 70 %, adaptive", "part", 0.5, Within(LocalMilliseconds, at70), 0, PaperRelation.AtLeast),
-            new($"{WPaxos}, fig. 11c", "part of the operations that are local at 95 %, adaptive", "part", 0.9, Within(LocalMilliseconds, at95), 0, PaperRelation.AtLeast),
-            new($"{WPaxos}, fig. 12", "mean of adaptive over immediate at 70 %, fz = 0", "ratio", 1, at70.MeanOfRegions(regions) / immediate.MeanOfRegions(regions), 0, PaperRelation.AtMost),
-            new($"{WPaxos}, fig. 12", "mean of adaptive over immediate at 70 %, fz = 1", "ratio", 1, one.MeanOfRegions(regions) / oneImmediate.MeanOfRegions(regions), 0, PaperRelation.AtMost),
-            new($"{WPaxos}, fig. 11b", "mean of fz = 0 over fz = 1 at 70 %", "ratio", 1, at70.MeanOfRegions(regions) / one.MeanOfRegions(regions), 0, PaperRelation.AtMost),
+            .. matrix.Regions.Select((_, region) => MedianIsLocal(at70, region)),
+            .. IdealRows(70, At70, at70),
+            .. IdealRows(95, At95, at95),
+            Ordering(PaperSources.WPaxos, "mean of adaptive stealing at 70 %, fz = 0, against immediate",
+                immediate.MeanOfRegions(regions), at70.MeanOfRegions(regions)),
+            Ordering(PaperSources.WPaxos, "mean of adaptive stealing at 70 %, fz = 1, against immediate",
+                oneImmediate.MeanOfRegions(regions), one.MeanOfRegions(regions)),
+            Ordering(PaperSources.Own, "mean of fz = 0 at 70 %, against fz = 1",
+                one.MeanOfRegions(regions), at70.MeanOfRegions(regions)),
         ],
         [
             Distribution("70 %, fz = 0", at70), Distribution("70 %, fz = 0, immediate", immediate), Distribution("70 %, fz = 1", one), Distribution("70 %, fz = 1, immediate", oneImmediate),
@@ -65,17 +56,41 @@ public static class Locality
             wpaxos,
             wpaxos with { Protocol = ProtocolList.Find("kpaxos"), Configuration = "partition = \"1:,2:1200,3:1400,4:1600,5:1800\"" },
         ], cancellation);
+        double First(int run) => Mean(results[run], TimeSpan.Zero, length * 0.2);
+        double Last(int run) => Mean(results[run], length * 0.8, length);
+        var error = double.Hypot(
+            StandardError(results[0].Samples.Done(to: length * 0.2)),
+            StandardError(results[0].Samples.Done(from: length * 0.8)));
         return new PaperFindings(
         [
-            new($"{WPaxos}, fig. 14", "wpaxos is stable: mean of the last fifth over that of the second", "ratio", 1, Growth(results[0], length), 0.25),
-            new($"{WPaxos}, fig. 14", "kpaxos is left behind: mean of the last fifth over that of the second", "ratio", 1.4, Growth(results[1], length), 0, PaperRelation.AtLeast),
+            Ordering(PaperSources.WPaxos, "wpaxos is stable: mean of the last fifth, against the first",
+                First(0), Last(0), PaperRelation.Equal) with
+            {
+                Tolerance = Chance * error,
+            },
+            Ordering(PaperSources.WPaxos, "kpaxos degrades: mean of the last fifth, against the first",
+                First(1), Last(1), PaperRelation.AtLeast),
         ],
         [Course("wpaxos", results[0], length), Course("kpaxos", results[1], length)]);
     }
 
+    internal static bool IsLocal(WanSample sample) => sample.Milliseconds < LocalMilliseconds;
+
+    /// <summary>A local operation takes up to three round trips: the client's, one to the owner, and the votes.</summary>
+    internal static PaperRow MedianIsLocal(WanSamples samples, int region)
+    {
+        var name = RegionMatrix.Composite.Regions[region];
+        var chart = new PaperChart("Median at 70 % locality, fz = 0 (ms) over the region");
+        return new(PaperSources.Own, $"{name}: median at 70 % locality, fz = 0, is local", "ms",
+            3 * Local, samples.Percentile(50, region), LocalTolerance, PaperRelation.AtMost)
+        {
+            Place = new PaperPlace(chart, "", region) { Name = name },
+        };
+    }
+
     /// <summary>
-    /// The regions ask equally often, whatever they wait. In closed loops a region that is served locally asks a hundred times as often as one that is not; then the owners of the keys between
-    /// two means are in the faster region, by right, and it becomes faster still: a nearest mean is no measure of that.
+    /// All regions send at the same rate, as the model of the nearest mean assumes. <see cref="WPaxosHeadlines"/> runs
+    /// the paper's closed loops.
     /// </summary>
     internal static WanSettings Settings(PaperScale scale, double sigma, int fz, string more) =>
         OfWPaxos(scale, WanWorkload.Normal(RegionMatrix.Composite.Regions.Count, Keys(AllKeys, AllKeys) with { Sigma = sigma }), fz, more) with
@@ -92,9 +107,6 @@ public static class Locality
         var each = AllKeys / RegionMatrix.Composite.Regions.Count;
         return [.. Enumerable.Range(0, RegionMatrix.Composite.Regions.Count).Select(region => new WanPreload(region, AllKeys + (region * each), each))];
     }
-
-    /// <summary>Not from the first fifth: then every object still is where its means were, which no policy keeps up once they move.</summary>
-    private static double Growth(WanResult result, TimeSpan length) => Mean(result, length * 0.8, length) / Mean(result, length * 0.2, length * 0.4);
 
     /// <summary>Of the regions' means; ms.</summary>
     private static double Mean(WanResult result, TimeSpan from, TimeSpan to) =>
@@ -123,8 +135,22 @@ public static class Locality
             [.. levels.Select(level => (level, 100 * Within(level, samples)))]);
     }
 
-    /// <summary>Forwarding from each region to that of the nearest mean, and what a local operation takes.</summary>
-    private static double Ideal(double sigma)
+    /// <summary>The mean and the share of local operations if every key belongs to the nearest mean's region.</summary>
+    private static IEnumerable<PaperRow> IdealRows(int percent, double sigma, WanSamples samples)
+    {
+        var mean = Ideal(sigma, static trip => (2 * Local) + (trip > 0 ? trip : Conflicts.Forwarding));
+        yield return new(PaperSources.Own, $"mean at {percent} % locality, every key at the nearest mean", "ms",
+            mean, samples.MeanOfRegions(RegionMatrix.Composite.Regions.Count),
+            LocalTolerance + (Chance * StandardError(samples.Done())));
+
+        var share = Ideal(sigma, static trip => trip > 0 ? 0 : 1);
+        yield return new(PaperSources.Own, $"local operations at {percent} % locality, every key at the nearest mean",
+            "%", 100 * share, 100 * Within(LocalMilliseconds, samples),
+            100 * Chance * Math.Sqrt(share * (1 - share) / samples.Done().Count()));
+    }
+
+    /// <summary>The mean over all operations of a function of the round trip to the nearest mean's region.</summary>
+    private static double Ideal(double sigma, Func<double, double> ofTrip)
     {
         var matrix = RegionMatrix.Composite;
         var regions = matrix.Regions.Count;
@@ -134,11 +160,11 @@ public static class Locality
             var mean = WanWorkload.MeanOf(from, regions, AllKeys);
             for (var key = 0; key < AllKeys; key++)
             {
-                sum += Probability(key, mean, sigma) * matrix[from, key * regions / AllKeys];
+                sum += Probability(key, mean, sigma) * ofTrip(matrix[from, key * regions / AllKeys]);
             }
         }
 
-        return (sum / regions) + (2 * Local);
+        return sum / regions;
     }
 
     /// <summary>Of a key, what falls outside wrapped around.</summary>

@@ -7,23 +7,46 @@ namespace Paxi.Bench.Papers;
 /// <summary>What the sections share.</summary>
 internal static class PaperExperiments
 {
-    public const string WPaxos = "WPaxos, TPDS 2020";
-    public const string PaxiPaper = "Paxi, SIGMOD 2019";
-
-    /// <summary>
-    /// What a region's own network may add to a figure that is of the wide area only: the client's round trip, one to the replica that owns
-    /// the object, and that of its votes.
-    /// </summary>
+    /// <summary>A round trip within a region, in ms.</summary>
     public const double Local = 0.427;
 
-    /// <summary>In ms; on top of the network's figures.</summary>
+    /// <summary>Of a modelled latency between regions, in ms. The shortest round trip between two is 11 ms.</summary>
     public const double Tolerance = 3;
+
+    /// <summary>Of a modelled latency within a region, in ms: one round trip more or fewer is outside it.</summary>
+    public const double LocalTolerance = Local / 2;
+
+    /// <summary>
+    /// Of a published number, as a fraction of it. Values and round trips that are read off a figure are each good to
+    /// about 5 %.
+    /// </summary>
+    public const double PublishedTolerance = 0.1;
 
     /// <summary>
     /// How many standard errors chance may move a figure that is a mean of samples: by more once in 370 figures. Tolerances hold so many, computed from the number of samples, so that a short
     /// run has wider ones than a long one.
     /// </summary>
     public const double Chance = 3;
+
+    /// <summary>A row that expects a number which a paper prints.</summary>
+    public static PaperRow Published(string source, string what, string unit, double printed, double measured) =>
+        new(source, what, unit, printed, measured, PublishedTolerance * printed) { Kind = PaperKind.Published };
+
+    /// <summary>A row that expects a latency to be at most, or at least, another measured one; both in ms.</summary>
+    public static PaperRow Ordering(
+        string source, string what, double other, double measured, PaperRelation relation = PaperRelation.AtMost) =>
+        new(source, what, "ms", other, measured, 0, relation) { Kind = PaperKind.Ordering };
+
+    /// <summary>The tolerance of a modelled latency, by whether it leaves its region; both in ms.</summary>
+    public static double ToleranceOf(double expected) => expected < Tolerance ? LocalTolerance : Tolerance;
+
+    /// <summary>The standard error of the mean latency, in ms; NaN without samples.</summary>
+    public static double StandardError(IEnumerable<WanSample> samples)
+    {
+        double[] values = [.. samples.Select(static sample => sample.Milliseconds).DefaultIfEmpty(double.NaN)];
+        var mean = values.Average();
+        return Math.Sqrt(values.Average(value => (value - mean) * (value - mean)) / values.Length);
+    }
 
     /// <summary>Runs them on all cores; each is a world of its own.</summary>
     public static IReadOnlyList<WanResult> RunAll(IReadOnlyList<WanSettings> settings, CancellationToken cancellation)

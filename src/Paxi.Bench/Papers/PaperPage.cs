@@ -24,7 +24,11 @@ internal static class PaperPage
         var page = new Page(folder, title);
         page.Element("h1", title);
         var all = results.SelectMany(static result => result.Rows).ToArray();
-        page.Element("p", $"{all.Length} figures, {all.Count(static row => row.IsWithin)} within tolerance", "lead");
+        foreach (var line in PaperSummary.Counts(all))
+        {
+            page.Element("p", line, "lead");
+        }
+
         foreach (var result in results)
         {
             page.Element("h2", result.Section.Title);
@@ -34,13 +38,21 @@ internal static class PaperPage
             }
 
             page.Table(
-                ["source", "what", Cell.Number("expected"), Cell.Number("measured"), Cell.Number("difference"), Cell.Number("tolerance"), ""],
+                [
+                    "kind", "source", "what", Cell.Number("expected"), Cell.Number("measured"),
+                    Cell.Number("difference"), Cell.Number("tolerance"), "verdict",
+                ],
                 result.Rows.Select(static row => (IReadOnlyList<Cell>)
                 [
-                    row.Source, row.What, Cell.Number($"{Sign(row.Relation)}{Number(row.Expected)} {row.Unit}"), Cell.Number(Number(row.Measured)),
-                    Cell.Number(Difference(row)), Cell.Number(Number(row.Tolerance)), row.IsWithin ? "within" : "OUTSIDE",
+                    PaperSummary.Name(row.Kind), row.Source, row.What,
+                    Cell.Number($"{Sign(row.Relation)}{Number(row.Expected)} {row.Unit}"), Cell.Number(Number(row.Measured)),
+                    Cell.Number(Difference(row)), Cell.Number(Number(row.Tolerance)), PaperSummary.Verdict(row),
                 ]),
-                row => !result.Rows[row].IsWithin);
+                row => result.Rows[row].Verdict == PaperVerdict.Unexpected);
+            foreach (var note in PaperSummary.Notes(result.Rows))
+            {
+                page.Element("p", note);
+            }
         }
 
         ReportPage.Host(page, HostFacts.Gather(), arguments);
@@ -50,13 +62,16 @@ internal static class PaperPage
     /// <summary>A line for each figure.</summary>
     public static string Csv(IReadOnlyList<PaperResult> results)
     {
-        var text = new StringBuilder("section,source,what,unit,relation,expected,measured,difference,tolerance,within\n");
+        var text = new StringBuilder(
+            "section,source,what,unit,relation,expected,measured,difference,tolerance,within,kind,verdict,reason\n");
         foreach (var result in results)
         {
             foreach (var row in result.Rows)
             {
                 text.Append(CultureInfo.InvariantCulture, $"{result.Section.Name},{Quoted(row.Source)},{Quoted(row.What)},{row.Unit},{row.Relation},");
-                text.Append(CultureInfo.InvariantCulture, $"{row.Expected:0.####},{row.Measured:0.####},{row.Difference:0.####},{row.Tolerance:0.####},{(row.IsWithin ? "true" : "false")}\n");
+                text.Append(CultureInfo.InvariantCulture, $"{row.Expected:0.####},{row.Measured:0.####},{row.Difference:0.####},{row.Tolerance:0.####},{(row.IsWithin ? "true" : "false")},");
+                text.AppendJoin(',', PaperSummary.Name(row.Kind), PaperSummary.Name(row.Verdict));
+                text.Append(',').Append(row.KnownDifference is { } known ? Quoted(known.Reason) : "").Append('\n');
             }
         }
 

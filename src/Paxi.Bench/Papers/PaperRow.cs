@@ -24,6 +24,16 @@ public sealed record PaperRow(
     /// <summary>Where it stands in a chart; null for figures that are drawn in none.</summary>
     public PaperPlace? Place { get; init; }
 
+    /// <summary>Where <see cref="Expected"/> comes from.</summary>
+    public PaperKind Kind { get; init; }
+
+    /// <summary>Null when the row is expected to be within its tolerance.</summary>
+    public PaperDifference? KnownDifference { get; init; }
+
+    /// <summary>Only <see cref="PaperVerdict.Unexpected"/> fails a run.</summary>
+    public PaperVerdict Verdict => !double.IsFinite(Difference) ? PaperVerdict.Unexpected
+        : KnownDifference?.VerdictOf(this) ?? (IsWithin ? PaperVerdict.Agrees : PaperVerdict.Unexpected);
+
     public double Difference => Measured - Expected;
 
     /// <summary>A figure that is not there, NaN, never is.</summary>

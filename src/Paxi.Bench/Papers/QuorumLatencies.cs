@@ -29,8 +29,10 @@ public static class QuorumLatencies
         {
             for (var region = 0; region < regions.Count; region++)
             {
-                rows.Add(new PaperRow($"{WPaxos}, fig. 10", $"{regions[region]}: owner-local commit, Q2 with fz = {fz}", "ms",
-                    Phase2[fz][region] + Local, results[fz].Samples.Percentile(50, region), Tolerance + Local)
+                var what = $"{regions[region]}: owner-local commit, Q2 with fz = {fz}";
+                var expected = Local + (fz == 0 ? Local : Phase2[fz][region]);
+                rows.Add(new PaperRow(PaperSources.Own, what, "ms",
+                    expected, results[fz].Samples.Percentile(50, region), ToleranceOf(expected))
                 {
                     Place = new PaperPlace(new PaperChart("An owner's commit (median, ms) over fz"), regions[region], fz),
                 });
@@ -41,8 +43,8 @@ public static class QuorumLatencies
         {
             for (var region = 0; region < regions.Count; region++)
             {
-                rows.Add(new PaperRow($"{WPaxos}, fig. 10", $"{regions[region]}: what a steal costs, Q1 with fz = {fz}", "ms",
-                    Phase1[fz][region], CostOfSteal(results[Phase2.Count + fz], region), Tolerance + Local)
+                rows.Add(new PaperRow(PaperSources.Own, $"{regions[region]}: what a steal costs, Q1 with fz = {fz}",
+                    "ms", Phase1[fz][region], CostOfSteal(results[Phase2.Count + fz], region), Tolerance)
                 {
                     Place = new PaperPlace(new PaperChart("What a steal costs (ms) over fz"), regions[region], fz),
                 });
@@ -59,10 +61,10 @@ public static class QuorumLatencies
         return [.. Enumerable.Range(0, zoneFaults).Select(fz => (IReadOnlyList<double>)[.. regions.Select(from => delay([.. regions.Select(to => RegionMatrix.Composite[from, to])], from, fz))])];
     }
 
-    /// <summary>Each region uses its own keys alone.</summary>
+    /// <summary>Each region uses its own keys alone. They belong to the replica that its first client asks.</summary>
     private static WanSettings Owning(PaperScale scale, int fz) => OfWPaxos(scale, WanWorkload.Local(Phase2[fz].Count, 1, Keys(OwnKeysEach)), fz) with
     {
-        Preload = OwnKeys(Phase2[fz].Count, OwnKeysEach),
+        Preload = [.. OwnKeys(Phase2[fz].Count, OwnKeysEach).Select(static keys => keys with { Node = 1 })],
         Clients = fz == 0 ? 1 : scale.Choose(2, 10),
     };
 

@@ -11,7 +11,7 @@ namespace Paxi.Bench.Papers;
 /// </summary>
 public static class SDPaxosLatencies
 {
-    private const string Source = "SDPaxos, SoCC 2018, round trips of table 1";
+    private const string Source = $"{PaperSources.SDPaxos}, table 1";
     private const int Sequencer = 0;
 
     private static readonly RegionMatrix s_five = new("sdpaxos", ["CA", "OR", "OH", "IRE", "SEL"], new double[,]
@@ -46,35 +46,35 @@ public static class SDPaxosLatencies
         var failOver = results[5].Samples;
         return new PaperFindings(
         [
-            .. Rows(results[0], "3 replicas, busy", "one round trip", RoundTrip, PaperRelation.Equal),
-            .. Rows(results[1], "5 replicas, calm", "one round trip", RoundTrip, PaperRelation.Equal),
-            .. Rows(results[2], "5 replicas, busy", "by way of a third replica", Detour, PaperRelation.AtMost),
-            new("SDPaxos, SoCC 2018", "5 replicas 100 ms apart, calm: median, one round trip", "ms",
+            .. Rows(results[0], "3 replicas, busy"),
+            .. Rows(results[1], "5 replicas, calm"),
+            .. Rows(results[2], "5 replicas, busy"),
+            new(PaperSources.SDPaxos, "5 replicas 100 ms apart, calm: median, one round trip", "ms",
                 RoundTrip(s_even, 1) + Local, results[3].Samples.Percentile(50, 1), Tolerance),
-            new("ours: a result needs all slots before it", "5 replicas 100 ms apart, busy: median, one and a half round trips", "ms",
-                Detour(s_even, 1) + Local, results[4].Samples.Percentile(50, 1), Tolerance, PaperRelation.AtMost),
-            new("ours; SDPaxos, SoCC 2018, has 300 to 400 ms", "the sequencer dies: longest write in OR, two election timeouts and five round trips", "ms",
-                1000 + (5 * s_three[1, 2]), failOver.Percentile(100, 1), Tolerance, PaperRelation.AtMost),
-            new("SDPaxos, SoCC 2018", "the sequencer dies: operations lost or refused", "",
+            new(PaperSources.SDPaxos, "5 replicas 100 ms apart, busy: median, one round trip", "ms",
+                RoundTrip(s_even, 1) + Local, results[4].Samples.Percentile(50, 1), Tolerance),
+
+            // The paper gives a range of 300 to 400 ms.
+            new(PaperSources.SDPaxos, "the sequencer dies: longest write in OR", "ms",
+                350, failOver.Percentile(100, 1), 50)
+            {
+                Kind = PaperKind.Published,
+            },
+            new(PaperSources.Own, "the sequencer dies: operations lost or refused", "",
                 0, failOver.Count(WanOutcome.Failed) + failOver.Count(WanOutcome.Unknown), 0),
         ]);
     }
 
-    private static IEnumerable<PaperRow> Rows(
-        WanResult result, string series, string what, Func<RegionMatrix, int, double> expected, PaperRelation relation) =>
-        result.Settings.Matrix.Regions.Select((name, region) => new PaperRow(Source, $"{name}, {series}: median, {what}", "ms",
-            expected(result.Settings.Matrix, region) + Local, result.Samples.Percentile(50, region), Tolerance, relation)
+    private static IEnumerable<PaperRow> Rows(WanResult result, string series) =>
+        result.Settings.Matrix.Regions.Select((name, region) => new PaperRow(
+            Source, $"{name}, {series}: median, one round trip", "ms",
+            RoundTrip(result.Settings.Matrix, region) + Local, result.Samples.Percentile(50, region), Tolerance)
         {
             Place = new PaperPlace(s_chart, series, region) { Name = name },
         });
 
     private static double RoundTrip(RegionMatrix matrix, int region) =>
         Math.Max(matrix[region, Sequencer], matrix.Nearest(region)[(matrix.Regions.Count / 2) - 1]);
-
-    /// <summary>To the sequencer, on to the best third replica, and back.</summary>
-    private static double Detour(RegionMatrix matrix, int region) => Math.Max(RoundTrip(matrix, region),
-        Enumerable.Range(0, matrix.Regions.Count).Except([region, Sequencer])
-            .Min(third => (matrix[region, Sequencer] + matrix[Sequencer, third] + matrix[third, region]) / 2));
 
     private static WanSettings Calm(PaperScale scale, RegionMatrix matrix) =>
         Busy(scale, matrix) with { Rate = 1, WarmUp = TimeSpan.FromSeconds(5), Length = TimeSpan.FromSeconds(scale.Choose(20, 100)) };

@@ -14,10 +14,7 @@ public static class WanAverages
     private const int KeysEach = 100;
     private const double Locality = 0.7;
 
-    /// <summary>What the paper prints as "nearly 100 ms"; its model has 97.</summary>
-    private const double NearlyHundred = 97;
-
-    private const string Source = $"{PaxiPaper}, WAN model";
+    private const string Source = PaperSources.PaxiModel;
     private const string BestLeader = "CA";
     private const int Quorum2 = 2;
 
@@ -45,7 +42,8 @@ public static class WanAverages
             }),
             new(Source, $"flexible paxos, |q2| = {Quorum2}, leader in {BestLeader}, average", "ms", s_model.SingleLeader(best, Quorum2), flexible, Tolerance) { Place = At(regions, $"{BestLeader}, |q2| = {Quorum2}") },
             new(Source, "wpaxos, fz = 0, locality 0.7, average", "ms", s_model.WPaxos(Locality, 0) + Local, wpaxos, Tolerance) { Place = At(regions + 1, "none (wpaxos)") },
-            new($"{PaxiPaper}, abstract of the findings", "wpaxos is faster than paxos by nearly 100 ms", "ms", NearlyHundred, averages[best] - wpaxos, 2 * Tolerance),
+            new(Source, $"paxos with the leader in {BestLeader} minus wpaxos, average", "ms",
+                s_model.SingleLeader(best, majority) - s_model.WPaxos(Locality, 0), averages[best] - wpaxos, Tolerance),
         ]);
     }
 

@@ -1,23 +1,26 @@
-using System.Globalization;
 using Paxi.Bench.Papers;
 using Xunit;
 
 namespace Paxi.Bench.Tests.Wan;
 
-/// <summary>The published figures, at reduced length.</summary>
+/// <summary>The sections of <c>paxi-bench paper</c> at reduced length, and their report.</summary>
 public class PaperTests
 {
     public static TheoryData<string> Names => [.. PaperSections.All.Select(static section => section.Name)];
 
     [Theory]
+    [Trait("Category", "papers")]
     [MemberData(nameof(Names))]
-    public void EveryFigureIsWithinTolerance(string name)
+    public void EveryRowAgreesOrDiffersAsRecorded(string name)
     {
         var section = PaperSections.All.Single(section => section.Name == name);
         var rows = section.Run(new PaperScale(IsQuick: true), CancellationToken.None).Rows;
         Assert.NotEmpty(rows);
-        Assert.All(rows, static row => Assert.True(row.IsWithin, string.Create(CultureInfo.InvariantCulture,
-            $"{row.What} ({row.Source}): expected {row.Expected} {row.Unit} ({row.Relation}), measured {row.Measured}, tolerance {row.Tolerance}")));
+        Assert.Distinct(rows.Select(static row => row.What));
+        Assert.False(PaperSummary.HasFailed(rows), string.Join('\n', PaperSummary.Notes(rows)));
+        Assert.Equal(
+            KnownDifferences.All.Count(entry => entry.Section == name && entry.Quick is not null),
+            rows.Count(static row => row.Verdict == PaperVerdict.Differs));
     }
 
     [Theory]
@@ -52,7 +55,11 @@ public class PaperTests
             [
                 new("paper, fig. 1", "two replicas", "ms", 10, 11, 2) { Place = new PaperPlace(chart, "paxos", 2) },
                 new("paper, fig. 1", "four replicas, \"far\"", "ms", 20, 29, 2) { Place = new PaperPlace(chart, "paxos", 4) },
-                new("paper, fig. 2", "lost", "", 0, 0, 0),
+                new("paper, fig. 2", "fail-over", "ms", 350, 700, 50)
+                {
+                    Kind = PaperKind.Published,
+                    KnownDifference = new PaperDifference("The timeout is longer.", 700, 0.1),
+                },
                 new("paper, fig. 3", "leader in Ohio", "ms", 20, 21, 2) { Place = new PaperPlace(other, "", 0) { Name = "Ohio" } },
             ];
             var course = new PaperChart("Mean latency (ms) over time (s)") { IsLogarithmic = true };
@@ -62,12 +69,16 @@ public class PaperTests
             string[] pictures = [.. Directory.GetFiles(Path.Combine(folder.FullName, "charts")).Select(static file => Path.GetFileName(file)).Order()];
             Assert.Equal(["part-1.png", "part-2.png", "part-3.png"], pictures);
             var page = File.ReadAllText(Path.Combine(folder.FullName, "report.html"));
-            Assert.Contains("4 figures, 3 within tolerance", page, StringComparison.Ordinal);
+            Assert.Contains("published: 0 of 1 within tolerance, 1 known to differ", page, StringComparison.Ordinal);
+            Assert.Contains("model: 2 of 3 within tolerance, 0 known to differ", page, StringComparison.Ordinal);
+            Assert.Contains("differs from the paper", page, StringComparison.Ordinal);
+            Assert.Contains("The timeout is longer.", page, StringComparison.Ordinal);
             Assert.Contains("paper --quick", page, StringComparison.Ordinal);
             Assert.Equal(1, page.Split("OUTSIDE").Length - 1);
             var lines = PaperPage.Csv(results).TrimEnd().Split('\n');
             Assert.Equal(5, lines.Length);
-            Assert.Equal("part,\"paper, fig. 1\",\"four replicas, \"\"far\"\"\",ms,Equal,20,29,9,2,false", lines[2]);
+            Assert.Equal("part,\"paper, fig. 1\",\"four replicas, \"\"far\"\"\",ms,Equal,20,29,9,2,false,model,unexpected,", lines[2]);
+            Assert.EndsWith(",false,published,differs,\"The timeout is longer.\"", lines[3], StringComparison.Ordinal);
             var points = PaperPage.CurvesCsv(results).TrimEnd().Split('\n');
             Assert.Equal(6, points.Length);
             Assert.Equal("part,\"Mean latency (ms) over time (s)\",\"wpaxos\",false,1.5,", points[2]);
