@@ -97,7 +97,8 @@ internal static class PaperCommand
             };
             table.AddRow(
                 PaperSummary.Name(row.Kind), Markup.Escape(row.Source), Markup.Escape(row.What),
-                $"{PaperPage.Sign(row.Relation)}{PaperPage.Number(row.Expected)} {row.Unit}", PaperPage.Number(row.Measured),
+                $"{PaperPage.Sign(row.Relation)}{PaperPage.Number(row.Expected)} {row.Unit}",
+                PaperPage.Number(row.Measured),
                 PaperPage.Difference(row), PaperPage.Number(row.Tolerance), $"[{color}]{PaperSummary.Verdict(row)}[/]");
         }
 

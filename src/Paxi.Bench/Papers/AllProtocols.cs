@@ -45,7 +45,8 @@ public static class AllProtocols
         };
     }
 
-    private static double[] MeansOf(WanSamples samples) => [.. s_matrix.Regions.Select((_, region) => samples.Mean(region))];
+    private static double[] MeansOf(WanSamples samples) =>
+        [.. s_matrix.Regions.Select((_, region) => samples.Mean(region))];
 
     private static WanSettings Settings(PaperScale scale, double sigma, bool shifts, string algorithm, string more)
     {

@@ -57,7 +57,8 @@ internal static class Blockchains
         var (worlds, writes) = scale.Choose((1, 60), (10, 200));
         var mean = Enumerable.Range(0, worlds).Average(world =>
             MeanLatency(scale with { Seed = scale.Seed + (ulong)(world * (1000 + depth)) }, depth, writes, cancellation));
-        return new PaperRow(PaperSources.Own, Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
+        return new PaperRow(PaperSources.Own,
+            Invariant($"3 miners, k = {depth}, T = {Interval} ms: mean latency of a write, k T"),
             "ms", depth * Interval, mean, Chance * Interval * Math.Sqrt((double)depth / (worlds * writes)))
         {
             Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the confirmations"), "", depth),

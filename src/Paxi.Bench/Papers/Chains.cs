@@ -36,8 +36,9 @@ public static class Chains
                 Place = new PaperPlace(new PaperChart("The most reads of CRAQ, in those of a chain, over the number of replicas"), "craq", nodes),
             }),
             .. s_writers.Select((nodes, index) => new PaperRow(
-                PaperSources.Own, $"chain, {nodes} replicas: mean latency of a write, a round trip of the client and {nodes} hops", "ms",
-                Local * (1 + (nodes / 2.0)), writes[index].Samples.Mean(), 0.1)
+                PaperSources.Own,
+                $"chain, {nodes} replicas: mean latency of a write, a round trip of the client and {nodes} hops",
+                "ms", Local * (1 + (nodes / 2.0)), writes[index].Samples.Mean(), 0.1)
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of a write (ms) over the number of replicas"), "chain", nodes),
             }),

@@ -47,8 +47,8 @@ public static class FaultSteps
         return new PaperFindings(
         [
             .. steps.Select(static item => item.Row),
-            new(PaperSources.Own, "operations lost or refused in all three", "", 0,
-                results.Sum(static result => result.Samples.Count(WanOutcome.Failed) + result.Samples.Count(WanOutcome.Unknown)), 0),
+            new(PaperSources.Own, "operations lost or refused in all three", "", 0, results.Sum(static result =>
+                result.Samples.Count(WanOutcome.Failed) + result.Samples.Count(WanOutcome.Unknown)), 0),
         ],
         [
             .. new[] { nodes, zone, partition }.Select(static course => course.Measured),

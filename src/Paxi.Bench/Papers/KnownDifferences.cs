@@ -14,6 +14,10 @@ internal static class KnownDifferences
         "The model serves a leader's whole round at once and adds that time to the network's. The simulator serves "
         + "each message separately, so part of the work overlaps with the wait for votes.";
 
+    private const string ClientBatches =
+        "Under overload a client puts several operations into one message, and the model charges a message for "
+        + "each.";
+
     private const string Tail =
         "The ratio depends on the region: it exceeds 4 only near the leader of paxos. The paper has other regions "
         + "and runs near the maximum throughput.";
@@ -21,6 +25,10 @@ internal static class KnownDifferences
     private const string WaitsForExecution =
         "The paper counts two round trips to Ohio. Here the fast quorum also needs Virginia, and a write returns "
         + "the previous value, so it waits for its execution and thus for the slow paths of distant regions.";
+
+    private const string ForwardedToTokyo =
+        "With fz = 1 a local commit saves only 11 ms in California and 4 ms in Ireland over the fast path of "
+        + "epaxos. The key range wraps around, so both also use keys of Tokyo, which take 230 and 333 ms.";
 
     private const string EarlierSlots =
         "The paper answers a write once it has its place in the log. Here a write returns the previous value, so it "
@@ -60,14 +68,19 @@ internal static class KnownDifferences
     public static IReadOnlyList<KnownDifference> All { get; } =
     [
         new("capacity", "wpaxos, 3 × 3 replicas: capacity over that of paxos with 9", 4.87, null, LoadFormula),
-        new("queue", "paxos, 9 replicas, 500 operations/s: mean latency", 0.907, null, WholeRound),
-        new("queue", "paxos, 9 replicas, 2,000 operations/s: mean latency", 0.918, null, WholeRound),
-        new("queue", "paxos, 9 replicas, 4,000 operations/s: mean latency", 0.977, null, WholeRound),
-        new("epaxos", "p99 over that of paxos, means of the regions", 2.71, null, Tail),
-        new("leaderless", "C: mean of epaxos at 100 % conflict", 283, null, WaitsForExecution),
-        new("sdpaxos", "5 replicas 100 ms apart, busy: median, one round trip", 144, null, EarlierSlots),
-        new("sdpaxos", "the sequencer dies: longest write in OR", 699, null, ElectionTimeout),
-        new("blockchain", "5 miners, d/T = 1: heights with a fork, 1 - exp(-0.8 d/T)", 47.2, null, LaggingMiners),
+        new("queue", "paxos, 9 replicas, 500 operations/s: mean latency", 0.907, 0.9, WholeRound),
+        new("queue", "paxos, 9 replicas, 2,000 operations/s: mean latency", 0.918, 0.92, WholeRound),
+        new("queue", "paxos, 9 replicas, 4,000 operations/s: mean latency", 0.977, 0.97, WholeRound),
+        new("queue", "paxos, 9 replicas: throughput when 9,500/s are offered", null, 8596, ClientBatches),
+        new("epaxos", "p99 over that of paxos, means of the regions", 2.71, 2.93, Tail),
+        new("leaderless", "C: mean of epaxos at 100 % conflict", 283, 276, WaitsForExecution),
+        new("leaderless", "I: mean of wpaxos, fz = 1 at 95 % locality, against epaxos", null, 87.9, ForwardedToTokyo),
+        new("leaderless", "C: mean of wpaxos, fz = 1 at 70 % locality, against epaxos", null, 87.3, ForwardedToTokyo),
+        new("leaderless", "I: mean of wpaxos, fz = 1 at 70 % locality, against epaxos", null, 125, ForwardedToTokyo),
+        new("sdpaxos", "5 replicas 100 ms apart, busy: median, one round trip", 144, 150, EarlierSlots),
+        new("sdpaxos", "the sequencer dies: longest write in OR", 699, 700, ElectionTimeout),
+        new("blockchain", "5 miners, d/T = 0.3: heights with a fork, 1 - exp(-0.8 d/T)", null, 19.2, LaggingMiners),
+        new("blockchain", "5 miners, d/T = 1: heights with a fork, 1 - exp(-0.8 d/T)", 47.2, 45.1, LaggingMiners),
         new("locality", "mean at 70 % locality, every key at the nearest mean", null, 35.8, RandomSteals),
         new("locality", "local operations at 70 % locality, every key at the nearest mean", null, 64.2, RandomSteals),
         new("locality", "mean at 95 % locality, every key at the nearest mean", null, 6.36, RandomSteals),

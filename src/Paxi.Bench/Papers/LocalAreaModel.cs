@@ -89,7 +89,7 @@ public static class LocalAreaModel
         };
     }
 
-    /// <summary>Nine replicas against the model's M/D/1 curve, and one replica, which is exactly such a queue.</summary>
+    /// <summary>Nine replicas against the model's M/D/1 curve, and one replica, which is such a queue.</summary>
     public static PaperFindings HockeyStick(PaperScale scale, CancellationToken cancellation)
     {
         var curve = LatencyCurve.MultiPaxos(Nodes);
@@ -112,8 +112,9 @@ public static class LocalAreaModel
         for (var index = 0; index < s_rates.Length; index++)
         {
             var (rate, samples) = (s_rates[index], results[index].Samples);
-            rows.Add(new PaperRow(Source, Invariant($"paxos, {Nodes} replicas, {rate:N0} operations/s: mean latency"), "ms", curve.At(rate),
-                samples.Mean(), NetworkError + (Chance * Queueing.MD1Error(rate, curve.ServiceTime, samples.Done().Count())))
+            var what = Invariant($"paxos, {Nodes} replicas, {rate:N0} operations/s: mean latency");
+            rows.Add(new PaperRow(Source, what, "ms", curve.At(rate), samples.Mean(),
+                NetworkError + (Chance * Queueing.MD1Error(rate, curve.ServiceTime, samples.Done().Count())))
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of nine replicas (ms) over operations/s"), "paxos", rate),
             });
@@ -130,7 +131,8 @@ public static class LocalAreaModel
         {
             var (load, samples) = (s_loads[index], results[s_rates.Length + 2 + index].Samples);
             var rate = load / Alone * 1000;
-            rows.Add(new PaperRow("M/D/1 formula", Invariant($"one replica at {load:0 %} of its capacity: mean latency"), "ms",
+            rows.Add(new PaperRow("M/D/1 formula",
+                Invariant($"one replica at {load:0 %} of its capacity: mean latency"), "ms",
                 Alone + PaperExperiments.Local + Queueing.MD1(rate, Alone), samples.Mean(), NetworkError + (Chance * Queueing.MD1Error(rate, Alone, samples.Done().Count())))
             {
                 Place = new PaperPlace(new PaperChart("Mean latency of one replica (ms) over the part of its capacity"), "paxos", load),

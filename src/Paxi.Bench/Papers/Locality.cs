@@ -76,7 +76,7 @@ public static class Locality
 
     internal static bool IsLocal(WanSample sample) => sample.Milliseconds < LocalMilliseconds;
 
-    /// <summary>A local operation takes up to three round trips: the client's, one to the owner, and the votes.</summary>
+    /// <summary>A local operation takes up to three round trips: to a replica, to the owner, and for votes.</summary>
     internal static PaperRow MedianIsLocal(WanSamples samples, int region)
     {
         var name = RegionMatrix.Composite.Regions[region];

@@ -45,7 +45,8 @@ internal static class PaperPage
                 result.Rows.Select(static row => (IReadOnlyList<Cell>)
                 [
                     PaperSummary.Name(row.Kind), row.Source, row.What,
-                    Cell.Number($"{Sign(row.Relation)}{Number(row.Expected)} {row.Unit}"), Cell.Number(Number(row.Measured)),
+                    Cell.Number($"{Sign(row.Relation)}{Number(row.Expected)} {row.Unit}"),
+                    Cell.Number(Number(row.Measured)),
                     Cell.Number(Difference(row)), Cell.Number(Number(row.Tolerance)), PaperSummary.Verdict(row),
                 ]),
                 row => result.Rows[row].Verdict == PaperVerdict.Unexpected);
@@ -69,7 +70,9 @@ internal static class PaperPage
             foreach (var row in result.Rows)
             {
                 text.Append(CultureInfo.InvariantCulture, $"{result.Section.Name},{Quoted(row.Source)},{Quoted(row.What)},{row.Unit},{row.Relation},");
-                text.Append(CultureInfo.InvariantCulture, $"{row.Expected:0.####},{row.Measured:0.####},{row.Difference:0.####},{row.Tolerance:0.####},{(row.IsWithin ? "true" : "false")},");
+                text.Append(CultureInfo.InvariantCulture, $"{row.Expected:0.####},{row.Measured:0.####},");
+                text.Append(CultureInfo.InvariantCulture, $"{row.Difference:0.####},{row.Tolerance:0.####},");
+                text.Append(row.IsWithin ? "true," : "false,");
                 text.AppendJoin(',', PaperSummary.Name(row.Kind), PaperSummary.Name(row.Verdict));
                 text.Append(',').Append(row.KnownDifference is { } known ? Quoted(known.Reason) : "").Append('\n');
             }

@@ -77,7 +77,9 @@ public class PaperTests
             Assert.Equal(1, page.Split("OUTSIDE").Length - 1);
             var lines = PaperPage.Csv(results).TrimEnd().Split('\n');
             Assert.Equal(5, lines.Length);
-            Assert.Equal("part,\"paper, fig. 1\",\"four replicas, \"\"far\"\"\",ms,Equal,20,29,9,2,false,model,unexpected,", lines[2]);
+            Assert.Equal(
+                "part,\"paper, fig. 1\",\"four replicas, \"\"far\"\"\",ms,Equal,20,29,9,2,false,model,unexpected,",
+                lines[2]);
             Assert.EndsWith(",false,published,differs,\"The timeout is longer.\"", lines[3], StringComparison.Ordinal);
             var points = PaperPage.CurvesCsv(results).TrimEnd().Split('\n');
             Assert.Equal(6, points.Length);
