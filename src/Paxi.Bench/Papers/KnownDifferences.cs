@@ -67,11 +67,11 @@ internal static class KnownDifferences
 
     public static IReadOnlyList<KnownDifference> All { get; } =
     [
-        new("capacity", "wpaxos, 3 × 3 replicas: capacity over that of paxos with 9", 4.87, null, LoadFormula),
-        new("queue", "paxos, 9 replicas, 500 operations/s: mean latency", 0.907, 0.9, WholeRound),
+        new("capacity", "wpaxos, 3 × 3 replicas: capacity over that of paxos with 9", 4.87, 4.87, LoadFormula),
+        new("queue", "paxos, 9 replicas, 500 operations/s: mean latency", 0.907, 0.902, WholeRound),
         new("queue", "paxos, 9 replicas, 2,000 operations/s: mean latency", 0.918, 0.92, WholeRound),
         new("queue", "paxos, 9 replicas, 4,000 operations/s: mean latency", 0.977, 0.97, WholeRound),
-        new("queue", "paxos, 9 replicas: throughput when 9,500/s are offered", null, 8596, ClientBatches),
+        new("queue", "paxos, 9 replicas: throughput when 9,500/s are offered", null, 8593, ClientBatches),
         new("epaxos", "p99 over that of paxos, means of the regions", 2.71, 2.93, Tail),
         new("leaderless", "C: mean of epaxos at 100 % conflict", 283, 276, WaitsForExecution),
         new("leaderless", "I: mean of wpaxos, fz = 1 at 95 % locality, against epaxos", null, 87.9, ForwardedToTokyo),

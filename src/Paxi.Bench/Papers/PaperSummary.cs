@@ -54,11 +54,12 @@ internal static class PaperSummary
         ["outside"] = rows.Count(static row => !row.IsWithin),
         ["differs"] = Count(rows, PaperVerdict.Differs),
         ["unexpected"] = Count(rows, PaperVerdict.Unexpected),
-        ["kinds"] = new JsonObject(ByKind(rows).Select(static kind => KeyValuePair.Create(kind.Name, Of(kind.Rows)))),
+        ["kinds"] = new JsonObject(
+            ByKind(rows).Select(static kind => KeyValuePair.Create<string, JsonNode?>(kind.Name, Of(kind.Rows)))),
         ["rows"] = new JsonArray([.. rows.Select(Of)]),
     };
 
-    private static JsonNode? Of(PaperRow[] rows) => new JsonObject
+    private static JsonObject Of(PaperRow[] rows) => new()
     {
         ["figures"] = rows.Length,
         ["agrees"] = Count(rows, PaperVerdict.Agrees),
@@ -66,7 +67,7 @@ internal static class PaperSummary
         ["unexpected"] = Count(rows, PaperVerdict.Unexpected),
     };
 
-    private static JsonNode Of(PaperRow row) => new JsonObject
+    private static JsonObject Of(PaperRow row) => new()
     {
         ["source"] = row.Source,
         ["what"] = row.What,
