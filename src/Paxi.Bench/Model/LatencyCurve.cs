@@ -5,7 +5,6 @@ namespace Paxi.Bench.Model;
 public readonly record struct CurvePoint(double Rate, double Latency);
 
 /// <summary>Mean latency against throughput: Latency = W_q + t_s + D_L + D_Q, the wait by M/D/1.</summary>
-/// <remarks>Source: SIGMOD 2019, the analytic model.</remarks>
 /// <param name="Name">What it is a curve of.</param>
 /// <param name="ServiceTime">t_s of one leader, in milliseconds.</param>
 /// <param name="Network">D_L + D_Q, in milliseconds: whatever does not depend on the load.</param>
@@ -21,7 +20,7 @@ public sealed record LatencyCurve(string Name, double ServiceTime, double Networ
     public static LatencyCurve Of(string name, RoundCost cost, double toLeader, double quorumDelay) =>
         new(name, cost.ServiceTime, toLeader + quorumDelay, cost.Leaders);
 
-    /// <summary>One leader and a majority, on the paper's machine in one data centre.</summary>
+    /// <summary>One leader and a majority, on <see cref="Machine.M5Large"/> in one data centre.</summary>
     public static LatencyCurve MultiPaxos(int replicas) =>
         Of("Multi-Paxos", RoundCosts.MultiPaxos(replicas, Machine.M5Large), QuorumDelay.LanMean, QuorumDelay.Lan(replicas, (replicas / 2) + 1));
 

@@ -11,7 +11,7 @@ public sealed record Machine(double Outgoing, double Incoming, double MessageByt
     /// <summary>A small virtual machine.</summary>
     public static Machine T2Small { get; } = new(Outgoing: 0.001, Incoming: 0.025, MessageBytes: 100, LinkBitsPerSecond: 980e6);
 
-    /// <summary>The machine of the paper's experiments: twice as fast.</summary>
+    /// <summary>The faster machine in the scripts of Paxi's authors: twice as fast.</summary>
     public static Machine M5Large { get; } = T2Small with { Outgoing = 0.0005, Incoming = 0.0125 };
 
     /// <summary>s_m / b: how long a message holds the link.</summary>

@@ -1,10 +1,9 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>
-/// Load, capacity and latency of a protocol as the paper's closing formulas have them: no machine, only how many lead, how large the quorums are, how often
+/// Load, capacity and latency of a protocol in closed form: no machine, only how many lead, how large the quorums are, how often
 /// commands conflict, and how many are local.
 /// </summary>
-/// <remarks>Source: SIGMOD 2019, the section on load, capacity and latency.</remarks>
 /// <param name="Leaders">L.</param>
 /// <param name="Quorum">Q, in nodes, the leader included.</param>
 /// <param name="Conflict">c: part of the commands that need a second round, 0 to 1.</param>
@@ -29,7 +28,7 @@ public sealed record ProtocolLoad(int Leaders, int Quorum, double Conflict = 0)
     /// <summary>One leader and a majority.</summary>
     public static ProtocolLoad Paxos(int replicas) => new(1, (replicas / 2) + 1);
 
-    /// <summary>Every replica leads; the majority that the paper counts with.</summary>
+    /// <summary>Every replica leads; the quorum is a majority.</summary>
     public static ProtocolLoad EPaxos(int replicas, double conflict) => new(replicas, (replicas / 2) + 1, conflict);
 
     /// <summary>A leader for each zone; with fz = 0 its quorum is its zone.</summary>

@@ -4,7 +4,7 @@ namespace Paxi.Bench.Model;
 /// W_q: how long a request waits at a single server before it is served, in milliseconds. Infinite when requests come faster than they are served
 /// (ρ ≥ 1), and 0 when none come.
 /// </summary>
-/// <remarks>Source: SIGMOD 2019, the analytic model; the paper uses M/D/1. Rates are requests a second, times milliseconds.</remarks>
+/// <remarks>Rates are requests a second, times milliseconds.</remarks>
 public static class Queueing
 {
     /// <summary>Random arrivals, random (exponential) service: ρ² / (λ (1 − ρ)).</summary>

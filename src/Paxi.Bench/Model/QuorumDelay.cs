@@ -1,7 +1,6 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>D_Q: how long a leader waits for its quorum, in milliseconds, the network alone.</summary>
-/// <remarks>Source: SIGMOD 2019, the analytic model.</remarks>
 public static class QuorumDelay
 {
     /// <summary>Mean round trip within a data centre, measured by the authors (1,975 pings).</summary>

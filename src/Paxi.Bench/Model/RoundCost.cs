@@ -4,7 +4,7 @@ namespace Paxi.Bench.Model;
 /// What a round (one command, without batching) costs its busiest node: messages taken in, messages serialized, messages that go over its link; and how many such
 /// nodes share the rounds.
 /// </summary>
-/// <remarks>Source: "Dissecting the Performance of Strongly-Consistent Replication Protocols" (SIGMOD 2019), the analytic model; counts as in its scripts.</remarks>
+/// <remarks>Messages are counted as in the modelling scripts of Paxi's authors.</remarks>
 /// <param name="Leaders">L: nodes that lead rounds, each an equal share.</param>
 /// <param name="Incoming">Messages that such a node takes in for each round that it leads, those of the others' rounds included.</param>
 /// <param name="Outgoing">Messages that it serializes for each round that it leads.</param>

@@ -1,7 +1,7 @@
 namespace Paxi.Bench.Model;
 
 /// <summary>The cost of a round of each protocol.</summary>
-/// <remarks>Source: SIGMOD 2019, the analytic model: t_s = 2 t_o + N t_i + 2 N s_m / b for Multi-Paxos; the others count their messages in the same way.</remarks>
+/// <remarks>t_s = 2 t_o + N t_i + 2 N s_m / b for Multi-Paxos; the others count their messages in the same way.</remarks>
 public static class RoundCosts
 {
     /// <summary>The leader takes in the request and N − 1 votes, and serializes the proposal and the reply.</summary>
@@ -40,7 +40,8 @@ public static class RoundCosts
     }
 
     /// <summary>
-    /// The leader of each zone commits with the nodes that it asks. The paper gives no service time for WPaxos, and its scripts multiply theirs by a factor
+    /// The leader of each zone commits with the nodes that it asks.
+    /// The scripts of Paxi's authors multiply their service time for WPaxos by a factor
     /// that they do not explain; this is the count of messages of Multi-Paxos for a leader with fewer acceptors, some messages for what the other zones do, and
     /// a phase 1 for each steal.
     /// </summary>

@@ -4,7 +4,6 @@ namespace Paxi.Bench.Model;
 /// Mean latency over regions at low load, in milliseconds, with one client in each region: the network alone, without the client's own hop. Round trips are a
 /// square matrix, region by region, 0 on the diagonal.
 /// </summary>
-/// <remarks>Source: SIGMOD 2019, the WAN part of the model.</remarks>
 public sealed class WanLatency
 {
     private readonly double[][] _trips;

@@ -84,6 +84,7 @@ public static class EPaxosLatencies
             4, P99(epaxos) / P99(paxos)) with
         {
             Relation = PaperRelation.AtLeast,
+            Tolerance = 0,
         };
         yield return new(PaperSources.EPaxosRevisited, "the longest operation: pruning bounds it by three round trips",
             "ms", Bound, epaxos.Percentile(100), 0, PaperRelation.AtMost);

@@ -19,7 +19,6 @@ public static class FaultSteps
             "wait until the dead are suspected: the peaks.",
     };
 
-
     /// <summary>In it a fault's first moments are left out: silence until a replica is suspected, and requests sent again.</summary>
     private static readonly TimeSpan s_settle = TimeSpan.FromSeconds(4);
 
@@ -35,11 +34,12 @@ public static class FaultSteps
         var nodes = new Course("fz = 0, replicas", results[0], step);
         var zone = new Course("fz = 1, Ohio", results[1], step);
         var partition = new Course("fz = 1, cut off", results[2], step);
+        var allUp = new Step(nodes, 0, "fz = 0, all up", 0);
         Step[] steps =
         [
-            new(nodes, 0, "fz = 0, all up", 0),
+            allUp,
             new(nodes, 1, "fz = 0, one replica of Virginia dies: no effect", 0),
-            new(nodes, 2, "fz = 0, two replicas of Virginia are dead: Ohio's votes, + 11 ms", 11),
+            new(nodes, 2, "fz = 0, two replicas of Virginia are dead: increase for Ohio's votes", 11, allUp),
             new(zone, 0, "fz = 1, all up", 11),
             new(zone, 1, "fz = 1, Ohio dies: California's votes", 60),
             new(partition, 1, "fz = 1, all of California and one of Ohio cut off: no effect", 11),
@@ -83,7 +83,8 @@ public static class FaultSteps
     }
 
     /// <param name="Commit">The latency that the paper reports, in ms; 0 for a commit within the region.</param>
-    private sealed record Step(Course Course, int Index, string What, double Commit)
+    /// <param name="Baseline">If set, the paper reports the increase over the latency of that step.</param>
+    private sealed record Step(Course Course, int Index, string What, double Commit, Step? Baseline = null)
     {
         private TimeSpan Begin => (Index * Course.Step) + s_settle;
 
@@ -97,11 +98,13 @@ public static class FaultSteps
 
         private double Median => Course.Result.Samples.Percentile(50, Virginia, Begin, End);
 
+        private double Offset => Baseline?.Median ?? 0;
+
         public PaperRow Row => Commit > 0
-            ? Published(Source, $"V: median, {What}", "ms", Commit, Median)
+            ? Published(Source, $"V: median, {What}", "ms", Commit, Median - Offset)
             : new(PaperSources.Own, $"V: median, {What}", "ms", WithinRegion, Median, LocalTolerance);
 
         public PaperCurve Expected => new(s_chart, Course.Name,
-            [(Begin.TotalSeconds, Row.Expected), (End.TotalSeconds, Row.Expected)], IsExpected: true);
+            [(Begin.TotalSeconds, Offset + Row.Expected), (End.TotalSeconds, Offset + Row.Expected)], IsExpected: true);
     }
 }

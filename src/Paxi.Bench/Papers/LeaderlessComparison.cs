@@ -82,7 +82,8 @@ public static class LeaderlessComparison
         {
             foreach (var (region, name) in s_matrix.Regions.Index())
             {
-                yield return Ordering(PaperSources.WPaxos,
+                // The paper states this ordering for 70 % only.
+                yield return Ordering(percent == 70 ? PaperSources.WPaxos : PaperSources.Own,
                     $"{name}: mean of {s_series[fz]} at {percent} % locality, against epaxos",
                     results[2].Samples.Mean(region), results[fz].Samples.Mean(region));
             }

@@ -14,7 +14,7 @@ namespace Paxi.Bench.Papers;
 /// </summary>
 public static class LocalAreaModel
 {
-    private const string Source = PaperSources.PaxiModel;
+    private const string Source = PaperSources.Own;
     private const int Nodes = 9;
 
     /// <summary>A replica by itself is an M/D/1 queue to the letter: one message in, one out.</summary>
@@ -121,10 +121,10 @@ public static class LocalAreaModel
         }
 
         // So near the capacity a run is too short for the queue to reach its mean length; only the rise is checked.
-        var (below, most, over) = (results[s_rates.Length - 1], results[s_rates.Length], results[s_rates.Length + 1]);
+        var (most, over) = (results[s_rates.Length], results[s_rates.Length + 1]);
         rows.Add(Ordering(Source,
-            Invariant($"paxos, {Nodes} replicas: mean latency at {Saturating:N0}/s, against {s_rates[^1]:N0}/s"),
-            below.Samples.Mean(), most.Samples.Mean(), PaperRelation.AtLeast));
+            Invariant($"paxos, {Nodes} replicas: mean latency at {Saturating:N0}/s, against twice that at {s_rates[0]}/s"),
+            2 * results[0].Samples.Mean(), most.Samples.Mean(), PaperRelation.AtLeast));
         rows.Add(new PaperRow(Source, Invariant($"paxos, {Nodes} replicas: throughput when {TooMuch:N0}/s are offered"),
             "/s", curve.Capacity, over.Run.Report.OperationsPerSecond, Relative * curve.Capacity));
         for (var index = 0; index < s_loads.Length; index++)
