@@ -4,6 +4,7 @@ using Xunit;
 namespace Paxi.Compatibility.Tests;
 
 /// <summary>Whatever a program could use of a released assembly is there, and asks no more of it.</summary>
+[Trait("Category", "quick")]
 public sealed class ApiTests
 {
     private const string Suffix = ".api.txt";

@@ -9,6 +9,7 @@ namespace Paxi.Compatibility.Tests;
 /// <summary>
 /// A configuration file that was written for a released version is read, and what it does not say means the same.
 /// </summary>
+[Trait("Category", "quick")]
 public sealed class SettingsTests
 {
     private const string Token = "0123456789abcdef0123456789abcdef";

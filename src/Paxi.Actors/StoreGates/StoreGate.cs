@@ -11,7 +11,7 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// Lets a <see cref="StoreCommand"/> go on only where the protocol offers it and all voters know it
+/// Lets a <see cref="StoreCommand"/> go on only where the protocol offers it and the voters have agreed to it
 /// (<see cref="VoterConsent"/>), and proposes what the store needs of a replica: the beginning of revisions, and ticks.
 /// Until one of those is needed it has no timer and sends nothing.
 /// </summary>

@@ -10,7 +10,8 @@ public sealed partial class ManualTests
 
     private static readonly string Root = ReadmeTests.Root();
     private static readonly string Docs = Path.Combine(Root, "docs");
-    private static readonly string[] Pages = [Path.Combine(Root, "README.md"), .. Directory.GetFiles(Docs, "*.md")];
+    private static readonly string[] Pages =
+        [.. Directory.GetFiles(Root, "*.md"), .. Directory.GetFiles(Docs, "*.md")];
 
     [Fact]
     public void EveryLinkLeadsToAFileAndEveryAnchorToAHeading()
