@@ -9,6 +9,7 @@ namespace Paxi.Actors.Epochs;
 /// "epoch"        epoch                                                              the newest that is decided
 /// "epoch-vote"   number varint, promised ballot, voted ballot, 0 | 1 epoch          the acceptor's state in the slot of that number
 /// "journal"      u64                                                                the journal's own id, drawn when it was made
+/// "created"      u64                                                                when it was made, in Unix seconds
 /// "past"         epoch                                                              of a replica without a vote: one in which it had one, with a journal that is lost
 /// </code>
 /// </summary>
@@ -19,6 +20,7 @@ internal static class EpochJournal
     private static readonly byte[] EpochKey = "epoch"u8.ToArray();
     private static readonly byte[] VoteKey = "epoch-vote"u8.ToArray();
     private static readonly byte[] IdKey = "journal"u8.ToArray();
+    private static readonly byte[] CreatedKey = "created"u8.ToArray();
     private static readonly byte[] PastKey = "past"u8.ToArray();
 
     public static JournalWrite Decided(Epoch epoch) => Put(EpochKey, epoch);
@@ -36,26 +38,17 @@ internal static class EpochJournal
         return JournalWrite.Put(Table, VoteKey, writer.WrittenMemory);
     }
 
-    public static JournalWrite Named(ulong id)
-    {
-        var writer = new WireWriter(sizeof(ulong));
-        writer.UInt64(id);
-        return JournalWrite.Put(Table, IdKey, writer.WrittenMemory);
-    }
+    public static JournalWrite Named(ulong id) => Put(IdKey, id);
+
+    public static JournalWrite Created(long unixSeconds) => Put(CreatedKey, (ulong)unixSeconds);
 
     /// <summary>The journal's id; 0 in one that is new, or older than the ids.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
-    public static ulong FindId(IJournalStore store)
-    {
-        foreach (var (key, value) in store.Read(Table, IdKey))
-        {
-            return !key.AsSpan().SequenceEqual(IdKey) ? 0
-                : value.Length == sizeof(ulong) ? new WireReader(value).UInt64()
-                : throw new JournalException("the id of the journal cannot be read");
-        }
+    public static ulong FindId(IJournalStore store) => FindNumber(store, IdKey, "id");
 
-        return 0;
-    }
+    /// <summary>When the journal was made, in Unix seconds; 0 if that was not recorded.</summary>
+    /// <exception cref="JournalException">The record cannot be read.</exception>
+    public static long FindCreated(IJournalStore store) => (long)FindNumber(store, CreatedKey, "creation time");
 
     /// <summary>The epoch in the journal; null in one that was never used. The first is written down too: from then on it counts, whatever the configuration says.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
@@ -64,6 +57,25 @@ internal static class EpochJournal
     /// <summary>An epoch in which this replica voted with a journal that it has lost; null when it knows of none.</summary>
     /// <exception cref="JournalException">The record cannot be read.</exception>
     public static Epoch? FindPast(IJournalStore store) => Find(store, PastKey);
+
+    private static JournalWrite Put(byte[] key, ulong number)
+    {
+        var writer = new WireWriter(sizeof(ulong));
+        writer.UInt64(number);
+        return JournalWrite.Put(Table, key, writer.WrittenMemory);
+    }
+
+    private static ulong FindNumber(IJournalStore store, byte[] wanted, string name)
+    {
+        foreach (var (key, value) in store.Read(Table, wanted))
+        {
+            return !key.AsSpan().SequenceEqual(wanted) ? 0
+                : value.Length == sizeof(ulong) ? new WireReader(value).UInt64()
+                : throw new JournalException($"the {name} of the journal cannot be read");
+        }
+
+        return 0;
+    }
 
     private static JournalWrite Put(byte[] key, Epoch epoch)
     {

@@ -32,6 +32,8 @@ namespace Paxi.Actors.Epochs;
 //      proposes there. A phase 1 of the joint epoch has a phase-1 quorum of the new voters in it, so it counts in n + 2.
 //   4. Ballots of one slot must rise from epoch to epoch, since the vote of the highest one decides what is proposed; quorums of n and of n + 2 need not meet. So a synced voter has also promised, durably, every ballot that
 //      was won in epoch n: those that told it what they hold have a member in every phase-1 quorum of the old voters.
+// A removed replica may exit, and the driver answers, only when a majority of the new voters has epoch n + 2 on disk
+// (PendingRemoval.cs).
 // From the joint epoch there is a way back to the old voters, which needs nothing of this: the driver takes it when the new voters are not synced in time.
 // Each member tells the others with each EpochBeat which epoch it knows and whether it is synced. Any member that sees 1 and 2 fulfilled may propose epoch n + 2; the driver does so at once, the others after a while, so that a change goes on when its driver dies.
 //
@@ -42,7 +44,8 @@ namespace Paxi.Actors.Epochs;
 //   - or of one in which it votes with its journal: it begins;
 //   - or of one in which it has never voted: then the voters, who know that by a majority, agree on an epoch that lists its journal;
 //   - or of one in which it votes with another journal: it has lost its own. It goes on waiting, and a SeatRequest, sent where the operator or a journal in memory says so, has a voter take that vote away and give it one anew.
-// Where both exist, one deployment gives way to another one that clients may take for it; EpochsActor.Rivals.cs has the rule.
+// Where both exist, one deployment gives way to another one that clients may take for it (RivalClusters.cs).
+// A journal that holds an epoch never adopts one of another deployment, also after it has lost its vote.
 // Replicas whose version has no ids send no EpochIdentity. While one of them votes, epochs have no identity; when all voters have shown one, the next epoch gets it.
 //
 // [1] Lamport: Paxos Made Simple. ACM SIGACT News 32(4), 2001.

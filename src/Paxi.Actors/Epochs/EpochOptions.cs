@@ -17,6 +17,9 @@ public sealed record EpochOptions
     /// <summary>A change that is not in force after this time is taken back.</summary>
     public TimeSpan ChangeTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
+    /// <summary>Whether a replica with an empty journal may bootstrap a cluster with other empty replicas.</summary>
+    public bool MayBootstrap { get; init; } = true;
+
     /// <summary>Whether replicas may ask for votes, for themselves.</summary>
     public bool TakesRequests { get; init; } = true;
 
@@ -75,6 +78,7 @@ public sealed record EpochOptions
             BeatInterval = paxi.GetTimeSpan("epochs.beat-interval"),
             RetransmitInterval = paxi.GetTimeSpan("retransmit-interval"),
             ChangeTimeout = paxi.GetTimeSpan("epochs.change-timeout"),
+            MayBootstrap = paxi.GetBoolean("bootstrap", true),
             TakesRequests = MemberChanges.Read(paxi) != MemberChangeAccess.Off,
             RemovesUnreachable = paxi.GetBoolean("epochs.remove-unreachable"),
             UnreachableAfter = paxi.GetTimeSpan("epochs.unreachable-after"),

@@ -8,7 +8,7 @@ public static class EpochWire
 {
     private const byte FirstTag = 16;
 
-    /// <summary>Registers them with the role <c>epochs</c>, under the tags 16 to 28.</summary>
+    /// <summary>Registers them with the role <c>epochs</c>, under the tags 16 to 29.</summary>
     public static void Register(WireRegistry registry)
     {
         ArgumentNullException.ThrowIfNull(registry);
@@ -54,6 +54,8 @@ public static class EpochWire
                 writer.VarInt(message.Heard);
             },
             static (ref WireReader reader, ReplicaId from) => new EpochPulse(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
+        registry.Register<JournalSummary>(
+            FirstTag + 13, Replicas.KernelRoles.Epochs, JournalSummary.Write, JournalSummary.Read);
     }
 
     private static void Write(long number, long round, WireWriter writer)

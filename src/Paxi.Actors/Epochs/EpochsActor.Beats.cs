@@ -14,6 +14,14 @@ public sealed partial class EpochsActor
     private readonly EpochPeers _peers = new();
     private long _beats;
 
+    /// <summary>
+    /// The epoch that heartbeats report. The steps of a change of the voters rely on it, so there it must be on disk.
+    /// </summary>
+    private long Reported =>
+        !IsNew && _kept is { } kept && (kept.IsJoint || _epoch.IsJoint || !kept.Voters.SequenceEqual(_epoch.Voters))
+            ? kept.Number
+            : Number;
+
     /// <summary>Always while something is under way here, else now and then.</summary>
     private void OnBeatDue()
     {
@@ -29,6 +37,12 @@ public sealed partial class EpochsActor
             TellConfigured();
         }
 
+        foreach (var voter in _removal.ToAsk(_peers))
+        {
+            SendBeat(voter, identifies: true, asks: true);
+        }
+
+        AskNeverJoined();
         AskForSeat();
         GoOnAsking(isDue: true);
         RemoveUnreachable();
@@ -38,7 +52,7 @@ public sealed partial class EpochsActor
     /// <param name="identifies">With who this is: one without a vote always says so, since it gets one for the journal that is heard; for the others now and then is enough.</param>
     private void Beat(bool identifies = true)
     {
-        _peers.Note(_self, Number, _isSynced, Now);
+        _peers.Note(_self, Reported, _isSynced, Now);
         _pulses.Add(Now);
         foreach (var member in _epoch.Members)
         {
@@ -48,7 +62,7 @@ public sealed partial class EpochsActor
 
     private void SendBeat(ReplicaId to, bool identifies, bool asks = false)
     {
-        Send(to, new EpochBeat(_self, Number, _isSynced) { Missed = Missed() });
+        Send(to, new EpochBeat(_self, Reported, _isSynced) { Missed = Missed() });
         if (KeepsLineup)
         {
             Send(to, PulseTo(to));
@@ -56,6 +70,11 @@ public sealed partial class EpochsActor
 
         if (_isNamed && identifies)
         {
+            if (_rivals.Contains(to))
+            {
+                Send(to, Summary());
+            }
+
             Send(to, Identity() with { Asks = asks });
         }
     }
@@ -69,6 +88,7 @@ public sealed partial class EpochsActor
 
         _peers.Note(beat.From, beat.Number, beat.IsSynced, Now);
         _actingHeard = beat.Number > 0 ? Now : _actingHeard;
+        _removal.Check(_peers);
         Hear(beat);
         OnOther(beat.From, beat.Number);
         GoOn();
@@ -80,11 +100,18 @@ public sealed partial class EpochsActor
         {
             Tell(peer);
         }
-        else if (number > Number)
+        else if (number > Number && MayAsk(peer))
         {
-            Send(peer, new EpochBeat(_self, Number, _isSynced));
+            Send(peer, new EpochBeat(_self, Reported, _isSynced));
         }
     }
+
+    /// <summary>
+    /// A replaced journal reports epoch 0, while its envelopes carry the last epoch that it acted in. A peer in an
+    /// earlier epoch of another cluster then takes it to be ahead, and the two would ask each other without end.
+    /// </summary>
+    private bool MayAsk(ReplicaId peer) =>
+        !IsNew || !_holdsEpoch || _peers.TryTell(peer, 0, Now, _options.BeatInterval / NoticesABeat);
 
     /// <summary>
     /// Not again at once. Two replicas whose disks are slow know the epoch and do not act in it yet, each in another one before it; the envelope in which one tells the other would be answered in the same way,

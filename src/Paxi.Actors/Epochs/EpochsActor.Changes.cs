@@ -269,7 +269,16 @@ public sealed partial class EpochsActor
 
     private void End(string? error)
     {
-        _change!.Answer(new ChangeEnded(EpochView.Of(_epoch), error));
+        var (answer, ended) = (_change!.Answer, new ChangeEnded(EpochView.Of(_epoch), error));
+        if (error is null)
+        {
+            _removal.WhenConfirmed(() => answer(ended));
+        }
+        else
+        {
+            answer(ended);
+        }
+
         _change = null;
         _proposal = null;
         Timers.Cancel(DeadlineTimer);

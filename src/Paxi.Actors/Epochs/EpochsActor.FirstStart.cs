@@ -38,7 +38,16 @@ public sealed partial class EpochsActor
         }
 
         var fresh = FreshNewcomers();
-        if (IsTimeToFound(fresh))
+        if (!_options.MayBootstrap)
+        {
+            if (!HearsActing && Now - _newSince >= FoundingPatience)
+            {
+                Deny($"{_self} has an empty journal and paxi.bootstrap = off, so it waits for an existing cluster. "
+                    + "If it had data, check that its volume is mounted. "
+                    + "For the first start of a new cluster, start the voters with --bootstrap on.");
+            }
+        }
+        else if (IsTimeToFound(fresh))
         {
             // The first of them at once; the others only if it does not.
             StartProposing(fresh[0] == _self ? TimeSpan.Zero : (2 + (3 * _random.NextDouble())) * _options.BeatInterval);

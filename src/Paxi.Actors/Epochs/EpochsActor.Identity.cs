@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Epochs;
 
@@ -12,6 +13,8 @@ public sealed partial class EpochsActor
 
     private readonly SortedDictionary<ReplicaId, (EpochIdentity Identity, TimeSpan At, bool Acts)> _identities = [];
     private ulong _journal;
+    private long _created;
+    private bool _holdsEpoch;
 
     /// <summary>The id of the journal is on disk before anybody hears it, or a voter could be known by one that a crash has taken.</summary>
     private bool _isNamed;
@@ -19,11 +22,16 @@ public sealed partial class EpochsActor
     private void NameJournal()
     {
         _journal = EpochJournal.FindId(_context.Store);
+        _created = EpochJournal.FindCreated(_context.Store);
         _isNamed = _journal != 0;
         if (!_isNamed)
         {
             _journal = DrawId();
-            Persist(EpochJournal.Named(_journal), JournalNamed.Instance);
+
+            // A journal of release 0.1.0 gets its id now, but is older.
+            _created = IsNew ? Math.Max(0, Context.System.Scheduler.Now.ToUnixTimeSeconds()) : 0;
+            JournalWrite[] writes = [EpochJournal.Named(_journal), EpochJournal.Created(_created)];
+            _context.Journal.Tell(new Persist(writes, JournalNamed.Instance), Self);
         }
     }
 
@@ -37,7 +45,13 @@ public sealed partial class EpochsActor
     /// <summary>Never 0, which stands for none.</summary>
     private ulong DrawId() => (ulong)_random.NextInt64(1, long.MaxValue);
 
-    private EpochIdentity Identity() => new(_self, IsNew ? 0 : _epoch.Identity?.Id ?? 0, _journal)
+    /// <summary>
+    /// An epoch of the cluster whose log this journal holds; null for an empty journal. A journal that was replaced has
+    /// no vote, but still has that log.
+    /// </summary>
+    private Epoch? Held => !_holdsEpoch ? null : _epoch.Identity is null ? _past ?? _epoch : _epoch;
+
+    private EpochIdentity Identity() => new(_self, Held?.Identity?.Id ?? 0, _journal)
     {
         Number = Number,
         Voters = !IsNew && _epoch.Members.Contains(_self) ? _epoch.Voters.Length : 0,
@@ -61,19 +75,13 @@ public sealed partial class EpochsActor
     /// <summary>Whether an epoch that somebody tells of follows those of this journal.</summary>
     private bool IsOurs(ReplicaId from, Epoch epoch)
     {
-        switch (_epoch.Identity, epoch.Identity)
+        var isOurs = Held is not { } held || epoch.CanFollow(held);
+        if (!IsNew && epoch.Identity is { } other && (_epoch.Identity is not null || !isOurs))
         {
-            case ({ } own, { } other):
-                Compare(AsTold(from, epoch, other), own.Id);
-                return own.Id == other.Id;
-            case (null, { } other) when _epoch.Number >= other.Since:
-                Compare(AsTold(from, epoch, other), own: 0);
-                return false;
-            case ({ }, null):
-                return false;
-            default:
-                return true;
+            Compare(AsTold(from, epoch, other));
         }
+
+        return isOurs;
     }
 
     /// <summary>Who sends its newest epoch has said as much of itself.</summary>
@@ -122,7 +130,7 @@ public sealed partial class EpochsActor
     private ulong JournalOf(ReplicaId replica) =>
         replica == _self ? _journal
         : _identities.TryGetValue(replica, out var heard) && Now - heard.At < IdentityBeats * _options.BeatInterval
-            && (heard.Identity.Deployment == 0 || heard.Identity.Deployment == _epoch.Identity?.Id) ? heard.Identity.Journal : 0;
+            && !RivalClusters.IsForeign(heard.Identity, _epoch.Identity) ? heard.Identity.Journal : 0;
 
     private string ShowIdentity() => _epoch.Identity is { } identity && !IsNew ? identity.ToString() : "none";
 

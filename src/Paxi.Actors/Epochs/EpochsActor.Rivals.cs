@@ -1,27 +1,27 @@
 using Akka.Event;
+using Paxi.Actors.Journal;
 
 namespace Paxi.Actors.Epochs;
 
 /// <content>
 /// Two deployments that clients may take for one: a replica started with an old file founds another one beside those
 /// that it had a vote with, or a file now lists replicas that each founded one. They take nothing from each other, but
-/// both would serve. So who hears of another deployment asks around and weighs both by what every replica tells of
-/// itself: first whether most of its voters were heard, then how many were, then how many it has, then the epoch's number
-/// and the id. Both sides see the same, so the lighter one gives way and the other one goes on. Of old disks that are too
-/// few to serve nobody has to be afraid, however many voters they list.
+/// both would serve. So a replica that hears of another deployment asks its peers, and
+/// <see cref="RivalClusters"/> then decides whether it stops.
 /// </content>
 public sealed partial class EpochsActor
 {
     /// <summary>The others are waited for this long: they may be away, and this one must serve then.</summary>
     private const int AskingBeats = 4;
 
-    /// <summary>The last word of those that are in another deployment. Who falls silent is still there.</summary>
-    private readonly SortedDictionary<ReplicaId, EpochIdentity> _strangers = [];
+    private readonly RivalClusters _rivals = new();
     private readonly HashSet<(ReplicaId Peer, ulong Deployment)> _namedStrangers = [];
     private readonly SortedSet<ReplicaId> _unheard = [];
     private TimeSpan? _askedSince;
     private bool _holdsBack;
-    private ulong? _yieldsTo;
+
+    /// <summary>The cluster for which this replica has stopped, and what the operator was told of it.</summary>
+    private (ulong Deployment, bool IsEarlier, bool HasSummary)? _yieldsTo;
 
     /// <summary>Whether the roles must not run now, whatever epoch is in force.</summary>
     private bool IsIdle => _holdsBack || _yieldsTo is not null;
@@ -38,6 +38,15 @@ public sealed partial class EpochsActor
             {
                 SendBeat(other, identifies: true);
             }
+        }
+    }
+
+    /// <summary>A voter that never joined may come up with the real data, and this cluster must then stop.</summary>
+    private void AskNeverJoined()
+    {
+        foreach (var voter in IsNew ? [] : RivalClusters.NeverJoined(_epoch).Where(voter => !_rivals.Contains(voter)))
+        {
+            SendBeat(voter, identifies: true, asks: true);
         }
     }
 
@@ -79,73 +88,62 @@ public sealed partial class EpochsActor
 
     private void Weigh()
     {
-        var own = Weight(_identities.Values.Count(IsAlly) + (_epoch.Members.Contains(_self) ? 1 : 0),
-            _epoch.Voters.Length, _epoch.Number, _epoch.Identity?.Id ?? 0);
-        var heaviest = _strangers.Values.GroupBy(static stranger => stranger.Deployment)
-            .Select(static them => Weight(
-                them.Count(static stranger => stranger.Voters > 0), them.Max(static stranger => stranger.Voters), them.Max(static stranger => stranger.Number), them.Key))
-            .Append(own).Max();
-        if (heaviest != own)
+        var present = _identities.Values.Count(IsAlly) + (_epoch.Members.Contains(_self) ? 1 : 0);
+        var earlier = _rivals.FindEarlier(_epoch, Summary);
+        if ((earlier ?? _rivals.FindLarger(_epoch, present)) is { } rival)
         {
-            Yield(heaviest.Id);
+            Yield(rival, isEarlier: earlier is not null);
             return;
         }
 
-        NameStrangers();
+        foreach (var peer in _rivals.Peers.Where(peer => _namedStrangers.Add((peer.From, peer.Deployment))))
+        {
+            _log.Warning("{0}", Report(peer).PeerIsIgnored);
+        }
+
         if (IsIdle)
         {
             (_holdsBack, _yieldsTo, _denied) = (false, null, "");
-            if (_epoch == _kept)
-            {
-                Context.Parent.Tell(new EpochChanged(_epoch, _epoch.Quorums(_rules)), Self);
-            }
+            StartRolesIn(_epoch);
         }
-
-        static (bool IsMost, int There, int Voters, long Number, ulong Id) Weight(int there, int voters, long number, ulong id) => (2 * there > voters, there, voters, number, id);
     }
 
     private bool IsAlly((EpochIdentity Identity, TimeSpan At, bool Acts) heard) =>
         heard.Identity.From != _self && heard.Identity.Voters > 0 && heard.Identity.Deployment == (_epoch.Identity?.Id ?? 0)
-        && !_strangers.ContainsKey(heard.Identity.From);
+        && !_rivals.Contains(heard.Identity.From);
 
-    private void Yield(ulong deployment)
+    private void Yield(EpochIdentity rival, bool isEarlier)
     {
-        if (_yieldsTo != deployment)
+        var known = (rival.Deployment, isEarlier, _rivals.SummaryOf(rival.From) is not null);
+        if (_yieldsTo != known)
         {
-            _yieldsTo = deployment;
-            var there = _strangers.Values.First(stranger => stranger.Deployment == deployment).From;
-            Deny($"{_self} has a journal of {ShowOwn()}, but {there} is in deployment {DeploymentIdentity.Show(deployment)}, "
-                + $"which is larger; {_self} answers nothing. To take part there, start it with an empty data directory and --join ADDRESS of {there}");
+            _yieldsTo = known;
+            Deny(isEarlier ? Report(rival).BootstrappedWithoutPeer : Report(rival).PeerIsLarger);
         }
     }
 
-    /// <summary>Said once for each other deployment that a peer tells of.</summary>
-    private void NameStrangers()
-    {
-        foreach (var stranger in _strangers.Values)
-        {
-            if (_namedStrangers.Add((stranger.From, stranger.Deployment)))
-            {
-                _log.Warning("{0} has a journal of {1}, replica {2} one of deployment {3}: they take nothing from each other; {2} has the wrong data directory or address",
-                    _self, ShowOwn(), stranger.From, DeploymentIdentity.Show(stranger.Deployment));
-            }
-        }
-    }
+    private JournalSummary Summary() =>
+        new(_self, _created, (_context.Store as RocksDbJournalStore)?.DiskBytes() ?? 0);
 
-    private string ShowOwn() =>
-        _epoch.Identity is { } identity ? $"deployment {identity}" : "an older deployment without an id";
+    private RivalReport Report(EpochIdentity peer) =>
+        new(Identity(), Summary(), peer, _rivals.SummaryOf(peer.From), Context.System.Scheduler.Now);
 
     /// <summary>Also of those from whom the links take nothing else: they may not know yet who this is.</summary>
     private void OnStranger(EpochIdentity identity)
     {
-        _unheard.Remove(identity.From);
-        var isKnown = _strangers.ContainsKey(identity.From);
-        if (!IsNew && _epoch.Identity is { } own)
+        // A question from another cluster is not its answer, which comes with the summary of its journal.
+        if (!identity.Asks || !RivalClusters.IsForeign(identity, _epoch.Identity))
         {
-            Compare(identity, own.Id);
+            _unheard.Remove(identity.From);
         }
 
-        if (identity.Asks || (!isKnown && _strangers.ContainsKey(identity.From)))
+        var isKnown = _rivals.Contains(identity.From);
+        if (!IsNew && _epoch.Identity is not null)
+        {
+            Compare(identity);
+        }
+
+        if (identity.Asks || (!isKnown && _rivals.Contains(identity.From)))
         {
             SendBeat(identity.From, identifies: true);
         }
@@ -153,33 +151,19 @@ public sealed partial class EpochsActor
         GoOnAsking(isDue: false);
     }
 
-    private void Compare(EpochIdentity identity, ulong own)
+    private void Compare(EpochIdentity identity)
     {
-        var isNews = _strangers.TryGetValue(identity.From, out var known)
-            ? (known.Deployment, known.Voters) != (identity.Deployment, identity.Voters)
-            : identity.Deployment != own && identity.Deployment != 0;
-        if (!isNews)
+        if (_rivals.Note(identity, _epoch.Identity))
         {
-            return;
+            AskAround();
         }
-
-        if (identity.Deployment == own || identity.Deployment == 0)
-        {
-            _strangers.Remove(identity.From);
-        }
-        else
-        {
-            _strangers[identity.From] = identity;
-        }
-
-        AskAround();
     }
 
     /// <summary>Its vote, or its deployment, is another one from now on.</summary>
     private void ForgetStrangers()
     {
         (_askedSince, _holdsBack, _yieldsTo) = (null, false, null);
-        _strangers.Clear();
+        _rivals.Clear();
         _unheard.Clear();
     }
 }

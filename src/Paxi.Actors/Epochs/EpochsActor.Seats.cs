@@ -117,24 +117,30 @@ public sealed partial class EpochsActor
     private void DenyLost(Epoch past, DeploymentIdentity identity) => Deny(
         $"{_self} has lost the journal with which it votes in deployment {identity}, and answers nothing; {WayBack(past, identity)}");
 
+    private string BeginAnew => "To bootstrap a new cluster without the old data, stop all replicas, "
+        + (_context.Store.IsVolatile ? "" : "move every data directory aside, ")
+        + (_options.MayBootstrap ? "and start them" : "and start them with --bootstrap on");
+
     /// <summary>What helps a replica that has lost its journal, or what goes on.</summary>
     private string WayBack(Epoch past, DeploymentIdentity identity)
     {
         ReplicaId[] left = [.. past.Voters.Where(voter => voter != _self && !HasLost(voter, identity))];
         if (left.Length == 0)
         {
-            return $"so have all other voters, and nobody is left to give it a vote. Stop all of them, {(_context.Store.IsVolatile ? "" : "empty every data directory, ")}then start them: they begin anew, without the old data";
+            return $"so have all other voters, and nobody is left to give it a vote. {BeginAnew}";
         }
 
         if (2 * left.Length <= past.Voters.Length)
         {
-            return $"of its voters only {string.Join(", ", left)} {(left.Length == 1 ? "is" : "are")} left, too few to give it a vote. Only a lost journal brings the deployment back; "
-                + "to begin anew without the old data, stop all of them, empty every data directory, then start them";
+            return $"of its voters only {string.Join(", ", left)} {(left.Length == 1 ? "is" : "are")} left, "
+                + "too few to give it a vote. Only a lost journal brings the cluster back. "
+                + $"The data on {string.Join(", ", left)} may be the last copy, so keep it. {BeginAnew}";
         }
 
         return !_context.ChangesMembers ? "its protocol cannot change its members, so only that journal can bring it back"
             : _refusal.Length > 0 ? _refusal
-            : EpochJournal.Find(_context.Store) is not null ? "this one is from before; to vote here again, start it with an empty data directory and --join ADDRESS of another replica"
+            : EpochJournal.Find(_context.Store) is not null ? "this one is from before its replacement. To vote again, "
+                + "stop it, move its data directory aside, and start it with --join ADDRESS of another replica"
             : _first!.Asks ? "it asks the other voters for a vote for this empty one"
             : "to replace it by this empty one, start it with --join ADDRESS of another replica";
     }

@@ -24,6 +24,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
     private readonly Random _random;
     private readonly EpochAcceptor _acceptor;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private readonly PendingRemoval _removal = new();
     private Epoch _epoch;
 
     /// <summary>The newest that is on the disk.</summary>
@@ -48,6 +49,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
         (_epoch, var vote) = EpochJournal.Read(context.Store, context.Epoch, isOpen: IsNew);
         _acceptor = new EpochAcceptor(_self, vote);
         _kept = IsNew ? null : _epoch;
+        _holdsEpoch = !IsNew || EpochJournal.Find(context.Store) is not null;
         _asksForSeat = context.AsksForVote;
         _holdsBack = context.HoldsBack;
         _majority = _epoch.Majority();
@@ -103,6 +105,9 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
                 break;
             case EpochIdentity identity:
                 OnIdentity(identity);
+                break;
+            case JournalSummary summary:
+                _rivals.Note(summary);
                 break;
             case LeaseQuery query:
                 OnLeaseQuery(query);
@@ -246,7 +251,8 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
             return false;
         }
 
-        if (_first is { } first && (!first.Founds || _past is not null || !IsTimeToFound(FreshNewcomers())))
+        if (_first is { } first && (!first.Founds || !_options.MayBootstrap || _past is not null
+            || !IsTimeToFound(FreshNewcomers())))
         {
             // Whatever this replica voted for with a journal that it lost, others know.
             if (_past is { } past && _peers.NumberOf(from) == 0)
@@ -291,7 +297,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
 
     private void Learn(ReplicaId from, Epoch epoch)
     {
-        if (epoch.Number <= Number || !(IsNew || IsOurs(from, epoch)))
+        if (epoch.Number <= Number || !IsOurs(from, epoch))
         {
             return;
         }
@@ -322,7 +328,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
         }
 
         (_epoch, _isSynced, _proposal) = (epoch, IsNew && IsSyncedAtFirst(epoch), null);
-        (_first, _past, _denied) = (null, null, IsIdle ? _denied : "");
+        (_first, _past, _denied, _holdsEpoch) = (null, null, IsIdle ? _denied : "", true);
         ForgetHeard();
         ForgetLeases();
         _acceptor.MoveBehind(epoch);
@@ -339,11 +345,18 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
             return;
         }
 
+        var before = _kept;
         _kept = epoch;
         _log.Info("{0} begins at {1}", epoch, _self);
-        if (!IsIdle)
+        _removal.Begin(before, epoch);
+        if (before?.Members.Contains(_self) == true && !epoch.Members.Contains(_self))
         {
-            Context.Parent.Tell(new EpochChanged(epoch, epoch.Quorums(_rules)), Self);
+            // A node exits when its roles start without a vote.
+            _removal.WhenConfirmed(() => StartRolesIn(epoch));
+        }
+        else
+        {
+            StartRolesIn(epoch);
         }
 
         if (_change is not null || _tellsAll)
@@ -355,7 +368,21 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
 
         EndChangeIfDone();
         Beat();
+        foreach (var removed in before?.Members.Except(epoch.Members).Where(other => other != _self) ?? [])
+        {
+            SendBeat(removed, identifies: false);
+        }
+
+        _removal.Check(_peers);
         GoOn();
+    }
+
+    private void StartRolesIn(Epoch epoch)
+    {
+        if (!IsIdle && epoch == _kept && epoch == _epoch)
+        {
+            Context.Parent.Tell(new EpochChanged(epoch, epoch.Quorums(_rules)), Self);
+        }
     }
 
     /// <summary>Nothing was decided before the first epoch, so its voters have all there is.</summary>

@@ -98,6 +98,21 @@ public sealed class RocksDbJournalStore : IJournalStore
         _directory.Dispose();
     }
 
+    /// <summary>The bytes of the files that hold records; 0 if they cannot be listed.</summary>
+    internal long DiskBytes()
+    {
+        try
+        {
+            return new DirectoryInfo(_directory.Database).EnumerateFiles()
+                .Where(static file => file is { Exists: true, Extension: ".log" or ".sst" or ".blob" })
+                .Sum(static file => file.Length);
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            return 0;
+        }
+    }
+
     private IEnumerable<KeyValuePair<byte[], byte[]>> ReadPairs(byte table, byte[] from, bool waits)
     {
         if (waits)

@@ -242,6 +242,11 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             _refused += envelope.Messages.Count;
             if (envelope.From != _self && envelope.Messages.FirstOrDefault(static message => message is EpochIdentity) is EpochIdentity identity)
             {
+                if (envelope.Messages.OfType<JournalSummary>().FirstOrDefault() is { } summary)
+                {
+                    _epochs.Tell(summary, ActorRefs.NoSender);
+                }
+
                 // In an epoch of the same number and voters it is the deployment that differs, and the epochs can say which.
                 // So they can of somebody whom the configuration does not list, and who has this replica among its own.
                 _epochs.Tell(new Stranger(identity), ActorRefs.NoSender);

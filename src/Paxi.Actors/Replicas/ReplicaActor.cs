@@ -196,7 +196,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
         _journal = Child(JournalActor.Props(_start.Store, Self), KernelRoles.Journal);
         // Others that the configuration lists may have founded a deployment meanwhile, or be those that this one belongs to.
-        var holdsBack = acts && _epoch.Identity is not null && _start.Quorums.Members.Except(_epoch.Members).Any(other => other != _start.Self);
+        var holdsBack = acts && _epoch.Identity is not null
+            && _start.Quorums.Members.Except(_epoch.Members).Concat(RivalClusters.NeverJoined(_epoch))
+                .Any(other => other != _start.Self);
         if (acts && !holdsBack)
         {
             StartEpochs(null);

@@ -78,6 +78,9 @@ internal static class RunVerbs
     {
         private readonly Option<string?> _algorithm = Algorithm("the protocol");
         private readonly Option<string?> _journal = Inputs.Choice("--journal", "KIND", "disk, or memory for experiments: nothing survives the process", "disk", "memory");
+        private readonly Option<string?> _bootstrap = Inputs.Choice(
+            "--bootstrap", "on|off", "whether empty replicas may bootstrap a new cluster (default: on)", "on", "off");
+
         private readonly Option<string?> _data = Inputs.Word("--data", "DIR", "where the journals are (default: data)");
 
         public Option<string?> Config { get; } = Inputs.Config();
@@ -86,7 +89,8 @@ internal static class RunVerbs
 
         public void AddTo(Verb verb, params Option[] own)
         {
-            foreach (var option in (IEnumerable<Option>)[Config, _algorithm, .. own, _journal, _data, .. Log.All])
+            Option[] options = [Config, _algorithm, .. own, _journal, _data, _bootstrap, .. Log.All];
+            foreach (var option in options)
             {
                 verb.Add(option);
             }
@@ -97,6 +101,7 @@ internal static class RunVerbs
             Algorithm = parsed.GetValue(_algorithm),
             Journal = parsed.GetValue(_journal),
             Data = parsed.GetValue(_data),
+            Bootstrap = parsed.GetValue(_bootstrap),
         };
     }
 }

@@ -46,7 +46,10 @@ public sealed class HandoutTests : ConfigurationFiles
 
     [Fact]
     public void Every_key_is_the_deployments_or_known_to_be_a_machines() => Assert.Equal(
-        ["access", "address", "data", "dispatcher", "etcd-address", "http-address", "journal", "state-machine", "tls"],
+        [
+            "access", "address", "bootstrap", "data", "dispatcher", "etcd-address", "http-address", "journal",
+            "state-machine", "tls",
+        ],
         Reference.Section().Root.GetObject().Items.Keys.Where(static key => !SharedSettings.IsShared(key)).Order());
 
     [Fact]

@@ -125,7 +125,7 @@ public sealed class LostAgainTests
         }
 
         Run(cluster, 10);
-        Assert.Contains("empty every data directory", cluster.StatusOf(s_second)!.Reason, StringComparison.Ordinal);
+        Assert.Contains("every data directory aside", cluster.StatusOf(s_second)!.Reason, StringComparison.Ordinal);
         cluster.Nodes.ToList().ForEach(static node => node.Crash());
         cluster.Node(s_second).Start();
         cluster.Node(s_third).Start();
@@ -284,7 +284,9 @@ public sealed class LostAgainTests
         cluster.Node(s_third).Disk.Store(EpochJournal.Decided(epoch), EpochJournal.Named(journal));
         cluster.Node(s_third).Start();
         cluster.World.Run(null, TimeSpan.FromSeconds(60));
-        Assert.Contains("start it with an empty data directory and --join", cluster.StatusOf(s_third)!.Reason, StringComparison.Ordinal);
+        Assert.Contains(
+            "move its data directory aside, and start it with --join",
+            cluster.StatusOf(s_third)!.Reason, StringComparison.Ordinal);
     }
 
     /// <summary>Right: the same where objects have owners in all zones.</summary>

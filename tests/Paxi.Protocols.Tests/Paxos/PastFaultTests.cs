@@ -127,7 +127,9 @@ public sealed class PastFaultTests : IDisposable
         var system = cluster.Node(s_first).System;
         system.ActorSystem.EventStream.Subscribe(new Ear(system, line => lines.Add(line)), typeof(Warning));
         cluster.World.Run(null, TimeSpan.FromSeconds(30));
-        Assert.Single(lines, static line => line.Contains("0000000000000005, but 1.2 is in deployment 0000000000000009", StringComparison.Ordinal));
+        Assert.Single(lines, static line =>
+            line.Contains("1.1 has a journal of cluster 0000000000000005", StringComparison.Ordinal)
+            && line.Contains("1.2 has one of cluster 0000000000000009", StringComparison.Ordinal));
     }
 
     /// <summary>Whoever waits for the others would wait for ever, and say so.</summary>
@@ -144,7 +146,7 @@ public sealed class PastFaultTests : IDisposable
     }
 
     /// <summary>
-    /// Right: of two deployments with the same configuration one serves. Here the replica that had run alone starts after
+    /// Right: neither deployment serves until the operator chooses. Here the replica that had run alone starts after
     /// the two that were added to the file, which have founded a deployment without it.
     /// </summary>
     [Fact]
@@ -161,9 +163,9 @@ public sealed class PastFaultTests : IDisposable
 
         cluster.Node(s_first).Start();
         cluster.World.Run(null, TimeSpan.FromSeconds(20));
-        Assert.Equal(ReplicaState.Running, cluster.StatusOf(s_second)!.State);
+        Assert.Equal(ReplicaState.Starting, cluster.StatusOf(s_second)!.State);
         Assert.Equal(ReplicaState.Starting, cluster.StatusOf(s_first)!.State);
-        Assert.Contains("deployment 0000000000000005", cluster.StatusOf(s_first)!.Reason, StringComparison.Ordinal);
+        Assert.Contains("cluster 0000000000000005", cluster.StatusOf(s_first)!.Reason, StringComparison.Ordinal);
     }
 
     /// <summary>Right: a replacement goes on after a crash, also between the old vote that is taken away and the new one.</summary>

@@ -36,8 +36,9 @@ public sealed class RivalTests : IDisposable
         var status = cluster.StatusOf(s_first)!;
         Assert.Equal(ReplicaState.Starting, status.State);
         Assert.Contains("--join", status.Reason, StringComparison.Ordinal);
-        Assert.Contains($"is in deployment {DeploymentOf(s_second)}, which is larger", status.Reason, StringComparison.Ordinal);
-        Assert.StartsWith($"1.1 has a journal of deployment {DeploymentOf(s_first)}", status.Reason, StringComparison.Ordinal);
+        Assert.Contains($"has one of cluster {DeploymentOf(s_second)}", status.Reason, StringComparison.Ordinal);
+        Assert.Contains($"has a journal of cluster {DeploymentOf(s_first)}", status.Reason, StringComparison.Ordinal);
+        Assert.Contains("the other cluster is larger", status.Reason, StringComparison.Ordinal);
         Assert.NotEqual(DeploymentOf(s_first), DeploymentOf(s_second));
         AssertServe(s_second, s_third);
 
@@ -110,10 +111,11 @@ public sealed class RivalTests : IDisposable
             Assert.Equal(ReplicaState.Starting, cluster.StatusOf(s_first)!.State);
         }
 
-        Assert.Contains("--join", cluster.StatusOf(s_first)!.Reason, StringComparison.Ordinal);
-        AssertServe(s_second, s_third);
+        // The other two were bootstrapped without it, so they stop as well.
+        Assert.All(cluster.Replicas, id =>
+            Assert.Contains("To keep the data of 1.1", cluster.StatusOf(id)!.Reason, StringComparison.Ordinal));
 
-        // Their disks are emptied, so its own is the only one left.
+        // Their directories are moved aside, so its own is the only one left.
         foreach (var id in (ReplicaId[])[s_second, s_third])
         {
             Lose(id);
@@ -166,7 +168,9 @@ public sealed class RivalTests : IDisposable
         Run(10);
         foreach (var id in cluster.Replicas)
         {
-            Assert.Contains("Stop all of them, empty every data directory, then start them", cluster.StatusOf(id)!.Reason, StringComparison.Ordinal);
+            Assert.Contains(
+                "stop all replicas, move every data directory aside, and start them",
+                cluster.StatusOf(id)!.Reason, StringComparison.Ordinal);
         }
 
         foreach (var id in cluster.Replicas)
