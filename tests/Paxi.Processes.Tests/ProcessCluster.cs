@@ -85,6 +85,10 @@ internal sealed class ProcessCluster : IAsyncDisposable
         ? PaxiProcess.Start("server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data)
         : PaxiProcess.Start("server", "--id", Id(index), "--config", WholeConfigurationFile, "--data", Data, "--join", _seed);
 
+    /// <summary>Starts one of the first voters with more options.</summary>
+    public void StartWith(int index, params string[] options) => _replicas[index] =
+        PaxiProcess.Start(["server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data, .. options]);
+
     public async Task StartAllAsync()
     {
         for (var index = 0; index < _voters; index++)

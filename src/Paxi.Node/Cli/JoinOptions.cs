@@ -72,8 +72,8 @@ internal sealed class JoinOptions
         // A single address of Akka needs no handout, and so does for replicas of every version.
         if (join is not null && (join.Contains(',') || !join.Contains(".tcp://", StringComparison.OrdinalIgnoreCase)))
         {
-            var (told, _) = await Newcomer.AskAsync(Contact.ParseList(_join.Name, join), MachineSettings.Of(settings), cancellation);
-            join = told.Find(told.From)!.Remote.ToString();
+            var target = new JoinTarget(Contact.ParseList(_join.Name, join));
+            return await NodeHost.RunReplicaAsync(settings, settings.Find(id), target, output, cancellation);
         }
 
         return await NodeHost.RunServerAsync(settings, id, join, output, cancellation);

@@ -25,11 +25,6 @@ internal static class Joining
     /// <exception cref="ConfigurationException">Nothing answers there.</exception>
     public static async Task<Epoch> AskEpochAsync(PaxiSettings settings, ReplicaAddress self, Address join, CancellationToken cancellation)
     {
-        if (join.Protocol != self.Remote.Protocol)
-        {
-            throw new ConfigurationException($"--join {join}: it must begin with {self.Remote.Protocol}://, as this replica's address does");
-        }
-
         var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, self.Remote.Host.Trim('[', ']')));
         using var system = ActorSystem.Create("paxi-join", SystemConfiguration.Setup(settings, config));
         try

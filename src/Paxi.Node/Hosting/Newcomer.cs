@@ -21,7 +21,7 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     /// <summary>The others may need this one's vote, and it can do without their answer.</summary>
-    private static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan RestartPatience = TimeSpan.FromSeconds(5);
 
     /// <summary>Waits for a replica that has begun.</summary>
     /// <exception cref="ConfigurationException">None answers.</exception>
@@ -134,7 +134,7 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
             }
 
             output.Line(answer.Epoch is null ? $"{source} has not begun yet"
-                : $"{source} is not the one of this journal; to join it, start with an empty data directory");
+                : JoinTarget.OtherCluster(source));
         }
         catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
         {

@@ -25,12 +25,17 @@ public static class NodeHost
         PaxiSettings settings, ReplicaId id, string? joinAddress, NodeConsole output, CancellationToken cancellation)
     {
         var self = settings.Find(id);
-        var join = joinAddress is null ? null : PaxiSettings.ParseAddress("--join", joinAddress);
+        var join = joinAddress is null ? null : new JoinTarget(PaxiSettings.ParseAddress("--join", joinAddress));
+        return await RunReplicaAsync(settings, self, join, output, cancellation);
+    }
+
+    internal static async Task<int> RunReplicaAsync(
+        PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
+        CancellationToken cancellation)
+    {
         var deployment = Deployment.Of(settings);
         PortCheck.Check(settings, [self]);
-        var first = join is null ? null : await Joining.AskEpochAsync(settings, self, join, cancellation);
-        var arrival = first is null ? null
-            : new Arrival(first, [join!], [.. settings.Ids.Where(other => other.Zone == id.Zone).Except(first.Voters).Order()]);
+        var arrival = join is null ? null : await join.ArriveAsync(deployment, self, output, cancellation);
         return await RunAsync(deployment, [self], arrival, output, cancellation);
     }
 

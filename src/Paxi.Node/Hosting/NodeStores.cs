@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
@@ -53,6 +54,20 @@ internal static class NodeStores
 
             throw;
         }
+    }
+
+    /// <summary>The newest epoch in a replica's journal; null if it has none. Creates no directory.</summary>
+    /// <inheritdoc cref="Open" path="/exception"/>
+    public static Epoch? FindEpoch(Deployment deployment, ReplicaAddress replica)
+    {
+        var directory = DirectoryOf(deployment.Settings, replica);
+        if (deployment.Settings.Journal == JournalKind.Memory || !Directory.Exists(directory))
+        {
+            return null;
+        }
+
+        using var store = Open(deployment, [replica])[0];
+        return Epoch.StoredIn(store);
     }
 
     /// <summary>Where a replica's journal is.</summary>

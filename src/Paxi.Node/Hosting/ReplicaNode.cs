@@ -89,7 +89,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         // The cluster may live on at a listed replica that was replaced at another address.
-        _seeds = arrival?.Seeds ?? [.. deployment.Settings.Seeds.Union(told?.Replicas.Select(static replica => replica.Remote) ?? [])];
+        _seeds = arrival is { IsHint: false } ? arrival.Seeds :
+        [
+            .. deployment.Settings.Seeds.Union(told?.Replicas.Select(static replica => replica.Remote) ?? [])
+                .Union(arrival?.Seeds ?? []),
+        ];
         _founds = EntryActor.Founds(self.Remote, _seeds);
         if (arrival?.Told is { } handed)
         {
@@ -340,7 +344,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         // In a joint epoch it is not certain yet that a newcomer's vote stays.
-        _hadVote |= hasVote && !epoch.IsJoint;
+        _hadVote |= epoch.IsJoint ? epoch.Before.Contains(_self.Id) : hasVote;
     }
 
     private PaxiClient Client(ActorSystem system, AkkaTransport transport, string name, IEnumerable<ReplicaId> replicas, int? own) =>

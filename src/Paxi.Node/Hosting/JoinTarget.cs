@@ -1,0 +1,94 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>
+/// The value of <c>--join</c> for a node that has a configuration file. An empty replica needs an answer from there.
+/// Once the journal holds an epoch it is only a hint, because the others may be waiting for this replica's vote.
+/// </summary>
+internal sealed class JoinTarget
+{
+    private readonly Address? _address;
+    private readonly ImmutableArray<Contact> _contacts;
+
+    /// <summary>The actor system of a replica of any version.</summary>
+    public JoinTarget(Address address) => _address = address;
+
+    /// <summary>Replicas that are asked for the address of their actor system.</summary>
+    public JoinTarget(ImmutableArray<Contact> contacts) => _contacts = contacts;
+
+    /// <summary>The line for a node whose <c>--join</c> leads to another cluster than that of its journal.</summary>
+    public static string OtherCluster(string source) =>
+        $"{source} is another cluster than that of this journal, so --join is ignored. "
+        + "To join that cluster, stop this replica and move its data directory aside.";
+
+    /// <exception cref="ConfigurationException">The address is wrong, or an empty replica gets no answer.</exception>
+    /// <exception cref="Actors.Journal.JournalException">The journal cannot be opened.</exception>
+    public async Task<Arrival> ArriveAsync(
+        Deployment deployment, ReplicaAddress self, NodeConsole output, CancellationToken cancellation)
+    {
+        var settings = deployment.Settings;
+        if (_address is not null)
+        {
+            CheckProtocol(_address, self);
+        }
+
+        if (NodeStores.FindEpoch(deployment, self) is not { } stored)
+        {
+            var seed = _address
+                ?? AddressOf((await Newcomer.AskAsync(_contacts, MachineSettings.Of(settings), cancellation)).Handout);
+            CheckProtocol(seed, self);
+            var told = await Joining.AskEpochAsync(settings, self, seed, cancellation);
+            return new Arrival(told, [seed], Newcomers(settings, self, told));
+        }
+
+        // A change that is under way may yet be taken back, and a new voter must then ask again.
+        var epoch = stored.IsJoint ? new Epoch(stored.Number - 1, stored.Before) : stored;
+        var hint = _address ?? await TryAskAsync(settings, stored, output, cancellation);
+        ImmutableArray<Address> seeds = hint?.Protocol == self.Remote.Protocol ? [hint] : [];
+        return new Arrival(epoch, seeds, Newcomers(settings, self, epoch)) { IsHint = true };
+    }
+
+    private static void CheckProtocol(Address join, ReplicaAddress self)
+    {
+        if (join.Protocol != self.Remote.Protocol)
+        {
+            throw new ConfigurationException(
+                $"--join {join}: it must begin with {self.Remote.Protocol}://, as this replica's address does");
+        }
+    }
+
+    private static Address AddressOf(Handout handout) => handout.Find(handout.From)!.Remote;
+
+    /// <summary>The new replicas of a zone get their votes together.</summary>
+    private static ImmutableArray<ReplicaId> Newcomers(PaxiSettings settings, ReplicaAddress self, Epoch epoch) =>
+        [.. settings.Ids.Where(other => other.Zone == self.Id.Zone).Except(epoch.Voters).Order()];
+
+    /// <summary>Null if no replica of the journal's cluster answers soon.</summary>
+    private async Task<Address?> TryAskAsync(
+        PaxiSettings settings, Epoch stored, NodeConsole output, CancellationToken cancellation)
+    {
+        try
+        {
+            var inquiry = new Inquiry("--join", _contacts, Newcomer.RestartPatience, MachineSettings.Of(settings));
+            var (answer, source) = await inquiry.AskAsync(cancellation);
+            if (answer.Deployment == 0 || stored.Identity is null || answer.Deployment == stored.Identity.Id)
+            {
+                return AddressOf(answer);
+            }
+
+            output.Line(OtherCluster(source));
+        }
+        catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
+        {
+            output.Line($"{fault.Message}; starting from the journal, which has {stored}");
+        }
+
+        return null;
+    }
+}

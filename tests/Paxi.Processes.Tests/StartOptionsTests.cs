@@ -1,0 +1,40 @@
+using Xunit;
+
+namespace Paxi.Processes.Tests;
+
+/// <summary>The options <c>--join</c> and <c>--bootstrap</c>, which matter for one start only.</summary>
+public sealed class StartOptionsTests
+{
+    /// <summary>1.2 names 1.1, which stays down. 1.3 names 1.2, which is not running yet either.</summary>
+    [Fact]
+    public async Task Voters_restart_from_their_journals_when_nobody_answers_at_the_join_address()
+    {
+        await using var cluster = new ProcessCluster(3);
+        await cluster.StartAllAsync();
+        await cluster.PutAsync(0, "account", "100");
+        await cluster.KillAllAsync();
+
+        cluster.StartWith(1, "--join", cluster.Rest[0].Authority);
+        cluster.StartWith(2, "--join", cluster.Rest[1].Authority);
+        await cluster.UntilAsync("1.2 serves", async () => await cluster.GetAsync(1, "/account") == "100");
+    }
+
+    [Fact]
+    public async Task A_replica_that_may_not_bootstrap_needs_the_option_for_its_first_start_only()
+    {
+        await using var cluster = new ProcessCluster(1, "bootstrap = off");
+        cluster.Start(0);
+        await cluster.UntilAsync("1.1 says what it needs", async () =>
+            (await cluster.StatusAsync(0, static status => status.GetRawText()))?
+            .Contains("--bootstrap on", StringComparison.Ordinal) == true);
+        await cluster.KillAllAsync();
+
+        cluster.StartWith(0, "--bootstrap", "on");
+        await cluster.UntilReadyAsync();
+        await cluster.PutAsync(0, "account", "100");
+        await cluster.KillAllAsync();
+
+        await cluster.StartAllAsync();
+        Assert.Equal("100", await cluster.GetAsync(0, "/account"));
+    }
+}
