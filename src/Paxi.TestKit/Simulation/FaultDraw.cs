@@ -44,7 +44,10 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     /// <param name="settings">Drawn before.</param>
     public FaultPlan Draw(IReadOnlyCollection<string> families, bool swarm, string settings)
     {
-        var active = FaultPlan.Families.Where(family => family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions or FaultPlan.LastingFaults) && families.Contains(family) && (!swarm || random.Next(2) == 0)).ToImmutableArray();
+        var active = FaultPlan.Families.Where(family =>
+            family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions or FaultPlan.LastingFaults
+                or FaultPlan.Swaps)
+            && families.Contains(family) && (!swarm || random.Next(2) == 0)).ToImmutableArray();
         var conditions = DrawConditions(active, swarm);
         var events = new List<FaultEvent>();
         foreach (var family in active)
@@ -89,6 +92,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         }
 
         plan = families.Contains(FaultPlan.Members) ? WithMembers(plan, swarm) : plan;
+        plan = families.Contains(FaultPlan.Swaps) ? WithSwap(plan) : plan;
         return families.Contains(FaultPlan.LostDisks) ? WithLostDisks(plan, swarm) : plan;
     }
 
@@ -170,6 +174,19 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         var timeout = members.Next(3) switch { 0 => "2s", 1 => "6s", _ => "60s" };
         plan = With(plan, changes);
         return swarm ? WithRemovals(plan with { Settings = With(plan.Settings, "epochs.change-timeout", timeout) }) : plan;
+    }
+
+    /// <summary>One swap in every run. It has a generator of its own, so it does not change the other draws.</summary>
+    private FaultPlan WithSwap(FaultPlan plan)
+    {
+        var own = random.Fork("swap");
+        var swap = new MembersEvent(
+            Milliseconds(own.Next((int)FaultPlan.Horizon.TotalMilliseconds / 3)),
+            Milliseconds(2_000 + own.Next(6_000)),
+            own.Next(2) == 0 ? MembersChange.ZoneIsSwapped : MembersChange.ReplicaIsSwapped,
+            replicas[own.Next(replicas.Length)],
+            Returns: false);
+        return With(plan, [swap]);
     }
 
     /// <summary>In half of them the voters remove those that they do not hear. Some are out of reach for long enough. From a generator of its own too.</summary>

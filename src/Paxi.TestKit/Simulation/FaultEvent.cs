@@ -231,6 +231,12 @@ public enum MembersChange : byte
 
     /// <summary>The same of one that runs, and that no replica hears.</summary>
     IsCutOff,
+
+    /// <summary>One change removes a replica and adds a new one.</summary>
+    ReplicaIsSwapped,
+
+    /// <summary>One change removes a zone and adds a new one.</summary>
+    ZoneIsSwapped,
 }
 
 /// <summary>The voters change, by the epochs: some join, or leave. A change that is refused, because another is under way or the quorums would not fit, is asked for again for a while.</summary>
@@ -239,7 +245,8 @@ public enum MembersChange : byte
 /// <param name="Returns">Whoever left is added again after the same time.</param>
 public sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Change, ReplicaId Replica, bool Returns) : FaultEvent(At, For)
 {
-    public override string Kind => FaultPlan.Members;
+    public override string Kind =>
+        Change is MembersChange.ReplicaIsSwapped or MembersChange.ZoneIsSwapped ? FaultPlan.Swaps : FaultPlan.Members;
 
     protected override string What => (Change switch
     {
@@ -247,6 +254,8 @@ public sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Chang
         MembersChange.ZoneLeaves => $"zone {Replica.Zone} leaves",
         MembersChange.ReplicaLeaves => $"{Replica} leaves",
         MembersChange.RemoveCrashed => $"{Replica} crashes and is removed",
+        MembersChange.ReplicaIsSwapped => $"a new replica takes the place of {Replica}",
+        MembersChange.ZoneIsSwapped => $"a new zone takes the place of zone {Replica.Zone}",
         MembersChange.Dies => $"{Replica} crashes for the voters to remove it",
         _ => $"{Replica} is cut off for the voters to remove it",
     }) + (Returns ? " and comes back" : "");

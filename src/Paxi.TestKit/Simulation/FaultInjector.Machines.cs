@@ -24,7 +24,7 @@ public sealed partial class FaultInjector
         hold.Down++;
         After(span, () =>
         {
-            if (--hold.Down == 0 && !node.IsUp)
+            if (--hold.Down == 0 && !node.IsUp && !_removed.HasExited(replica))
             {
                 node.Start();
             }
@@ -138,6 +138,7 @@ public sealed partial class FaultInjector
 
         Count(fault);
         _lost = (replica, epoch.Number);
+        _removed.WantBack([replica]);
         _cluster.Joining.Remove(replica);
         Crash(replica, fault.For, tears: false);
         _cluster.Node(replica).Disk.Wipe();

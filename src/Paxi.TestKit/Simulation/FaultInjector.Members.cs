@@ -20,6 +20,12 @@ public sealed partial class FaultInjector
                 _cluster.StartSpares();
                 Ask([.. _cluster.Spares], [], World.Now + fault.For);
                 return;
+            case MembersChange.ReplicaIsSwapped:
+                Swap(fault, [_cluster.Spares[0]], [fault.Replica]);
+                return;
+            case MembersChange.ZoneIsSwapped:
+                Swap(fault, [.. _cluster.Spares], zone);
+                return;
             case MembersChange.ZoneLeaves:
                 Leave(fault, zone);
                 return;
@@ -39,6 +45,14 @@ public sealed partial class FaultInjector
         Leave(fault, [fault.Replica]);
     }
 
+    private void Swap(MembersEvent fault, ReplicaId[] add, ReplicaId[] remove)
+    {
+        _removed.BeginExits();
+        _removed.WantBack(_cluster.Spares);
+        _cluster.StartSpares();
+        Ask(add, remove, World.Now + fault.For);
+    }
+
     private void Leave(MembersEvent fault, ReplicaId[] who)
     {
         Ask([], who, World.Now + fault.For);
@@ -53,10 +67,17 @@ public sealed partial class FaultInjector
         }
     }
 
-    /// <summary>Asks a voter that runs and stays; an answer that never comes, because that one dies, is not waited for.</summary>
+    /// <summary>
+    /// Asks a voter that runs and stays, or in half of the tries of a swap one that leaves. An answer that never comes,
+    /// because that one dies, is not waited for.
+    /// </summary>
     private void Ask(ReplicaId[] add, ReplicaId[] remove, TimeSpan until)
     {
-        var voters = _cluster.Epochs.Newest.Voters.Where(voter => !remove.Contains(voter) && _cluster.Node(voter) is { IsUp: true, System.IsPaused: false }).ToArray();
+        _removed.WantBack(add);
+        var driverLeaves = add.Length > 0 && remove.Length > 0 && _members.Next(2) == 0;
+        var voters = _cluster.Epochs.Newest.Voters
+            .Where(voter => remove.Contains(voter) == driverLeaves)
+            .Where(voter => _cluster.Node(voter) is { IsUp: true, System.IsPaused: false }).ToArray();
         if (voters.Length == 0)
         {
             Again(add, remove, until);
@@ -68,6 +89,10 @@ public sealed partial class FaultInjector
             if (answer.Error is null)
             {
                 _cluster.Coverage["members changed"]++;
+                if (add.Length > 0 && remove.Length > 0)
+                {
+                    _cluster.Coverage["voters swapped"]++;
+                }
             }
             else
             {

@@ -26,6 +26,7 @@ public sealed partial class FaultInjector
     private readonly Dictionary<int, int> _pauses = [];
     private readonly SeededRandom _random;
     private readonly SeededRandom _members;
+    private readonly RemovedReplicas _removed;
 
     /// <param name="cluster">Started.</param>
     /// <param name="conditions">What disks go back to when a fault of theirs ends.</param>
@@ -42,6 +43,7 @@ public sealed partial class FaultInjector
             _holds.Add(node.Id, new Hold());
         }
 
+        _removed = new RemovedReplicas(cluster, this);
         cluster.Stepped += Step;
     }
 
@@ -56,6 +58,9 @@ public sealed partial class FaultInjector
 
     /// <summary>Is told of each fault of the plan when it begins.</summary>
     internal Action<FaultEvent>? Began { get; set; }
+
+    /// <summary>Replicas that have exited after their removal, and stay down.</summary>
+    internal ImmutableArray<ReplicaId> Exited => [.. _cluster.Started.Where(_removed.HasExited)];
 
     private SimulatedWorld World => _cluster.World;
 
@@ -147,7 +152,7 @@ public sealed partial class FaultInjector
                 node.Resume();
             }
 
-            if (Replace(node.Id) || !node.IsUp || node.Disk.HasFault)
+            if (!_removed.HasExited(node.Id) && (Replace(node.Id) || !node.IsUp || node.Disk.HasFault))
             {
                 node.Restart();
             }

@@ -39,9 +39,18 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The family of faults that stay to the end; in the swarm where each object has a log, and else when it is named: <c>--faults swarm,lasting</c>.</summary>
     public const string LastingFaults = "lasting";
 
+    /// <summary>
+    /// The family in which one change both adds and removes voters. In a run that has it, removed replicas exit. It is
+    /// in the swarm when it is named: <c>--faults swarm,swap</c>.
+    /// </summary>
+    public const string Swaps = "swap";
+
     /// <summary>Every family of faults that <c>--faults</c> may name.</summary>
     public static readonly ImmutableArray<string> Families =
-        ["loss", "duplication", "reordering", "crash", "pause", Suspensions, "partition", "oneway", "clog", "slowdisk", "diskfail", LostDisks, "clock", Members, LastingFaults];
+    [
+        "loss", "duplication", "reordering", "crash", "pause", Suspensions, "partition", "oneway", "clog", "slowdisk",
+        "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps,
+    ];
 
     /// <summary>Faults begin within this time; then the run heals and must come to rest.</summary>
     public static readonly TimeSpan Horizon = TimeSpan.FromSeconds(12);
@@ -59,7 +68,11 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     public ImmutableArray<int> ZoneSizes { get; init; } = [];
 
     /// <summary>Whether replicas join that are no voters at first.</summary>
-    public bool HasSpares => Events.Any(static fault => fault is MembersEvent { Change: MembersChange.ZoneJoins });
+    public bool HasSpares =>
+        HasSwap || Events.Any(static fault => fault is MembersEvent { Change: MembersChange.ZoneJoins });
+
+    /// <summary>Whether the first voters may all be gone by the end.</summary>
+    internal bool HasSwap => Events.Any(static fault => fault.Kind == Swaps);
 
     /// <summary>The families that this plan uses.</summary>
     public IReadOnlyList<string> Used => [.. Families.Where(Uses)];

@@ -26,6 +26,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         {
             cluster.World.RecordNumbers(EpochRecord, replica.Packed, (ulong)epoch.Number, []);
             cluster.Checks.Began(replica, epoch, quorums);
+            cluster.ReportEpoch(replica, epoch);
         }
     }
 

@@ -11,12 +11,17 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
 {
     public static readonly FaultChoice None = new([], false);
 
-    /// <summary>Everything but what stays broken to the end.</summary>
-    public static readonly FaultChoice Swarm = new(FaultPlan.Families.Remove(FaultPlan.LastingFaults), true);
+    /// <summary>Everything but swaps and what stays broken to the end.</summary>
+    public static readonly FaultChoice Swarm =
+        new(FaultPlan.Families.Remove(FaultPlan.LastingFaults).Remove(FaultPlan.Swaps), true);
 
-    private static readonly FaultChoice s_lastingSwarm = new(FaultPlan.Families, true);
+    private static readonly FaultChoice s_lastingSwarm = new(Swarm.Families.Add(FaultPlan.LastingFaults), true);
+    private static readonly FaultChoice s_swappingSwarm = new(Swarm.Families.Add(FaultPlan.Swaps), true);
 
-    /// <summary>As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, or names of families with commas between.</summary>
+    /// <summary>
+    /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>, or names of
+    /// families with commas between.
+    /// </summary>
     /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
     public static FaultChoice Parse(string text)
     {
@@ -29,16 +34,21 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
                 return Swarm;
             case $"swarm,{FaultPlan.LastingFaults}":
                 return s_lastingSwarm;
+            case $"swarm,{FaultPlan.Swaps}":
+                return s_swappingSwarm;
         }
 
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var unknown = names.FirstOrDefault(name => !FaultPlan.Families.Contains(name));
         return unknown is null && names.Length > 0
             ? new FaultChoice([.. FaultPlan.Families.Where(names.Contains)], false)
-            : throw new ArgumentException($"--faults {unknown ?? text} is unknown; it may be none, swarm, swarm,{FaultPlan.LastingFaults}, or any of {string.Join(",", FaultPlan.Families)}");
+            : throw new ArgumentException($"--faults {unknown ?? text} is unknown; it may be none, swarm, "
+                + $"{s_lastingSwarm}, {s_swappingSwarm}, or any of {string.Join(",", FaultPlan.Families)}");
     }
 
-    public override string ToString() => IsSwarm ? Families.Contains(FaultPlan.LastingFaults) ? $"swarm,{FaultPlan.LastingFaults}" : "swarm" : Families.IsEmpty ? "none" : string.Join(',', Families);
+    public override string ToString() => IsSwarm
+        ? string.Join(',', Families.Except(Swarm.Families).Prepend("swarm"))
+        : Families.IsEmpty ? "none" : string.Join(',', Families);
 }
 
 /// <summary>What the clients of a run send.</summary>

@@ -167,6 +167,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Called after <see cref="Stepped"/> when a replica has won phase 1; of all steps few are that.</summary>
     public event Action? Elected;
 
+    /// <summary>Called when the roles of a replica start in an epoch.</summary>
+    internal event Action<ReplicaId, Epoch>? EpochBegan;
+
     public IReadOnlyList<SimulatedClient> Clients => _clients;
 
     /// <summary>Replicas that are started as new ones of a deployment that runs, as by <c>--join</c>.</summary>
@@ -370,6 +373,8 @@ public sealed class SimulatedCluster : IDisposable
             Elected?.Invoke();
         }
     }
+
+    internal void ReportEpoch(ReplicaId replica, Epoch epoch) => EpochBegan?.Invoke(replica, epoch);
 
     internal void NoteLeader(ReplicaId replica, string log, Ballot ballot)
     {

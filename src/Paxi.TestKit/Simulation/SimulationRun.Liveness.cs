@@ -20,7 +20,11 @@ public sealed partial class SimulationRun
     private TimeSpan LongWay => _plan.Conditions.IsFar ? _workload.Timeout * (_workload.Operations / _workload.Clients) : TimeSpan.Zero;
 
     /// <summary>The replicas that must serve.</summary>
-    private IEnumerable<ReplicaId> Whole => _cluster.Replicas.Where(replica => !_broken.Contains(replica));
+    private IEnumerable<ReplicaId> Whole => Known.Where(replica => !_broken.Contains(replica));
+
+    /// <summary>The replicas that clients know.</summary>
+    private IEnumerable<ReplicaId> Known =>
+        _plan.HasSwap ? _cluster.Replicas.Concat(_cluster.Spares) : _cluster.Replicas;
 
     private void LivenessPhase()
     {
@@ -32,7 +36,7 @@ public sealed partial class SimulationRun
         _injector.HealAll();
         EndUpgrade();
         Rejoin();
-        _broken = _plan.Lasting is { } lasting ? _injector.Begin(lasting) : [];
+        _broken = _plan.Lasting is { } lasting ? _injector.Begin(lasting) : _injector.Exited;
         var patience = _options.LivenessBound + _workload.Timeout + LongWay;
         if (!Reach(AreClientsDone, patience, () => "clients still wait for the end of their operations")
             || !RemoveSomebody()

@@ -139,7 +139,9 @@ public sealed partial class SimulationRun : IDisposable
         var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
         var plan = new FaultDraw(random, [.. SimulatedCluster.Ids(sizes)], drift, timeout)
-            .Draw([.. options.Faults.Families.Where(family => family is not (FaultPlan.Members or FaultPlan.LostDisks) || protocol.ChangesMembers)], options.Faults.IsSwarm, settings);
+            .Draw([.. options.Faults.Families.Where(family => protocol.ChangesMembers
+                || family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Swaps))],
+                options.Faults.IsSwarm, settings);
         return objects?.Extend(plan with { ZoneSizes = drawn }, sizes, timeout) ?? plan;
     }
 
@@ -334,7 +336,7 @@ public sealed partial class SimulationRun : IDisposable
 
     private ReplicaId[] Shuffled(SeededRandom random)
     {
-        var order = _cluster.Replicas.ToArray();
+        var order = Known.ToArray();
         for (var index = order.Length - 1; index > 0; index--)
         {
             var other = random.Next(index + 1);

@@ -34,7 +34,24 @@ public sealed class FaultDrawTests
         Assert.Contains(events, fault => fault is LeaderPartitionEvent { Direction: CutDirection.Out });
         Assert.Contains(events, fault => fault is PowerCutEvent { Replicas.Length: 9 });
         Assert.Contains(plans, plan => plan.Conditions.ShufflesReadyWork);
-        Assert.Equal(Enum.GetValues<MembersChange>().Length, events.OfType<MembersEvent>().Select(change => change.Change).Distinct().Count());
+        var swaps = Enumerable.Range(1, 20).SelectMany(seed => Draw((ulong)seed, [FaultPlan.Swaps], swarm: false).Events);
+        Assert.Equal(
+            Enum.GetValues<MembersChange>().Length,
+            events.Concat(swaps).OfType<MembersEvent>().Select(change => change.Change).Distinct().Count());
+    }
+
+    [Fact]
+    public void A_swap_leaves_the_other_draws_as_they_were()
+    {
+        for (var seed = 1UL; seed <= 100; seed++)
+        {
+            var with = Draw(seed, FaultChoice.Parse("swarm,swap").Families, swarm: true);
+            var without = Draw(seed, FaultChoice.Swarm.Families, swarm: true);
+            Assert.Single(with.Events, fault => fault.Kind == FaultPlan.Swaps);
+            Assert.Equal(
+                without.Events.Select(fault => fault.ToString()),
+                with.Events.Where(fault => fault.Kind != FaultPlan.Swaps).Select(fault => fault.ToString()));
+        }
     }
 
     /// <summary>A seed's other faults stay what they are without changes of the members.</summary>
@@ -91,7 +108,8 @@ public sealed class FaultDrawTests
         var kinds = new HashSet<LastingKind>();
         for (var seed = 1UL; seed <= 100; seed++)
         {
-            var (with, without) = (Draw(seed, FaultPlan.Families, swarm: true), Draw(seed, FaultChoice.Swarm.Families, swarm: true));
+            var with = Draw(seed, FaultChoice.Parse("swarm,lasting").Families, swarm: true);
+            var without = Draw(seed, FaultChoice.Swarm.Families, swarm: true);
             Assert.Null(without.Lasting);
             Assert.Equal(without.Conditions, with.Conditions);
             Assert.Equal(

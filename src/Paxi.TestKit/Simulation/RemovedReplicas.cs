@@ -1,0 +1,89 @@
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>
+/// Makes removed replicas exit, as <c>paxi server</c> does when its roles start in an epoch in which it has lost its
+/// vote. Until <see cref="BeginExits"/> is called, and after the faults have healed, they keep running.
+/// </summary>
+internal sealed class RemovedReplicas
+{
+    /// <summary>A node takes about this long to stop, and answers its peers meanwhile.</summary>
+    private static readonly TimeSpan s_shutdown = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan s_powerCut = TimeSpan.FromSeconds(3);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly FaultInjector _injector;
+
+    /// <summary>For each replica that has had a vote, the start of its process in which it had one.</summary>
+    private readonly Dictionary<ReplicaId, int> _voted = [];
+    private readonly HashSet<ReplicaId> _exited = [];
+    private readonly HashSet<ReplicaId> _wanted = [];
+    private bool _exits;
+    private bool _cutsPower;
+
+    public RemovedReplicas(SimulatedCluster cluster, FaultInjector injector)
+    {
+        (_cluster, _injector) = (cluster, injector);
+        cluster.EpochBegan += OnEpoch;
+    }
+
+    /// <summary>In half of the runs, the voters that stay lose power just when the first one leaves.</summary>
+    public void BeginExits() => (_exits, _cutsPower) = (true, _cluster.World.Random.Fork("exits").Next(2) == 0);
+
+    /// <summary>Whether nothing may start the replica again.</summary>
+    public bool HasExited(ReplicaId replica) => _exited.Contains(replica);
+
+    /// <summary>The operator wants these replicas to vote, so they are started again whenever they exit.</summary>
+    public void WantBack(IEnumerable<ReplicaId> replicas)
+    {
+        foreach (var replica in replicas)
+        {
+            _wanted.Add(replica);
+            if (_exited.Remove(replica))
+            {
+                _cluster.Node(replica).Restart();
+            }
+        }
+    }
+
+    private void OnEpoch(ReplicaId replica, Epoch epoch)
+    {
+        var start = _cluster.Node(replica).Starts;
+        if ((epoch.IsJoint ? epoch.Before : epoch.Voters).Contains(replica))
+        {
+            _voted[replica] = start;
+        }
+        else if (!epoch.IsJoint && _voted.Remove(replica, out var voted) && voted == start && _exits)
+        {
+            _injector.After(TimeSpan.Zero, () => CutPower(epoch));
+            _injector.After(s_shutdown, () => Exit(replica));
+        }
+    }
+
+    private void CutPower(Epoch epoch)
+    {
+        foreach (var voter in _cutsPower ? epoch.Voters : [])
+        {
+            _injector.Crash(voter, s_powerCut, tears: false);
+        }
+
+        _cutsPower = false;
+    }
+
+    private void Exit(ReplicaId replica)
+    {
+        _cluster.Coverage["removed replicas exited"]++;
+        if (_wanted.Contains(replica))
+        {
+            _injector.Crash(replica, s_shutdown, tears: false);
+        }
+        else
+        {
+            _exited.Add(replica);
+            _cluster.Node(replica).Crash();
+        }
+    }
+}
