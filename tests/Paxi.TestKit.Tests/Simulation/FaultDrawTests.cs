@@ -34,7 +34,8 @@ public sealed class FaultDrawTests
         Assert.Contains(events, fault => fault is LeaderPartitionEvent { Direction: CutDirection.Out });
         Assert.Contains(events, fault => fault is PowerCutEvent { Replicas.Length: 9 });
         Assert.Contains(plans, plan => plan.Conditions.ShufflesReadyWork);
-        var swaps = Enumerable.Range(1, 20).SelectMany(seed => Draw((ulong)seed, [FaultPlan.Swaps], swarm: false).Events);
+        var swaps = Enumerable.Range(1, 20)
+            .SelectMany(seed => Draw((ulong)seed, [FaultPlan.Swaps], swarm: false).Events);
         Assert.Equal(
             Enum.GetValues<MembersChange>().Length,
             events.Concat(swaps).OfType<MembersEvent>().Select(change => change.Change).Distinct().Count());
