@@ -12,15 +12,18 @@ internal sealed partial class ChainActor
     /// <summary>While nothing moves, what waits is sent again after 2, 4 and 8 ticks, and then each time after so many more.</summary>
     private const int LongestPause = 8;
 
-    /// <summary>Slots that a replica may lack when it is to take part.</summary>
+    /// <summary>Slots that a replica may lack when it is to take part, unless it fetches more within a tick.</summary>
     private const long MostBehind = 1_024;
+
+    /// <summary>An answer within so many ticks is the one to the next question.</summary>
+    private const double NextAnswerTicks = 1.5;
 
     private long _decidedBefore;
     private int _silent;
     private long _resent;
 
-    /// <summary>For a replica that was left out: what was decided when it asked, and when that was.</summary>
-    private (long Slot, TimeSpan At)? _target;
+    /// <summary>For a replica that was left out: what was decided when it asked, when, and what it had then.</summary>
+    private (long Slot, TimeSpan At, long Had)? _target;
     private int _nextAsked;
 
     private void OnTick()
@@ -85,19 +88,26 @@ internal sealed partial class ChainActor
             return;
         }
 
+        var has = Math.Min(_log.Durable, _log.Decided);
         if (_target is not { } target)
         {
-            _target = (decided, Now);
+            _target = (decided, Now, has);
         }
-        else if (Math.Min(_log.Durable, _log.Decided) >= target.Slot)
+        else if (has >= target.Slot)
         {
-            if (decided - target.Slot <= MostBehind && Now - target.At <= _options.ElectionTimeout + (2 * _options.RetransmitInterval))
+            // A busy chain decides any number of slots in a tick. A replica that fetched its last backlog within one
+            // tick needs at most two for a backlog of twice that size.
+            var elapsed = Now - target.At;
+            var isClose = decided - target.Slot <= MostBehind
+                || (elapsed <= NextAnswerTicks * _options.RetransmitInterval
+                    && decided - has <= 2 * (has - target.Had));
+            if (isClose && elapsed <= _options.ElectionTimeout + (2 * _options.RetransmitInterval))
             {
                 TellSynced();
             }
             else
             {
-                _target = (decided, Now);
+                _target = (decided, Now, has);
             }
         }
     }
