@@ -64,7 +64,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         _log.Error(failure, "a role of replica {0} failed", _start.Self);
-        Self.Tell(new RoleFailed(failure.Message));
+        Self.Tell(new RoleFailed(CauseOf(failure)));
         return Directive.Stop;
     }, loggingEnabled: false);
 
@@ -139,6 +139,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
         }
     }
+
+    /// <summary>Akka wraps what a role throws while it starts. The journal's own message names the file.</summary>
+    private static string CauseOf(Exception failure) =>
+        failure is JournalException || failure.InnerException is not { } inner ? failure.Message : CauseOf(inner);
 
     private void ListKeys(KeysQuery query)
     {
