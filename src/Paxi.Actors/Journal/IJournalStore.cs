@@ -20,6 +20,20 @@ public interface IJournalStore : IDisposable
     IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default) => Read(table, from);
 
     /// <summary>
+    /// As <see cref="Read"/>, for the keys below <paramref name="until"/>. The built-in stores do not touch a record
+    /// outside of the range, so damage there does not fail the call.
+    /// </summary>
+    /// <param name="table">The table to read.</param>
+    /// <param name="from">The first key of the range.</param>
+    /// <param name="until">The first key after the range.</param>
+    /// <param name="waits">False to read as <see cref="ReadDurable"/> does.</param>
+    /// <exception cref="JournalException">What was stored is damaged; the message names what and where.</exception>
+    IEnumerable<KeyValuePair<byte[], byte[]>> ReadRange(
+        byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until, bool waits) =>
+        (waits ? Read(table, from) : ReadDurable(table, from))
+        .TakeWhile(pair => pair.Key.AsSpan().SequenceCompareTo(until.Span) < 0);
+
+    /// <summary>
     /// Applies all writes atomically and in order, syncs, then calls <paramref name="done"/> once: with null when they are durable, with the fault when
     /// they may not be. After a fault every later commit fails too. Commits finish in the order of their calls; <paramref name="done"/> may be called
     /// before this returns, or later, from another thread.

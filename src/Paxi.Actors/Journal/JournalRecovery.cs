@@ -12,6 +12,9 @@ internal static class JournalRecovery
 {
     private const int CommitsLength = 2 * sizeof(ulong);
 
+    /// <summary>Bytes of <see cref="CommitsValue"/>.</summary>
+    internal const int StoredCommitsLength = JournalRecord.ChecksumLength + CommitsLength;
+
     /// <summary>The database, and how many commits and records it has taken since it was made.</summary>
     /// <exception cref="JournalException">It cannot be opened, or lost commits that were synced.</exception>
     public static (RocksDb Database, ulong Commits, ulong Records) Open(JournalDirectory directory, SyncedMark mark)
@@ -22,7 +25,7 @@ internal static class JournalRecovery
             if (mark.Commits > 0)
             {
                 using var found = RocksDb.OpenReadOnly(RocksDbTuning.Options().SetCreateIfMissing(false), directory.Database, false);
-                Read(found, directory, mark);
+                CheckManifest(directory, Read(found, directory, mark).Commits);
             }
 
             database = RocksDb.Open(RocksDbTuning.Options().SetCreateIfMissing(mark.Commits == 0), directory.Database);
@@ -53,21 +56,41 @@ internal static class JournalRecovery
         return JournalRecord.Value(JournalRecord.CommitsKey, value);
     }
 
+    /// <summary>The inverse of <see cref="CommitsValue"/>; null if the bytes are anything else.</summary>
+    public static (ulong Commits, ulong Records)? ParseCommits(ReadOnlySpan<byte> stored) =>
+        JournalRecord.TryValue(JournalRecord.CommitsKey, stored, out var value) && value.Length == CommitsLength
+            ? (BinaryPrimitives.ReadUInt64LittleEndian(value),
+                BinaryPrimitives.ReadUInt64LittleEndian(value[sizeof(ulong)..]))
+            : null;
+
+    /// <summary>
+    /// RocksDB takes a truncated MANIFEST for an older one. It replays the newest log on top of the tables that are
+    /// still listed, so the last commit is there and earlier ones are not. In a healthy database the logs continue
+    /// where the tables end, at every instant: a log is deleted only after the MANIFEST lists its table.
+    /// </summary>
+    /// <param name="last">The last commit in the tables and logs together.</param>
+    private static void CheckManifest(JournalDirectory directory, ulong last)
+    {
+        // The parent directory has no log files, so this opens the tables alone.
+        var options = RocksDbTuning.Options().SetCreateIfMissing(false).SetWalDir(directory.Path);
+        using var tables = RocksDb.OpenReadOnly(options, directory.Database, false);
+        var flushed = ReadCommits(tables, directory).Commits;
+        if (flushed < last && WriteAheadLogs.FirstCommit(directory.Database) is { } logged && logged > flushed + 1)
+        {
+            throw new JournalException(string.Create(CultureInfo.InvariantCulture,
+                $"{directory.Database}: the MANIFEST is truncated or a log file is missing: commits {flushed + 1} to "
+                + $"{logged - 1} cannot be found. No file was changed. Move the directory aside and replace the node"));
+        }
+    }
+
+    private static (ulong Commits, ulong Records) ReadCommits(RocksDb database, JournalDirectory directory) =>
+        database.Get(JournalRecord.CommitsKey) is not { } stored ? default
+        : ParseCommits(stored) ?? throw new JournalException(
+            $"{directory.Database}: the record of commits is damaged: its checksum does not match");
+
     private static (ulong Commits, ulong Records) Read(RocksDb database, JournalDirectory directory, SyncedMark mark)
     {
-        var commits = 0UL;
-        var records = 0UL;
-        if (database.Get(JournalRecord.CommitsKey) is { } stored)
-        {
-            if (!JournalRecord.TryValue(JournalRecord.CommitsKey, stored, out var value) || value.Length != CommitsLength)
-            {
-                throw new JournalException($"{directory.Database}: the record of commits is damaged: its checksum does not match");
-            }
-
-            commits = BinaryPrimitives.ReadUInt64LittleEndian(value);
-            records = BinaryPrimitives.ReadUInt64LittleEndian(value[sizeof(ulong)..]);
-        }
-
+        var (commits, records) = ReadCommits(database, directory);
         if (commits < mark.Commits)
         {
             throw new JournalException(string.Create(CultureInfo.InvariantCulture,

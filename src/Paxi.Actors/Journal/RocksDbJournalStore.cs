@@ -9,7 +9,7 @@ namespace Paxi.Actors.Journal;
 /// </summary>
 /// <remarks>
 /// What is detected when the journal is opened or read, each named with what and where, before anything is changed: a record whose bytes changed; a
-/// damaged block of a table file; a missing file; damage in the log, or a log cut off, at a commit which the <see cref="SyncedMark"/> knows to have been
+/// damaged block of a table file; a missing file; a truncated MANIFEST; damage in the log, or a log cut off, at a commit which the <see cref="SyncedMark"/> knows to have been
 /// synced. After the end of the process that is every commit. After a loss of power it is every commit but those of the last second: should the disk
 /// lose one of these although it had synced it, that goes unseen. So does an old copy of the whole directory put in its place. A commit that was
 /// being written when the process or the power went is dropped, in whole: it was never acknowledged.
@@ -60,13 +60,20 @@ public sealed class RocksDbJournalStore : IJournalStore
     public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        return ReadPairs(table, JournalRecord.Key(table, from.Span), waits: true);
+        return ReadPairs(table, JournalRecord.Key(table, from.Span), EndOf(table), waits: true);
     }
 
     public IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        return ReadPairs(table, JournalRecord.Key(table, from.Span), waits: false);
+        return ReadPairs(table, JournalRecord.Key(table, from.Span), EndOf(table), waits: false);
+    }
+
+    public IEnumerable<KeyValuePair<byte[], byte[]>> ReadRange(
+        byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until, bool waits)
+    {
+        ObjectDisposedException.ThrowIf(_disposed, this);
+        return ReadPairs(table, JournalRecord.Key(table, from.Span), JournalRecord.Key(table, until.Span), waits);
     }
 
     /// <remarks>The memory of keys and values must not change before <paramref name="done"/>. Blocks while the queue is full.</remarks>
@@ -113,7 +120,10 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
     }
 
-    private IEnumerable<KeyValuePair<byte[], byte[]>> ReadPairs(byte table, byte[] from, bool waits)
+    /// <summary>The first stored key after the table; null for the last table.</summary>
+    private static byte[]? EndOf(byte table) => table == byte.MaxValue ? null : [(byte)(table + 1)];
+
+    private IEnumerable<KeyValuePair<byte[], byte[]>> ReadPairs(byte table, byte[] from, byte[]? until, bool waits)
     {
         if (waits)
         {
@@ -121,7 +131,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
 
         ObjectDisposedException.ThrowIf(_disposed, this);
-        using var options = new ReadOptionsScope();
+        using var options = new ReadOptionsScope(until);
         var reader = _database.NewIterator(readOptions: options.Value);
         _readers.Add(reader);
         try
@@ -130,11 +140,6 @@ public sealed class RocksDbJournalStore : IJournalStore
             while (reader.Valid())
             {
                 var stored = reader.Key();
-                if (stored[0] != table)
-                {
-                    break;
-                }
-
                 if (stored.Length > JournalRecord.CommitsKey.Length || table != 0)
                 {
                     yield return Pair(stored, reader.GetValueSpan());

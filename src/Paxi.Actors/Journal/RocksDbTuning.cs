@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using RocksDbSharp;
 
 namespace Paxi.Actors.Journal;
@@ -79,8 +80,29 @@ internal static class RocksDbTuning
 /// <summary>Options of a scan; the native ones live as long as the scan.</summary>
 internal sealed class ReadOptionsScope : IDisposable
 {
+    private readonly nint _until;
+
+    /// <param name="until">
+    /// The first key that is not read; null for no limit. Without it an iterator loads the record after the range, and
+    /// fails if that one is damaged.
+    /// </param>
+    public ReadOptionsScope(byte[]? until)
+    {
+        if (until is not null)
+        {
+            // RocksDB keeps the pointer.
+            _until = Marshal.AllocHGlobal(until.Length);
+            Marshal.Copy(until, 0, _until, until.Length);
+            Native.Instance.rocksdb_readoptions_set_iterate_upper_bound(Value.Handle, _until, (nuint)until.Length);
+        }
+    }
+
     // A scan of the log must not push everything else out of the small cache.
     public ReadOptions Value { get; } = new ReadOptions().SetVerifyChecksums(true).SetFillCache(false);
 
-    public void Dispose() => GC.KeepAlive(Value);
+    public void Dispose()
+    {
+        Marshal.FreeHGlobal(_until);
+        GC.KeepAlive(Value);
+    }
 }

@@ -7,9 +7,11 @@ internal sealed class GroupStore(byte group, IJournalStore store) : IJournalStor
 {
     public bool IsVolatile => store.IsVolatile;
 
-    public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default) => OfGroup(store.Read(table, KeyOf(group, from)));
+    public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default) =>
+        ReadGroup(table, from, waits: true);
 
-    public IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default) => OfGroup(store.ReadDurable(table, KeyOf(group, from)));
+    public IEnumerable<KeyValuePair<byte[], byte[]>> ReadDurable(byte table, ReadOnlyMemory<byte> from = default) =>
+        ReadGroup(table, from, waits: false);
 
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done) => store.Commit(Of(group, writes), done);
 
@@ -35,17 +37,13 @@ internal sealed class GroupStore(byte group, IJournalStore store) : IJournalStor
     {
     }
 
-    private IEnumerable<KeyValuePair<byte[], byte[]>> OfGroup(IEnumerable<KeyValuePair<byte[], byte[]>> pairs)
+    /// <summary>Stops before the next group, whose damage must not count as this group's.</summary>
+    private IEnumerable<KeyValuePair<byte[], byte[]>> ReadGroup(byte table, ReadOnlyMemory<byte> from, bool waits)
     {
-        foreach (var (key, value) in pairs)
-        {
-            if (key[0] != group)
-            {
-                break;
-            }
-
-            yield return new(key[1..], value);
-        }
+        var first = KeyOf(group, from);
+        var pairs = group < byte.MaxValue ? store.ReadRange(table, first, KeyOf((byte)(group + 1), default), waits)
+            : waits ? store.Read(table, first) : store.ReadDurable(table, first);
+        return pairs.Select(static pair => KeyValuePair.Create(pair.Key[1..], pair.Value));
     }
 
     private static byte[] KeyOf(byte group, ReadOnlyMemory<byte> key)
