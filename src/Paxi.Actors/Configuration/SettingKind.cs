@@ -95,7 +95,11 @@ internal sealed partial class SettingKind
         "a size from 0 to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 0 and <= 1 << 30, ShortSize);
 
     /// <summary>Times and sizes for which nothing at all is a choice.</summary>
-    private static readonly string[] MayBeZero = ["lease.duration", "batch.pace", "snapshot.retain-bytes", "state-machine.compare-interval"];
+    private static readonly string[] MayBeZero =
+    [
+        "lease.duration", "batch.pace", "snapshot.retain-bytes", "snapshot.verify-interval",
+        "state-machine.compare-interval",
+    ];
 
     /// <summary>Keys whose value is one of a few words.</summary>
     private static readonly Dictionary<string, string[]> Words = new(StringComparer.Ordinal)

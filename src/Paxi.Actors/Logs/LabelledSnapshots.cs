@@ -29,6 +29,7 @@ public sealed class LabelledSnapshots : IDisposable
     private readonly IScheduler _clock;
     private readonly ILoggingAdapter _log;
     private readonly SnapshotStore _store;
+    private readonly JournalRepair _repair;
     private readonly SnapshotDue _due;
 
     /// <summary>Of those that the store has or writes, by their numbers.</summary>
@@ -46,6 +47,7 @@ public sealed class LabelledSnapshots : IDisposable
         (_context, _options, _state, _learner) = (context, options, state, learner);
         (_self, _clock, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
         _store = new SnapshotStore(context, options, () => _clock.MonotonicClock, OnFailed);
+        _repair = new JournalRepair(context, options, _store, actor, Repair);
         _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, isOnDisk: false);
     }
 
@@ -66,6 +68,7 @@ public sealed class LabelledSnapshots : IDisposable
     /// <exception cref="JournalException">It cannot be read.</exception>
     public byte[]? Open()
     {
+        _repair.Start();
         if (SnapshotJournal.ReadHeader(_context.Store) is not { } header)
         {
             return null;
@@ -81,6 +84,7 @@ public sealed class LabelledSnapshots : IDisposable
     public byte[]? Follow(LabelledSnapshots last)
     {
         _store.Follow(last._store);
+        _repair.Start();
         _due.Follow(last._due);
         (_labels, _number) = (last._labels, last._number);
         return _labels.GetValueOrDefault(_store.DurableSlot);
@@ -136,7 +140,7 @@ public sealed class LabelledSnapshots : IDisposable
                 OnPersisted(persisted.Token);
                 return true;
             default:
-                return false;
+                return _repair.Handle(message);
         }
     }
 
@@ -165,7 +169,20 @@ public sealed class LabelledSnapshots : IDisposable
     public void Dispose()
     {
         EndDownload();
+        _repair.Dispose();
         _store.Dispose();
+    }
+
+    /// <summary>
+    /// Damage is repaired from memory only. At a start the label, which is lost with the snapshot, would be needed to
+    /// tell which votes the replica has forgotten.
+    /// </summary>
+    private void Repair()
+    {
+        if (!IsDownloading && _repair.TryBeginWrite())
+        {
+            Write();
+        }
     }
 
     private void OnFailed(long number, Exception fault)
@@ -200,7 +217,7 @@ public sealed class LabelledSnapshots : IDisposable
             DropAbandoned();
             var target = new LabelledTarget(_state.BeginRestore());
             var arrival = new SnapshotArrival(new SnapshotDownload(chunk), target, ++_number);
-            _incoming = new Incoming(chunk.From, arrival, target);
+            (_incoming, _store.Arriving) = (new Incoming(chunk.From, arrival, target), _number);
         }
 
         if (_incoming?.Peer != chunk.From || !_incoming.Arrival.Download.IsSane(chunk))
@@ -259,7 +276,7 @@ public sealed class LabelledSnapshots : IDisposable
     private void EndDownload()
     {
         _incoming?.Arrival.Dispose();
-        _incoming = null;
+        (_incoming, _store.Arriving) = (null, null);
     }
 
     private sealed record Incoming(ReplicaId Peer, SnapshotArrival Arrival, LabelledTarget Target)

@@ -21,6 +21,9 @@ public static class LogJournal
 
     internal const byte LogTable = 2;
 
+    /// <summary>With more unreadable slots than this in a row, the end of the damage is not searched for.</summary>
+    private const int MostDamagedInRow = 4096;
+
     private static readonly byte[] TruncatedKey = "truncated"u8.ToArray();
 
     /// <summary>A vote; every slot up to <paramref name="commit"/> is decided.</summary>
@@ -64,14 +67,49 @@ public static class LogJournal
             }
         }
 
-        recovery.Entries = store.Read(LogTable).Select(pair =>
-        {
-            var (entry, commit) = ReadVote(pair.Key, pair.Value);
-            recovery.Commit = Math.Max(recovery.Commit, commit);
-            recovery.HighestBallot = Ballot.Max(recovery.HighestBallot, entry.Ballot);
-            return entry;
-        });
+        recovery.Entries = ReadVotes(store, recovery);
         return recovery;
+    }
+
+    /// <summary>
+    /// Skips damaged records, and notes the highest slot that may be among them. A failed read does not name its
+    /// record, so it counts against the first slot that was asked for, and the next read begins after that slot.
+    /// </summary>
+    private static IEnumerable<LogEntry> ReadVotes(IJournalStore store, LogRecovery recovery)
+    {
+        var (next, failures) = (0L, 0);
+        IEnumerator<KeyValuePair<byte[], byte[]>>? rows = null;
+        try
+        {
+            while (true)
+            {
+                try
+                {
+                    rows ??= store.Read(LogTable, JournalKey.Of(next)).GetEnumerator();
+                    if (!rows.MoveNext())
+                    {
+                        yield break;
+                    }
+                }
+                catch (JournalException damage) when (++failures <= MostDamagedInRow)
+                {
+                    var slot = Math.Max(next, recovery.Truncated + 1);
+                    rows?.Dispose();
+                    (rows, next, recovery.Damage) = (null, slot + 1, (slot, damage));
+                    continue;
+                }
+
+                var (entry, commit) = ReadVote(rows.Current.Key, rows.Current.Value);
+                recovery.Commit = Math.Max(recovery.Commit, commit);
+                recovery.HighestBallot = Ballot.Max(recovery.HighestBallot, entry.Ballot);
+                (next, failures) = (entry.Slot + 1, 0);
+                yield return entry;
+            }
+        }
+        finally
+        {
+            rows?.Dispose();
+        }
     }
 
     /// <summary>Durable votes from a slot on, in the order of the slots.</summary>
@@ -134,6 +172,9 @@ internal sealed class LogRecovery
 
     /// <summary>Of the entries that were read; zero when there was none.</summary>
     public Ballot HighestBallot { get; set; }
+
+    /// <summary>The highest slot whose vote cannot be read, as far as the entries were read; null if all can.</summary>
+    public (long Slot, JournalException Cause)? Damage { get; set; }
 
     /// <summary>In the order of the slots.</summary>
     public IEnumerable<LogEntry> Entries { get; set; } = [];

@@ -34,11 +34,38 @@ public sealed class LogKeeper : LogStore
     /// <summary>The journal was told to drop the votes up to this slot.</summary>
     private long _cut;
 
+    /// <summary>
+    /// The journal keeps the votes above this slot, also if damage has cut them off here: no snapshot has them.
+    /// </summary>
+    private long _covered;
+
+    /// <summary>What the learner has yet to be told of the start.</summary>
+    private readonly LogLost? _lost;
+
     private LogKeeper(ReplicaContext context, LogOptions options, LogRecovery recovery)
-        : base(recovery, context.Store, options.RetainBytes) => (_context, _options, _restored, _cut) = (context, options, recovery.Snapshot, recovery.Truncated);
+        : base(recovery, context.Store, options.RetainBytes)
+    {
+        (_context, _options, _restored, _cut) = (context, options, recovery.Snapshot, recovery.Truncated);
+        _covered = recovery.Snapshot;
+        _lost = recovery.Damage is var (slot, damage) ? Lost(slot, damage)
+            : Truncated > _covered ? new LogLost(Truncated, $"no snapshot covers the log up to slot {Truncated}")
+            : null;
+        if (Truncated > _covered && !JournalRepair.HasPeers(context))
+        {
+            throw new JournalException($"{_lost!.Cause}; no other replica has a copy, so restore a backup");
+        }
+    }
 
     private LogKeeper(ReplicaContext context, LogOptions options, LogKeeper last, KeptLearnerState learner)
-        : base(last, learner.Snapshots.DurableSlot) => (_context, _options, _restored, _isNext, _cut) = (context, options, learner.Executed, true, last._cut);
+        : base(last, learner.Snapshots.DurableSlot)
+    {
+        (_context, _options, _restored, _isNext, _cut) = (context, options, learner.Executed, true, last._cut);
+        _covered = Math.Max(last._covered, learner.Snapshots.DurableSlot);
+
+        // The learner may have stopped before it was told.
+        _lost = Truncated > Math.Max(_covered, learner.Snapshots.LostSlot)
+            ? new LogLost(Truncated, $"no snapshot covers the log up to slot {Truncated}") : null;
+    }
 
     /// <summary>Writes on their way to the disk.</summary>
     public int Unwritten { get; private set; }
@@ -143,22 +170,47 @@ public sealed class LogKeeper : LogStore
             case SnapshotDurable snapshot:
                 CutBehind(snapshot.Slot);
                 return true;
+            case LogWanted wanted:
+                if (wanted.Executed >= Truncated)
+                {
+                    HandDecided(wanted.Executed, asked: null);
+                }
+
+                return true;
             case RolesStarted:
                 CutJournal();
-                HandDecided();
+                if (_lost is not null)
+                {
+                    Learner.Tell(_lost);
+                }
+
+                // What was decided when the epoch before ended has clients that wait for it.
+                HandDecided(_restored, _isNext ? _context.Self : null);
                 return true;
             default:
                 return false;
         }
     }
 
-    /// <summary>What the journal knows to be decided, also beyond the snapshot that the learner has read.</summary>
-    private void HandDecided()
+    private protected override bool DropsDamaged(long slot, JournalException damage)
     {
-        // What was decided when the epoch before ended has clients that wait for it.
-        ReplicaId? asked = _isNext ? _context.Self : null;
-        var next = Math.Max(Truncated, _restored) + 1;
+        if (_options.Roles.KeeperDropsDamaged)
+        {
+            Learner.Tell(Lost(slot, damage));
+        }
+
+        return _options.Roles.KeeperDropsDamaged;
+    }
+
+    private static LogLost Lost(long slot, JournalException damage) =>
+        new(slot, $"the decided entry of slot {slot} is damaged: {damage.Message}");
+
+    /// <summary>What the journal knows to be decided, also beyond the snapshot that the learner has read.</summary>
+    private void HandDecided(long executed, ReplicaId? asked)
+    {
+        var next = Math.Max(Truncated, executed) + 1;
         Hand(MostHandedBytes);
+        next = Math.Max(next, Truncated + 1);
         if (Math.Min(Decided, Durable) is var stored && next <= stored)
         {
             Learner.Tell(new LearnStored(next, stored, asked));
@@ -191,6 +243,9 @@ public sealed class LogKeeper : LogStore
         for (var left = Math.Min(question.Chunks, MostChunks); hasMore && left > 0; left--)
         {
             var entries = first > Truncated ? Read(first, Decided, ChunkBytes) : [];
+
+            // The read may have found damage.
+            entries = first > Truncated ? entries : [];
             first = entries.Count > 0 ? entries[^1].Slot + 1 : first;
             hasMore = left > 1 && entries.Count > 0 && first <= Decided;
             _context.Links.Send(question.From, new CatchUpEntries(_context.Self, Truncated, Decided, entries) { HasMore = hasMore });
@@ -226,8 +281,10 @@ public sealed class LogKeeper : LogStore
         if (until > Truncated)
         {
             DropTo(until);
-            CutJournal();
         }
+
+        _covered = Math.Max(_covered, snapshot);
+        CutJournal();
     }
 
     /// <summary>
@@ -235,9 +292,9 @@ public sealed class LogKeeper : LogStore
     /// </summary>
     private void CutJournal()
     {
-        if (Truncated > _cut)
+        if (Math.Min(Truncated, _covered) is var until && until > _cut)
         {
-            _cut = Truncated;
+            _cut = until;
             Persist(LogJournal.Truncate(_cut), new Kept([], 0));
         }
     }
@@ -279,6 +336,10 @@ public sealed class LogKeeper : LogStore
             if (TryGet(slot, out var entry))
             {
                 query.Add(entry.Batch);
+            }
+            else if (slot <= Truncated)
+            {
+                query.Refuse("it repairs its log");
             }
         }
 

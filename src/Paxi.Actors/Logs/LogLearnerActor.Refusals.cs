@@ -39,7 +39,7 @@ public sealed partial class LogLearnerActor
     private bool IsAstray => _doubts?.Astray is not null;
 
     /// <summary>It neither leads nor reads.</summary>
-    private bool StandsAside => _doubts is { IsSplit: true } or { Astray: not null };
+    private bool StandsAside => HasLostState || _doubts is { IsSplit: true } or { Astray: not null };
 
     private bool NeedsSnapshot => _executed - _snapshots.DurableSlot > MostSlotsInDoubt;
 

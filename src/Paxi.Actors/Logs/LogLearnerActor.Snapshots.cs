@@ -15,12 +15,52 @@ public sealed partial class LogLearnerActor
     /// <summary>What the proposer was told last.</summary>
     private bool _isBehind;
 
-    /// <summary>At the start: the state becomes the snapshot's.</summary>
-    /// <returns>The length of its parts.</returns>
-    private int Restore(SnapshotHeader header)
+    /// <summary>The last step of the repair found that the state was lost.</summary>
+    private bool _hadLostState;
+
+    /// <summary>The state is behind what this replica had before its journal was damaged.</summary>
+    private bool HasLostState => _executed < _snapshots.LostSlot;
+
+    /// <summary>At the start: the state becomes the snapshot's. It stays empty if that is damaged.</summary>
+    private void Restore(SnapshotHeader header)
     {
-        using var target = _state.BeginRestore();
-        return SnapshotJournal.Restore(_context.Store, header, target);
+        try
+        {
+            using var target = _state.BeginRestore();
+            _snapshots.Keep(header, SnapshotJournal.Restore(_context.Store, header, target));
+        }
+        catch (JournalException damage)
+            when (damage.InnerException is not WireFormatException && JournalRepair.HasPeers(_context))
+        {
+            // Intact bytes that the state machine cannot read are no damage; those of a peer would be the same.
+            _snapshots.KeepDamaged(header, damage);
+            return;
+        }
+
+        Restored(header);
+    }
+
+    /// <summary>A step of <see cref="JournalRepair"/>: gets the lost state back, and then stores it.</summary>
+    private void Repair()
+    {
+        if ((HasLostState || _hadLostState) && !IsReplacing)
+        {
+            // The entries that the keeper handed over meanwhile were skipped.
+            _context.Role(_options.Roles.Keeper).Tell(new LogWanted(_executed), Self);
+            _hadLostState = HasLostState;
+        }
+
+        if (HasLostState)
+        {
+            Want(_snapshots.LostSlot, _context.Self);
+        }
+        else if (_arrival is null && !IsAstray && _repair.TryBeginWrite())
+        {
+            WriteSnapshot(isInstall: false);
+        }
+
+        TellBehind();
+        AnswerReads();
     }
 
     private void Restored(SnapshotHeader header)
@@ -109,9 +149,11 @@ public sealed partial class LogLearnerActor
 
     private void Take(SnapshotDownload download, SnapshotChunk chunk)
     {
+        List<JournalWrite> unused = [];
         if (_arrival?.Download != download)
         {
             EndArrival();
+            unused = _snapshots.DropUnused();
             _arrival = new SnapshotArrival(download, _state.BeginRestore());
             _snapshots.Arriving = download.Slot;
             TellBehind();
@@ -121,7 +163,9 @@ public sealed partial class LogLearnerActor
         {
             foreach (var part in download.Take(chunk))
             {
-                _context.Journal.Tell(new Persist([_arrival.Add(part)], new PartWritten(_arrival, part.Length)), Self);
+                JournalWrite[] writes = [.. unused, _arrival.Add(part)];
+                _context.Journal.Tell(new Persist(writes, new PartWritten(_arrival, part.Length)), Self);
+                unused.Clear();
             }
 
             if (download.IsTaken)

@@ -30,6 +30,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
     private readonly RoleCounter _unanswered;
     private readonly ReplicatedState _state;
     private readonly SnapshotStore _snapshots;
+    private readonly JournalRepair _repair;
     private readonly SnapshotDue _due;
     private readonly CatchUpSession _catchUp;
     private readonly EarlyLearns _early = new();
@@ -52,6 +53,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         _last = context.KeptFromLastEpoch<KeptLearnerState>(options.Roles.Learner);
         _state = _last?.State ?? context.ReplicatedState(context.OwnStateMachine, options.Sessions);
         _snapshots = new SnapshotStore(context, options, static () => Now, OnSnapshotFailed);
+        _repair = new JournalRepair(context, options, _snapshots, Context, Repair);
         _catchUp = new CatchUpSession(context, options);
         _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
     }
@@ -81,8 +83,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         }
         else if (SnapshotJournal.ReadHeader(_context.Store) is { } header)
         {
-            _snapshots.Keep(header, Restore(header));
-            Restored(header);
+            Restore(header);
         }
 
         WatchRefusals(doubts);
@@ -111,6 +112,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
     {
         _hasher?.Dispose();
         _arrival?.Dispose();
+        _repair.Dispose();
         _snapshots.Dispose();
     }
 
@@ -175,11 +177,14 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
                 KeepAgain();
                 _hasher = StateHasher.Start(_context, _state, Context, Timers, _executed);
                 StartRefusals();
+                _repair.Start();
                 break;
             case CatchUpEntries or SnapshotChunk:
                 _refused.Add();
                 break;
             case var _ when _hasher?.Handle(message) == true || (_doubts is not null && HandleRefusals(message)):
+                break;
+            case var _ when _repair.Handle(message):
                 break;
             default:
                 Unhandled(message);
@@ -362,7 +367,9 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         new("ballot", _ballot.ToString()),
         new("commands", _commands.ToString()),
         new("snapshot", _snapshots.DurableSlot.ToString(CultureInfo.InvariantCulture)),
-        new("catch_up", _snapshots.IsInstalling ? $"snapshot {_snapshots.LastSlot} to the disk" : _catchUp.State),
+        new("catch_up", _snapshots.IsInstalling ? $"snapshot {_snapshots.LastSlot} to the disk"
+            : HasLostState ? $"snapshot or log up to slot {_snapshots.LostSlot} to repair damage: {_catchUp.State}"
+            : _catchUp.State),
         new("reads_waiting", _reads.Count.ToString(CultureInfo.InvariantCulture)),
         new("unanswered", _unanswered.ToString()),
         new("refused", _refused.ToString()),

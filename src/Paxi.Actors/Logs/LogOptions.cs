@@ -15,6 +15,7 @@ public sealed record LogOptions
         RetainSlots = Whole(paxi, "snapshot.retain-slots", 0, 1 << 20);
         RetainBytes = Size(paxi, "snapshot.retain-bytes", 0, 1L << 34);
         ChunkBytes = (int)Size(paxi, "snapshot.chunk-bytes", 64, 1 << 20);
+        VerifyInterval = Span(paxi, "snapshot.verify-interval", 0, 3_600_000);
         RetransmitInterval = Span(paxi, "retransmit-interval", 1, 600_000);
         LearnerPatience = 2 * Span(paxi, "election-timeout", 2, 600_000);
         Sessions = new SessionLimits(Whole(paxi, "sessions.max", 1, 1 << 24), Whole(paxi, "sessions.max-outstanding", 1, 1 << 24));
@@ -37,6 +38,9 @@ public sealed record LogOptions
 
     /// <summary>Bytes of a snapshot in one message, and in one record of the journal.</summary>
     public int ChunkBytes { get; init; }
+
+    /// <summary>How often the stored snapshot is read back; zero for never.</summary>
+    internal TimeSpan VerifyInterval { get; init; }
 
     /// <summary>What was not answered is asked for again after this time.</summary>
     public TimeSpan RetransmitInterval { get; init; }

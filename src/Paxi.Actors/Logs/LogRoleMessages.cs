@@ -63,6 +63,16 @@ internal sealed record SnapshotDurable(long Slot) : INoSerializationVerification
 /// <summary>Acceptor → learner: another replica gets the log from this slot on. The snapshot that it took before stays meanwhile, and the log behind it.</summary>
 internal sealed record LogAsked(long FirstSlot) : INoSerializationVerificationNeeded;
 
+/// <summary>
+/// Acceptor → learner: the log up to this slot is decided and cannot be read, so a snapshot must cover it.
+/// </summary>
+internal sealed record LogLost(long Slot, string Cause) : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Learner → acceptor, during a repair: hand over again what is decided after this slot, if the log has it.
+/// </summary>
+internal sealed record LogWanted(long Executed) : INoSerializationVerificationNeeded;
+
 /// <summary>Sync → acceptor: tell when everything up to this slot is known to be decided here, durably, and no ballot below that one is promised any more. Not answered while it is not.</summary>
 public sealed record DurableQuery(long Slot, Ballot Promised) : INoSerializationVerificationNeeded;
 

@@ -22,6 +22,14 @@ public sealed record LogRoles(string Keeper, string? Proposer = null, string Lea
     /// </summary>
     public bool KeeperLearnsLate { get; init; }
 
+    /// <summary>
+    /// Whether the keeper expects <see cref="LogStore.Truncated"/> to rise during <see cref="LogStore.Read"/> and
+    /// <see cref="LogStore.TryGet"/>. A damaged decided entry is then repaired from memory. Such a keeper must report
+    /// <see cref="LogStore.Truncated"/> as it is after reading, or it would deny a vote. If false, these methods throw,
+    /// the roles restart, and the entry is repaired from a peer.
+    /// </summary>
+    public bool KeeperDropsDamaged { get; init; }
+
     /// <summary>The learner, with the options that the settings give.</summary>
     public RoleDefinition DefineLearner() => new(Learner, context => LogLearnerActor.Props(context, LogOptions.Create(context.Settings, this)));
 

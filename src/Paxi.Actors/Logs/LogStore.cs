@@ -34,7 +34,7 @@ public class LogStore
 
     /// <param name="recovery">What <paramref name="store"/> has.</param>
     /// <param name="memoryBytes">Of decided commands that stay in memory.</param>
-    /// <exception cref="JournalException">A vote is missing below the last decided slot.</exception>
+    /// <exception cref="JournalException">A decided vote is missing, or an undecided one is damaged.</exception>
     internal LogStore(LogRecovery recovery, IJournalStore store, long memoryBytes)
     {
         (_store, _memoryBytes) = (store, memoryBytes);
@@ -56,6 +56,14 @@ public class LogStore
         DecideTo(recovery.Commit);
 
         DropCovered(recovery.Snapshot);
+        if (recovery.Damage is var (damaged, cause))
+        {
+            // Peers take a slot that is cut off for decided, so this replica never denies a vote that it has lost.
+            DropTo(damaged <= Decided ? damaged : throw new JournalException(
+                $"the vote in slot {damaged} is damaged and not known to be decided, so it cannot be repaired; "
+                + $"replace this node: {cause.Message}", cause));
+        }
+
         if (FirstMissing() is var missing && missing <= Decided)
         {
             throw new JournalException($"the journal lacks the vote of slot {missing}, which lies between {Truncated}, the end of what was cut off, "
@@ -123,9 +131,9 @@ public class LogStore
     /// <summary>The vote of the slot; false when there is none, or none any more.</summary>
     public bool TryGet(long slot, out LogEntry entry)
     {
-        if (_votes.Contains(slot) && _votes[slot] is { IsThere: true } vote)
+        if (_votes.Contains(slot) && _votes[slot] is { IsThere: true } vote && (vote.Batch ?? Load(slot)) is { } batch)
         {
-            entry = new LogEntry(slot, vote.Ballot, vote.Batch ?? LogJournal.ReadEntries(_store, slot).First().Batch);
+            entry = new LogEntry(slot, vote.Ballot, batch);
             return true;
         }
 
@@ -223,18 +231,56 @@ public class LogStore
                 break;
             }
 
-            if (vote.Batch is null && !(stored.MoveNext() && stored.Current.Slot == slot))
+            if ((vote.Batch ?? Load(slot, ref stored)) is { } batch)
             {
-                stored.Dispose();
-                stored = LogJournal.ReadEntries(_store, slot).GetEnumerator();
-                stored.MoveNext();
+                entries.Add(new LogEntry(slot, vote.Ballot, batch));
             }
-
-            entries.Add(new LogEntry(slot, vote.Ballot, vote.Batch ?? stored.Current.Batch));
+            else
+            {
+                // All up to this slot is cut off now.
+                entries.Clear();
+                size = 0;
+            }
         }
 
         stored.Dispose();
         return entries;
+    }
+
+    /// <summary>A decided entry cannot be read: whether to cut the log off there. Otherwise the read throws.</summary>
+    private protected virtual bool DropsDamaged(long slot, JournalException damage) => false;
+
+    private Batch? Load(long slot) => Read(slot, slot, long.MaxValue) is [var entry] ? entry.Batch : null;
+
+    /// <summary>The batch of a decided entry that has left memory; null if it is damaged, and cut off now.</summary>
+    /// <param name="stored">Is used if its next entry is that of the slot, and else replaced.</param>
+    private Batch? Load(long slot, ref IEnumerator<LogEntry> stored)
+    {
+        try
+        {
+            if (!(stored.MoveNext() && stored.Current.Slot == slot))
+            {
+                stored.Dispose();
+                stored = LogJournal.ReadEntries(_store, slot).GetEnumerator();
+                if (!stored.MoveNext() || stored.Current.Slot != slot)
+                {
+                    throw new JournalException($"the journal lacks the vote of slot {slot}");
+                }
+            }
+
+            return stored.Current.Batch;
+        }
+        catch (JournalException damage)
+        {
+            stored.Dispose();
+            if (!DropsDamaged(slot, damage))
+            {
+                throw;
+            }
+
+            DropTo(slot);
+            return null;
+        }
     }
 
     private void DecideTo(long slot)

@@ -29,6 +29,20 @@ internal static class SnapshotJournal
     public static JournalWrite DropAbove(long slot) =>
         JournalWrite.DeleteRange(SnapshotTable, ChunkKey(slot + 1, 0), ChunkKey(long.MaxValue, 0));
 
+    /// <summary>Drops the parts of all snapshots but those of these slots.</summary>
+    public static List<JournalWrite> DropAllBut(IEnumerable<long> slots)
+    {
+        var writes = new List<JournalWrite>();
+        var from = 0L;
+        foreach (var slot in slots.Distinct().Order().Append(long.MaxValue))
+        {
+            writes.Add(JournalWrite.DeleteRange(SnapshotTable, ChunkKey(from, 0), ChunkKey(slot, 0)));
+            from = slot == long.MaxValue ? slot : slot + 1;
+        }
+
+        return writes;
+    }
+
     /// <summary>Makes the snapshot count, and drops all parts but its own and those of the slots that stay.</summary>
     /// <param name="header">All its parts are written.</param>
     /// <param name="others">Slots of other snapshots whose parts stay.</param>
@@ -79,9 +93,9 @@ internal static class SnapshotJournal
     {
         var left = header.Length;
         var number = 0;
-        foreach (var (key, value) in store.Read(SnapshotTable, ChunkKey(header.Slot, 0)))
+        foreach (var (key, value) in store.Read(SnapshotTable, ChunkKey(header.Slot, 0)).Take(header.Chunks))
         {
-            if (number == header.Chunks || !key.AsSpan().SequenceEqual(ChunkKey(header.Slot, number)) || value.Length > left)
+            if (!key.AsSpan().SequenceEqual(ChunkKey(header.Slot, number)) || value.Length > left)
             {
                 break;
             }

@@ -39,6 +39,22 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
     private Writing? _writing;
 
+    /// <summary>The slot of the last header that went to the journal; older snapshots may be deleted already.</summary>
+    private long _counting;
+    private bool _isCountingDamaged;
+
+    /// <summary>A repair needs a snapshot that covers this slot; 0 if there was no damage.</summary>
+    public long LostSlot { get; private set; }
+
+    /// <summary>The journal lacks a part of what this replica has executed or knows to be decided.</summary>
+    public bool NeedsRepair => _stored is [.., { IsDamaged: true }] || DurableSlot < LostSlot;
+
+    /// <summary>Is told when the newest snapshot turns out to be damaged.</summary>
+    public Action<string>? Damaged { get; set; }
+
+    /// <summary>The newest durable snapshot; null if there is none, or it is damaged.</summary>
+    public SnapshotHeader? Intact => _stored is [.., { IsDamaged: false } newest] ? newest.Header : null;
+
     /// <summary>The slot of a snapshot whose parts come from another replica; they stay.</summary>
     public long? Arriving { get; set; }
 
@@ -65,7 +81,32 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
     /// <summary>It is durable, and handed out from now on.</summary>
     /// <param name="chunkBytes">Of its parts, but the last.</param>
-    public void Keep(SnapshotHeader header, int chunkBytes) => _stored.Add(new Stored(header, chunkBytes));
+    public void Keep(SnapshotHeader header, int chunkBytes)
+    {
+        _stored.Add(new Stored(header, chunkBytes));
+        _counting = header.Slot;
+    }
+
+    /// <summary>At a start: the snapshot that counts cannot be read.</summary>
+    public void KeepDamaged(SnapshotHeader header, JournalException damage)
+    {
+        Keep(header, options.ChunkBytes);
+        MarkDamaged(_stored[^1], damage.Message);
+    }
+
+    /// <summary>The log up to this slot cannot be read, so a snapshot must cover it.</summary>
+    public void Lose(long slot) => LostSlot = Math.Max(LostSlot, slot);
+
+    /// <summary>Reads a part of the <see cref="Intact"/> snapshot; null if that fails.</summary>
+    public byte[]? ReadPart(int number) => ReadPart(_stored[^1], number);
+
+    /// <summary>
+    /// Deletes the parts of damaged snapshots, and of those that were abandoned, also before a restart. These writes go
+    /// with the first part of each new snapshot, so that unfinished ones do not pile up.
+    /// </summary>
+    public List<JournalWrite> DropUnused() => SnapshotJournal.DropAllBut(
+        _stored.Where(static stored => !stored.IsDamaged).Select(static stored => stored.Header.Slot)
+            .Concat(new[] { _isCountingDamaged ? null : (long?)_counting, Arriving, _writing?.Slot }.OfType<long>()));
 
     /// <summary>Freezes the state and begins to write it, instead of one that is being written; <see cref="OnPersisted"/> goes on.</summary>
     /// <param name="isInstall">It has more than the log.</param>
@@ -77,10 +118,11 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     public void Write(long slot, Ballot ballot, Func<ISnapshotParts> freeze, bool isInstall, IActorRef self)
     {
         Abandon();
+        var unused = DropUnused();
         var writing = _writing = new Writing(slot, isInstall, options.ChunkBytes) { Rows = new SnapshotRows(slot, ballot) };
         if (Try(slot, () => writing.Parts = freeze(), self))
         {
-            WriteNext(writing, self);
+            WriteNext(writing, self, unused);
         }
     }
 
@@ -137,7 +179,11 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     }
 
     /// <summary>Has those that are durable from another one, which nobody uses any more.</summary>
-    public void Follow(SnapshotStore last) => _stored.AddRange(last._stored);
+    public void Follow(SnapshotStore last)
+    {
+        _stored.AddRange(last._stored);
+        (_counting, _isCountingDamaged, LostSlot) = (last._counting, last._isCountingDamaged, last.LostSlot);
+    }
 
     /// <summary>What <see cref="MayCount"/> says may have changed.</summary>
     public void Resume(IActorRef self)
@@ -169,7 +215,13 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     /// <summary>Sends a part of a durable snapshot: from where was asked, or the start of the newest when that one is not here.</summary>
     public void Answer(SnapshotRequest request)
     {
-        if (_stored.Find(stored => stored.Header.Slot == request.Slot) is not { } asked)
+        if (NeedsRepair)
+        {
+            // The log does not continue any snapshot here. Without an answer the peer asks another replica.
+            return;
+        }
+
+        if (_stored.Find(stored => stored.Header.Slot == request.Slot && !stored.IsDamaged) is not { } asked)
         {
             if (_stored.Count == 0)
             {
@@ -182,7 +234,7 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         var header = asked.Header;
         var offset = request.Slot == header.Slot && request.Offset >= 0 && request.Offset < header.Length ? request.Offset : 0;
         asked.AskedAt = now();
-        if (SnapshotJournal.ReadChunk(context.Store, header.Slot, (int)(offset / asked.ChunkBytes)) is { } part)
+        if (ReadPart(asked, (int)(offset / asked.ChunkBytes)) is { } part)
         {
             context.Links.Send(request.From, new SnapshotChunk(
                 context.Self, header.Slot, header.Ballot, offset, header.Length, header.Hash, part.AsMemory((int)(offset % asked.ChunkBytes))));
@@ -201,14 +253,48 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         }
     }
 
+    private byte[]? ReadPart(Stored stored, int number)
+    {
+        try
+        {
+            var part = SnapshotJournal.ReadChunk(context.Store, stored.Header.Slot, number);
+            if (part is null && stored.Header.Slot == _counting)
+            {
+                MarkDamaged(stored, $"part {number} is missing");
+            }
+
+            return part;
+        }
+        catch (JournalException damage)
+        {
+            MarkDamaged(stored, damage.Message);
+            return null;
+        }
+    }
+
+    /// <summary>One that a newer snapshot has replaced needs no repair; it is just not handed out any more.</summary>
+    private void MarkDamaged(Stored stored, string cause)
+    {
+        stored.IsDamaged = true;
+        if (stored.Header.Slot == _counting)
+        {
+            _isCountingDamaged = _writing?.Header is null;
+            Lose(stored.Header.Slot);
+            Damaged?.Invoke($"the snapshot of slot {stored.Header.Slot} is damaged: {cause}");
+        }
+    }
+
     /// <summary>The older snapshots that stay: those that somebody downloads, or gets the log behind, as long as that is bounded.</summary>
     /// <param name="newest">The slot of the one that follows.</param>
     private List<Stored> Wanted(long newest) =>
     [
-        .. _stored.Where(stored => stored.AskedAt is { } at && now() - at < KeepTime && stored.Newer < MostNewer && newest - stored.Header.Slot < MostSlots).TakeLast(MostKept),
+        .. _stored.Where(static stored => !stored.IsDamaged)
+            .Where(stored => stored.AskedAt is { } at && now() - at < KeepTime
+                && stored.Newer < MostNewer && newest - stored.Header.Slot < MostSlots).TakeLast(MostKept),
     ];
 
-    private void WriteNext(Writing writing, IActorRef self)
+    /// <param name="before">Goes to the journal together with the parts.</param>
+    private void WriteNext(Writing writing, IActorRef self, List<JournalWrite>? before = null)
     {
         var rows = writing.Rows!;
         if (writing.Parts is null)
@@ -242,7 +328,7 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         }
         while (writing is { Owed: > 0, Parts: not null } && (writes.Count + 1L) * options.ChunkBytes <= MostBytesAtOnce);
 
-        context.Journal.Tell(new Persist(writes, writing), self);
+        context.Journal.Tell(new Persist(before is null ? writes : [.. before, .. writes], writing), self);
     }
 
     /// <summary>Reading a state does not change it, so the replica can go on whatever is thrown; and all replicas hold the same, so else all of them would stop.</summary>
@@ -268,7 +354,7 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
     private void Complete(Writing writing, SnapshotHeader header, IActorRef self)
     {
-        writing.Header = header;
+        (writing.Header, _counting, _isCountingDamaged) = (header, header.Slot, false);
         if (!writing.IsInstall)
         {
             // Else the log does not go on behind them.
@@ -286,6 +372,8 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         public int ChunkBytes { get; } = chunkBytes;
 
         public TimeSpan? AskedAt { get; set; }
+
+        public bool IsDamaged { get; set; }
 
         /// <summary>How many were made since.</summary>
         public int Newer { get; set; }

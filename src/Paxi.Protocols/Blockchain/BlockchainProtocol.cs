@@ -14,7 +14,7 @@ public sealed class BlockchainProtocol : IProtocol
 {
     internal const string Role = "miner";
 
-    internal static readonly LogRoles Log = new(Keeper: Role);
+    internal static readonly LogRoles Log = new(Keeper: Role) { KeeperDropsDamaged = true };
 
     public string Name => "blockchain";
 

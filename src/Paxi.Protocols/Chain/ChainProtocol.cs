@@ -17,7 +17,7 @@ public sealed class ChainProtocol : IProtocol
 
     private const byte FirstTag = 32;
 
-    internal static readonly LogRoles Log = new(Keeper: Role) { KeeperLearnsLate = true };
+    internal static readonly LogRoles Log = new(Keeper: Role) { KeeperLearnsLate = true, KeeperDropsDamaged = true };
 
     public string Name => "chain";
 

@@ -98,7 +98,7 @@ internal sealed partial class VoterActor
                 Learner.Tell(new Learn(entry.Slot, entry.Ballot, entry.Batch));
             }
 
-            if (entries[^1].Slot < _log.Decided)
+            if (entries is [.., var last] && last.Slot < _log.Decided)
             {
                 Learner.Tell(LearnerQuery.Instance);
             }

@@ -36,7 +36,9 @@ internal sealed partial class AcceptorActor
         }
 
         Advance(accept.Ballot, accept.Commit, accept.From);
-        if (accept.Slot <= _votes.Truncated || IsOverruled(accept))
+
+        // In this order, since reading a damaged entry cuts it off.
+        if (IsOverruled(accept) || accept.Slot <= _votes.Truncated)
         {
             // Decided, and the leader does not know; it must catch up.
             TellDecided(accept.From);

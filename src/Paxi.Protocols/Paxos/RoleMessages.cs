@@ -25,7 +25,7 @@ public static class PaxosRoles
     public const string Sync = "sync";
 
     /// <summary>Whom the log talks to.</summary>
-    internal static LogRoles Log { get; } = new(Acceptor, Leader, Learner, Sync);
+    internal static LogRoles Log { get; } = new(Acceptor, Leader, Learner, Sync) { KeeperDropsDamaged = true };
 }
 
 /// <summary>Acceptor → leader, once: what was recovered from the journal.</summary>

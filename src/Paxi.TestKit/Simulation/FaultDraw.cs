@@ -46,7 +46,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     {
         var active = FaultPlan.Families.Where(family =>
             family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions or FaultPlan.LastingFaults
-                or FaultPlan.Swaps)
+                or FaultPlan.Swaps or FaultPlan.Corruption)
             && families.Contains(family) && (!swarm || random.Next(2) == 0)).ToImmutableArray();
         var conditions = DrawConditions(active, swarm);
         var events = new List<FaultEvent>();
@@ -93,7 +93,28 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
 
         plan = families.Contains(FaultPlan.Members) ? WithMembers(plan, swarm) : plan;
         plan = families.Contains(FaultPlan.Swaps) ? WithSwap(plan) : plan;
-        return families.Contains(FaultPlan.LostDisks) ? WithLostDisks(plan, swarm) : plan;
+        plan = families.Contains(FaultPlan.LostDisks) ? WithLostDisks(plan, swarm) : plan;
+        return families.Contains(FaultPlan.Corruption) ? WithCorruption(plan) : plan;
+    }
+
+    /// <summary>
+    /// In every run that names it, from a generator of its own. The settings make snapshots frequent, and in half of
+    /// the runs they keep few entries in memory, so that entries are read from the disk.
+    /// </summary>
+    private FaultPlan WithCorruption(FaultPlan plan)
+    {
+        var own = random.Fork("corruption");
+        var draw = new FaultDraw(own, replicas, maxDrift, electionTimeout);
+        var events = Enumerable.Range(0, 2 + own.Next(MaxEventsEach))
+            .Select(_ => draw.DrawEvent(FaultPlan.Corruption)!);
+        var settings = With(plan.Settings, "snapshot.every-slots", own.Next(2) == 0 ? "20" : "64");
+        settings = With(settings, "snapshot.verify-interval", own.Next(2) == 0 ? "300ms" : "5s");
+        settings = own.Next(2) == 0 ? With(settings, "snapshot.retain-bytes", "200") : settings;
+
+        // In a small cluster the only intact copy could leave, or lose its disk.
+        var others = replicas.Length >= FewestToLeave ? plan.Events
+            : plan.Events.RemoveAll(static fault => fault is MembersEvent or LostDiskEvent);
+        return With(plan with { Events = others, Settings = settings }, events);
     }
 
     /// <summary>In half of the runs that may have it. From a generator of its own, so that the other draws are what they were.</summary>
@@ -293,6 +314,8 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
             "slowdisk" => new SlowDiskEvent(at, span, DrawTarget(), Milliseconds(1 + random.Next(random.Next(2) == 0 ? 20 : 300))),
             "diskfail" => new DiskFailureEvent(at, span, DrawTarget()),
             FaultPlan.LostDisks => new LostDiskEvent(at, span, DrawTarget(), random.Next(2) == 0),
+            FaultPlan.Corruption =>
+                new CorruptionEvent(at, span, DrawTarget(), random.Next(2) == 0, random.Next(2) == 0),
             "clock" => DrawClock(at, span),
             _ => null,
         };

@@ -204,6 +204,23 @@ public sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target
     protected override string What => $"{Target} loses its disk{(IsNoticed ? "" : ", and nobody notices at first")}";
 }
 
+/// <summary>
+/// A record on the replica's disk no longer matches its checksum: a part of its snapshot, or a decided entry. The fault
+/// waits until there is such a record that other replicas have too. All such faults of a run meet the same replica.
+/// </summary>
+/// <param name="Target">Whose disk, if it is the first of these faults.</param>
+/// <param name="InSnapshot">True for a part of the snapshot, false for an entry of the log.</param>
+/// <param name="Restarts">The replica crashes at once, so its memory cannot repair the record.</param>
+public sealed record CorruptionEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool InSnapshot, bool Restarts)
+    : FaultEvent(At, For)
+{
+    public override string Kind => FaultPlan.Corruption;
+
+    protected override string What =>
+        $"{(InSnapshot ? "the snapshot" : "a decided entry")} of {Target} is corrupted"
+        + (Restarts ? ", and it crashes" : "");
+}
+
 /// <summary>The replica's clock jumps and runs at another rate; the rate goes back to true when the fault ends.</summary>
 public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step) : FaultEvent(At, For)
 {

@@ -10,6 +10,9 @@ public sealed partial class FaultInjector
     /// <summary>For how long a suspended machine does not hear the other replicas, in times of its suspension.</summary>
     private const double Silence = 1.5;
 
+    /// <summary>Between two attempts to find a record that may be corrupted.</summary>
+    private static readonly TimeSpan s_corruptionRetry = TimeSpan.FromMilliseconds(200);
+
     /// <summary>Whose disk was lost last, and in which epoch.</summary>
     private (ReplicaId Replica, long Epoch)? _lost;
 
@@ -126,6 +129,21 @@ public sealed partial class FaultInjector
                 node.Restart();
             }
         });
+    }
+
+    private void Corrupt(CorruptionEvent fault)
+    {
+        if (Resolve(fault.Target) is not { } replica || !Corruptor.TryCorrupt(replica, fault.InSnapshot))
+        {
+            After(s_corruptionRetry, () => Corrupt(fault));
+            return;
+        }
+
+        Count(fault);
+        if (fault.Restarts)
+        {
+            Crash(Corruptor.Victim!.Value, fault.For, tears: false);
+        }
     }
 
     private void LoseDisk(LostDiskEvent fault, ReplicaId replica)

@@ -62,6 +62,8 @@ public sealed partial class FaultInjector
     /// <summary>Replicas that have exited after their removal, and stay down.</summary>
     internal ImmutableArray<ReplicaId> Exited => [.. _cluster.Started.Where(_removed.HasExited)];
 
+    internal RecordCorruptor Corruptor => field ??= new RecordCorruptor(_cluster);
+
     private SimulatedWorld World => _cluster.World;
 
     /// <summary>Sets the timers of all faults; their times count from now.</summary>
@@ -122,6 +124,9 @@ public sealed partial class FaultInjector
                 break;
             case LostDiskEvent loss when Resolve(loss.Target) is { } replica:
                 LoseDisk(loss, replica);
+                break;
+            case CorruptionEvent corruption:
+                Corrupt(corruption);
                 break;
             case MembersEvent change:
                 ChangeMembers(change);

@@ -45,11 +45,16 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// </summary>
     public const string Swaps = "swap";
 
+    /// <summary>
+    /// The family that damages stored records; in the swarm only when it is named: <c>--faults swarm,corrupt</c>.
+    /// </summary>
+    public const string Corruption = "corrupt";
+
     /// <summary>Every family of faults that <c>--faults</c> may name.</summary>
     public static readonly ImmutableArray<string> Families =
     [
         "loss", "duplication", "reordering", "crash", "pause", Suspensions, "partition", "oneway", "clog", "slowdisk",
-        "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps,
+        "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps, Corruption,
     ];
 
     /// <summary>Faults begin within this time; then the run heals and must come to rest.</summary>

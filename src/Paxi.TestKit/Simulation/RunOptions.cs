@@ -11,16 +11,17 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
 {
     public static readonly FaultChoice None = new([], false);
 
-    /// <summary>Everything but swaps and what stays broken to the end.</summary>
+    /// <summary>Everything but swaps, corrupted records and what stays broken to the end.</summary>
     public static readonly FaultChoice Swarm =
-        new(FaultPlan.Families.Remove(FaultPlan.LastingFaults).Remove(FaultPlan.Swaps), true);
+        new(FaultPlan.Families.RemoveRange([FaultPlan.LastingFaults, FaultPlan.Swaps, FaultPlan.Corruption]), true);
 
     private static readonly FaultChoice s_lastingSwarm = new(Swarm.Families.Add(FaultPlan.LastingFaults), true);
     private static readonly FaultChoice s_swappingSwarm = new(Swarm.Families.Add(FaultPlan.Swaps), true);
+    private static readonly FaultChoice s_corruptingSwarm = new(Swarm.Families.Add(FaultPlan.Corruption), true);
 
     /// <summary>
-    /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>, or names of
-    /// families with commas between.
+    /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>,
+    /// <c>swarm,corrupt</c>, or names of families with commas between.
     /// </summary>
     /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
     public static FaultChoice Parse(string text)
@@ -36,6 +37,8 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
                 return s_lastingSwarm;
             case $"swarm,{FaultPlan.Swaps}":
                 return s_swappingSwarm;
+            case $"swarm,{FaultPlan.Corruption}":
+                return s_corruptingSwarm;
         }
 
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -43,7 +46,8 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         return unknown is null && names.Length > 0
             ? new FaultChoice([.. FaultPlan.Families.Where(names.Contains)], false)
             : throw new ArgumentException($"--faults {unknown ?? text} is unknown; it may be none, swarm, "
-                + $"{s_lastingSwarm}, {s_swappingSwarm}, or any of {string.Join(",", FaultPlan.Families)}");
+                + $"{s_lastingSwarm}, {s_swappingSwarm}, {s_corruptingSwarm}, "
+                + $"or any of {string.Join(",", FaultPlan.Families)}");
     }
 
     public override string ToString() => IsSwarm

@@ -84,7 +84,8 @@ public sealed class SimulatedCluster : IDisposable
             Found();
         }
 
-        World.IsExpected = failure => Nodes.Any(node => node.Disk.HasFault && node.IsUp && node.System.Name == failure.System);
+        World.IsExpected = failure => Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
+            && ((node.IsUp && node.Disk.HasFault) || RecordCorruptor.Explains(node.Disk, failure)));
     }
 
     public IProtocol Protocol { get; }
@@ -437,6 +438,7 @@ public sealed class SimulatedCluster : IDisposable
 
     private void Boot(SimulatedNode node)
     {
+        UnfinishedSnapshots.Check(this, node);
         var handle = ReplicaHandle.Start(node.System.ActorSystem, MakeStart(node));
         foreach (var other in Nodes.Where(other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))
         {

@@ -39,6 +39,7 @@ public sealed partial class SimulationRun
         _broken = _plan.Lasting is { } lasting ? _injector.Begin(lasting) : _injector.Exited;
         var patience = _options.LivenessBound + _workload.Timeout + LongWay;
         if (!Reach(AreClientsDone, patience, () => "clients still wait for the end of their operations")
+            || !RepairDamage()
             || !RemoveSomebody()
             || !(_workload.Own is { } own ? InvokeEverywhere(own) : StoreServes())
             || !LeasesEnd()
@@ -73,6 +74,20 @@ public sealed partial class SimulationRun
     }
 
     private bool StoreServes() => WriteEverywhere() && WriteEverything() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
+
+    /// <summary>A damaged entry that nobody has read is found by a restart.</summary>
+    private bool RepairDamage()
+    {
+        if (_injector.Corruptor.Victim is not { } victim || !_cluster.Epochs.Newest.Voters.Contains(victim)
+            || _cluster.Node(victim) is not { Disk.HasCorruptedRecords: true } node)
+        {
+            return true;
+        }
+
+        node.Restart();
+        return Reach(
+            () => !node.Disk.HasCorruptedRecords, _options.LivenessBound, () => $"{victim} still has corrupted records");
+    }
 
     private bool RemoveSomebody()
     {

@@ -14,6 +14,9 @@ public sealed class SimulatedDisk
     private readonly SeededRandom _random;
     private readonly SortedDictionary<byte, DiskTable> _tables = [];
     private readonly Queue<PendingCommit> _pending = new();
+
+    /// <summary>The values of damaged records. A write stores a new array, so it ends the damage.</summary>
+    private readonly HashSet<byte[]> _corrupted = new(ReferenceEqualityComparer.Instance);
     private DiskOptions _options;
     private SimulatedStore? _open;
     private string? _damage;
@@ -49,6 +52,13 @@ public sealed class SimulatedDisk
 
     /// <summary>Whether a write failed since the store was opened: the replica that uses it must have stopped answering.</summary>
     public bool HasFault => _open?.Fault is not null;
+
+    /// <summary>Whether the disk still holds a record that was damaged by its key.</summary>
+    public bool HasCorruptedRecords => _corrupted.Count > 0
+        && _tables.Keys.Any(table => Records(table).Any(record => _corrupted.Contains(record.Value)));
+
+    /// <summary>Whether a record was ever damaged by its key.</summary>
+    internal bool WasCorrupted => _corrupted.Count > 0;
 
     /// <summary>
     /// Opens the store for a system, which is recovery. A torn tail is cut off here. The store is closed by its Dispose or by
@@ -91,12 +101,27 @@ public sealed class SimulatedDisk
         _damage = $"the journal on disk {Name} is damaged: a record of table {table} does not match its checksum";
     }
 
+    /// <summary>Damages one record: a read that reaches it fails, until the record is overwritten or deleted.</summary>
+    /// <exception cref="ArgumentException">The table has no such key, or its value is empty.</exception>
+    public void Corrupt(byte table, ReadOnlySpan<byte> key)
+    {
+        if (Records(table, key) is not [{ Value.Length: > 0 } record, ..] || !key.SequenceEqual(record.Key))
+        {
+            throw new ArgumentException(
+                $"table {table} on disk {Name} has no value under the key {Convert.ToHexString(key)}", nameof(key));
+        }
+
+        World.Record("corrupt-record", Name, table);
+        _corrupted.Add(record.Value);
+    }
+
     /// <summary>Loses everything that was ever stored: a new, empty disk.</summary>
     public void Wipe()
     {
         World.Record("wipe-disk", Name);
         _tables.Clear();
         _pending.Clear();
+        _corrupted.Clear();
         _damage = null;
         _hasTornTail = false;
     }
@@ -112,14 +137,31 @@ public sealed class SimulatedDisk
     /// <summary>How many pairs a table holds durably.</summary>
     public int Count(byte table) => _tables.TryGetValue(table, out var found) ? found.Count : 0;
 
-    internal KeyValuePair<byte[], byte[]>[] Read(byte table, ReadOnlySpan<byte> from)
+    /// <summary>The records as they were written, damaged or not.</summary>
+    internal KeyValuePair<byte[], byte[]>[] Records(byte table, ReadOnlySpan<byte> from = default) =>
+        _tables.TryGetValue(table, out var found) ? found.ReadFrom(from) : [];
+
+    /// <param name="until">The first key that is not read; null for the end of the table.</param>
+    internal IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlySpan<byte> from, byte[]? until = null)
     {
         if (_damage is not null)
         {
             throw new JournalException(_damage);
         }
 
-        return _tables.TryGetValue(table, out var found) ? found.ReadFrom(from) : [];
+        var all = Records(table, from);
+        var records = until is null ? all : all.TakeWhile(record => record.Key.AsSpan().SequenceCompareTo(until) < 0);
+        return _corrupted.Count == 0 ? records : Checked(records, table);
+    }
+
+    private IEnumerable<KeyValuePair<byte[], byte[]>> Checked(
+        IEnumerable<KeyValuePair<byte[], byte[]>> records, byte table)
+    {
+        foreach (var record in records)
+        {
+            yield return !_corrupted.Contains(record.Value) ? record
+                : throw new JournalException($"a record of table {table} on disk {Name} does not match its checksum");
+        }
     }
 
     internal void Commit(SimulatedStore store, IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)
@@ -255,6 +297,13 @@ internal sealed class SimulatedStore(SimulatedDisk disk, SimulatedSystem host) :
     {
         ThrowIfClosed();
         return disk.Read(table, from.Span);
+    }
+
+    public IEnumerable<KeyValuePair<byte[], byte[]>> ReadRange(
+        byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until, bool waits)
+    {
+        ThrowIfClosed();
+        return disk.Read(table, from.Span, until.ToArray());
     }
 
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)

@@ -32,7 +32,7 @@ internal static class LearnerBugs
         new("log cut before the snapshot is durable", "the acceptor drops its log when the snapshot's first part is on its way to the disk",
             "Ongaro, Consensus: Bridging Theory and Practice, section 5.1: the log goes only after the snapshot is on disk")
         {
-            Checks = [Liveness, Prefix, Acknowledged],
+            Checks = [RolesFail, Liveness, Prefix, Acknowledged],
             Options = Runs.One,
             Seeds = 1000,
             Plants = Learner((right, context) => Props.Create(() => new EarlyCutter(right, context))),
@@ -151,7 +151,8 @@ internal static class LearnerBugs
             }
 
             Replica.Journal.Tell(persist, Role);
-            if (persist.Writes[0] is { Table: SnapshotJournal.SnapshotTable } chunk && JournalKey.ToInt64(chunk.Key.Span) is var slot && slot > _cut)
+            if (persist.Writes is [.., { Kind: JournalWriteKind.Put, Table: SnapshotJournal.SnapshotTable } chunk]
+                && JournalKey.ToInt64(chunk.Key.Span) is var slot && slot > _cut)
             {
                 _cut = slot;
                 Replica.Role(PaxosRoles.Acceptor).Tell(new SnapshotDurable(slot), Role);
@@ -169,7 +170,8 @@ internal static class LearnerBugs
         {
             switch (message)
             {
-                case Persist { Writes: [{ Table: SnapshotJournal.SnapshotTable } chunk] } persist:
+                case Persist persist
+                    when persist.Writes is [.., { Kind: JournalWriteKind.Put, Table: SnapshotJournal.SnapshotTable } chunk]:
                     _chunks.Add(chunk with { Value = chunk.Value.ToArray() });
                     Role.Tell(new Persisted(persist.Token), Self);
                     break;

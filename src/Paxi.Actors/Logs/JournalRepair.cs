@@ -1,0 +1,156 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Logs;
+
+/// <summary>
+/// Drives the repair of a damaged snapshot or damaged decided entries, for a learner. Both have the same repair: a new
+/// snapshot that covers them. This class reports the damage, and calls the learner until that snapshot is durable.
+/// </summary>
+internal sealed class JournalRepair : IDisposable
+{
+    /// <summary>Part of the line that is logged for each finding.</summary>
+    public const string Finding = "found damage in its journal";
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LongestPause = TimeSpan.FromMinutes(10);
+
+    private readonly ReplicaContext _context;
+    private readonly LogOptions _options;
+    private readonly SnapshotStore _store;
+    private readonly Action _step;
+    private readonly IActorRef _self;
+    private readonly IScheduler _scheduler;
+    private readonly ILoggingAdapter _log;
+    private readonly RoleCounter _damaged;
+    private readonly RoleCounter _repairs;
+    private readonly SnapshotVerifier _verifier;
+    private ICancelable? _timer;
+    private bool _isStarted;
+    private bool _isOpen;
+    private TimeSpan _pause = FirstPause;
+    private TimeSpan _nextWrite;
+
+    /// <param name="actor">The learner's; it passes what it does not know to <see cref="Handle"/>.</param>
+    /// <param name="step">
+    /// Called every retransmit interval while the store <see cref="SnapshotStore.NeedsRepair"/>, and once afterwards.
+    /// </param>
+    public JournalRepair(
+        ReplicaContext context, LogOptions options, SnapshotStore store, IActorContext actor, Action step)
+    {
+        (_context, _options, _store, _step) = (context, options, store, step);
+        (_self, _scheduler, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
+        _damaged = new RoleCounter(JournalMetrics.Damaged, context.Self);
+        _repairs = new RoleCounter(JournalMetrics.Repairs, context.Self);
+        _verifier = new SnapshotVerifier(context, options, store, actor);
+        store.Damaged = Report;
+    }
+
+    private string Name => _context.LogName.Length == 0 ? $"{_context.Self}" : $"{_context.Self} ({_context.LogName})";
+
+    /// <summary>
+    /// Whether another replica may have what this one has lost. A chain may have left all others out.
+    /// </summary>
+    public static bool HasPeers(ReplicaContext context) =>
+        (context.Epoch.Lineup is null ? context.Members : context.Epoch.Voters).Any(member => member != context.Self);
+
+    /// <summary>Call it when the other roles may be sent messages. It resumes the repair of the epoch before.</summary>
+    public void Start()
+    {
+        _isStarted = true;
+        _verifier.Start();
+        Open();
+    }
+
+    /// <summary>
+    /// Whether a snapshot may be written for the repair now; if so, the next one has to wait. A disk that damages all
+    /// that it is given must not keep the replica writing snapshots.
+    /// </summary>
+    public bool TryBeginWrite()
+    {
+        var now = _scheduler.MonotonicClock;
+        if (!_store.NeedsRepair || _store.IsWriting || now < _nextWrite)
+        {
+            return false;
+        }
+
+        _pause = now - _nextWrite > LongestPause ? FirstPause : _pause;
+        _nextWrite = now + _pause;
+        _pause = TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, LongestPause.Ticks));
+        return true;
+    }
+
+    /// <summary>Takes the keeper's reports and the timers; false for any other message.</summary>
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case LogLost lost:
+                _store.Lose(lost.Slot);
+                Report(lost.Cause);
+                return true;
+            case RepairDue:
+                Step();
+                return true;
+            default:
+                return _verifier.Handle(message);
+        }
+    }
+
+    public void Dispose()
+    {
+        _timer?.Cancel();
+        _verifier.Dispose();
+    }
+
+    private void Report(string damage)
+    {
+        _damaged.Add();
+        _log.Error("Replica {0} {1} and repairs it from memory or from a peer. Check its disk. Cause: {2}",
+            Name, Finding, damage);
+        if (!_store.NeedsRepair)
+        {
+            Repaired();
+        }
+
+        Open();
+    }
+
+    private void Open()
+    {
+        if (_isStarted && !_isOpen && _store.NeedsRepair)
+        {
+            _isOpen = true;
+            _self.Tell(RepairDue.Instance, _self);
+        }
+    }
+
+    private void Step()
+    {
+        _isOpen = _store.NeedsRepair;
+        _step();
+        if (_isOpen)
+        {
+            _timer = _scheduler.ScheduleTellOnceCancelable(
+                _options.RetransmitInterval, _self, RepairDue.Instance, _self);
+        }
+        else
+        {
+            Repaired();
+        }
+    }
+
+    private void Repaired()
+    {
+        _repairs.Add();
+        _log.Warning("Replica {0} has repaired its journal: the snapshot of slot {1} covers what was damaged.",
+            Name, _store.DurableSlot);
+    }
+
+    private sealed record RepairDue : INoSerializationVerificationNeeded, IDeadLetterSuppression
+    {
+        public static readonly RepairDue Instance = new();
+    }
+}
