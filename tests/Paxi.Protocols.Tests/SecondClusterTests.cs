@@ -74,6 +74,24 @@ public sealed class SecondClusterTests : IDisposable
         }
     }
 
+    [Fact]
+    public void A_stopped_cluster_does_not_remove_the_voter_with_the_data_as_unreachable()
+    {
+        const string Settings = "epochs { remove-unreachable = on, unreachable-after = 30s }";
+        _cluster = new SimulatedCluster(
+            ProtocolList.Find("paxos"), new ClusterOptions { Nodes = 5, IsNew = true, Settings = Settings });
+        ReplicaId[] others = [.. _cluster.Replicas.Remove(s_first)];
+        Start(3, [s_first, .. others]);
+        Put("k", "old", s_first);
+        _cluster.Node(s_first).Crash();
+        Array.ForEach(others, id => Mount(id, []));
+        Start(10, others);
+        Assert.Equal(ReplicaState.Running, Status(s_second).State);
+
+        Start(90, s_first);
+        Assert.All(others, id => Assert.Equal(ReplicaState.Starting, Status(id).State));
+    }
+
     /// <summary>A machine without a battery for its clock starts in the past, so its journal seems the older.</summary>
     [Fact]
     public void The_empty_pair_stops_even_if_its_clocks_were_wrong()

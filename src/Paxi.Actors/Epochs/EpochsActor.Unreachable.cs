@@ -49,7 +49,9 @@ public sealed partial class EpochsActor
 
     private void RemoveUnreachable()
     {
-        if (!_options.RemovesUnreachable || _epoch.IsJoint || _change is not null || Now < _removesAfter || !_epoch.Voters.Contains(_self))
+        // A cluster that has stopped for a voter of another cluster must not get rid of that voter and resume.
+        if (!_options.RemovesUnreachable || IsIdle || _epoch.IsJoint || _change is not null || Now < _removesAfter
+            || !_epoch.Voters.Contains(_self))
         {
             return;
         }
