@@ -19,6 +19,25 @@ public sealed class StartOptionsTests
         await cluster.UntilAsync("1.2 serves", async () => await cluster.GetAsync(1, "/account") == "100");
     }
 
+    /// <summary>Its journal still lists it as a voter. Its file lists 4.1, which has never been one.</summary>
+    [Fact]
+    public async Task A_voter_that_was_removed_while_it_was_down_asks_for_a_vote_again()
+    {
+        await using var cluster = new ProcessCluster(4, joining: 1, nodes: 1);
+        await cluster.StartAllAsync();
+        await cluster.PutAsync(2, "account", "100");
+        await cluster.KillAsync(2);
+        await using (var remove = PaxiProcess.Start("remove", "3.1", "--config", cluster.ConfigurationFile))
+        {
+            Assert.Equal(0, await remove.ExitStatusAsync(TimeSpan.FromSeconds(60)));
+        }
+
+        File.Copy(cluster.WholeConfigurationFile, cluster.ConfigurationFile, overwrite: true);
+        cluster.StartWith(2, "--join", cluster.Rest[0].Authority);
+        await cluster.UntilAsync("3.1 votes again", () => Task.FromResult(
+            cluster[2].Output.Any(static line => line.Contains("3.1 votes: epoch 5", StringComparison.Ordinal))));
+    }
+
     [Fact]
     public async Task A_replica_that_may_not_bootstrap_needs_the_option_for_its_first_start_only()
     {

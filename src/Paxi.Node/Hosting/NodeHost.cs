@@ -90,6 +90,13 @@ public static class NodeHost
                 output.Line($"{node.Id} has no vote in {node.Epoch}; start it with --join ADDRESS of a voter to ask for one");
             }
 
+            if (arrival is { IsHint: true } && nodes[0].HasNoVote && arrival.Epoch.Voters.Contains(nodes[0].Id))
+            {
+                // The replica was removed while it was down, so the epoch in its journal was out of date.
+                first = nodes[0].Epoch;
+                arrival = arrival with { Epoch = first, Newcomers = [.. arrival.Newcomers.Add(nodes[0].Id).Order()] };
+            }
+
             if (first is not null)
             {
                 using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
