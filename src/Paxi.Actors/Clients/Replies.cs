@@ -50,7 +50,7 @@ internal static class Replies
             case CommandStatus.AlreadyAnswered:
                 return Unknown("an earlier copy may have taken effect; the session keeps no result");
             case CommandStatus.ResultDropped:
-                return Unknown("it took effect once, but the replicas kept no room for its result");
+                return Unknown("it took effect once, but the replicas no longer keep its result");
             default:
                 return Unknown($"the replica answered with status {(byte)status}");
         }

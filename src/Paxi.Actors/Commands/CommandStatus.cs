@@ -21,7 +21,8 @@ public enum CommandStatus : byte
     Invalid = 3,
 
     /// <summary>
-    /// An earlier copy took effect, exactly once, and its result is not kept any more: results waiting for a client are bounded in bytes.
+    /// An earlier copy took effect, exactly once, and its result is not kept any more: results waiting for a client are
+    /// bounded in bytes, and those in the sessions of objects expire.
     /// The result is empty. A client says so and reports <see cref="Clients.Outcome.Unknown"/>: whether a compare-and-set wrote, for
     /// example, cannot be told.
     /// </summary>

@@ -36,6 +36,9 @@ public interface IReplicaObserver
     /// <param name="where">The log and its slot, or the object.</param>
     void Differs(ReplicaId replica, ReplicaId peer, string where) { }
 
+    /// <summary>The replica has dropped this many bytes of results from the sessions of its objects.</summary>
+    void ResultsExpired(ReplicaId replica, long bytes) { }
+
     /// <summary>An acceptor's promise is durable.</summary>
     void Promised(ReplicaId replica, string log, Ballot ballot);
 

@@ -81,6 +81,15 @@ public sealed partial class KeyValueStore
     /// <summary>Bytes of all keys and versions, each with its length, and 128 for each lease: a function of the state alone.</summary>
     public long ContentBytes => _revised is null ? _keys.Bytes : _revised.Bytes;
 
+    /// <summary>
+    /// <see cref="ContentBytes"/> plus, where each object has its own order, the bytes of the objects' sessions and of
+    /// the copies that the protocol keeps. It differs between replicas, so no command's effect may depend on it.
+    /// </summary>
+    public long HeldBytes => ContentBytes + ObjectBytes;
+
+    /// <summary>The part of <see cref="HeldBytes"/> that <see cref="ReplicatedObjects"/> counts.</summary>
+    internal long ObjectBytes { get; set; }
+
     /// <summary>How many keys have a value.</summary>
     public int Count => _keys.Count;
 

@@ -27,6 +27,13 @@ internal sealed class ObjectSessions(int maxSessions)
     /// <summary>Sessions below it that are not known were forgotten, or may have been.</summary>
     public ulong Floor { get; private set; }
 
+    /// <summary>The bytes of all results.</summary>
+    public int ResultBytes => _heldBytes;
+
+    /// <summary>About as many bytes as <see cref="Write"/> writes.</summary>
+    public int Bytes =>
+        _heldBytes + (_entries * SessionCodec.MinEntryBytes) + (_sessions.Count * SessionCodec.MinSessionBytes);
+
     /// <summary>The session, new if need be; null when it is below the floor and not known.</summary>
     public Session? Use(ulong id, long lowest)
     {

@@ -7,6 +7,7 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>
 /// The twin of <see cref="ReplicatedState"/> for protocols that order each object by itself: the state machine together with the sessions, the latter per object, so that a retried command
 /// takes effect once. A function of the commands executed on each object, in that object's order, alone.
+/// Only cached results may differ between replicas, where a protocol lets them expire.
 /// <para>
 /// There is no order that all replicas share in which sessions could be opened, so no command opens one: an object knows a session from its first command there. Each object keeps, for at most
 /// <see cref="MaxSessionsPerObject"/> sessions, how their commands ended from the session's lowest outstanding number on. When there are more, the session with the smallest id is forgotten, and the object's floor
@@ -20,6 +21,12 @@ public abstract class ObjectStates
 
     /// <summary>The most sessions that one object knows; fewer where the configuration allows fewer in all.</summary>
     public const int MaxSessionsPerObject = 1024;
+
+    /// <summary>
+    /// Whether no object can exceed <see cref="MaxObjectBytes"/>, whatever its sessions hold. Otherwise an object may
+    /// fit on a replica that has dropped its results, and not on another.
+    /// </summary>
+    public virtual bool AlwaysFits => false;
 
     /// <summary>Executes the commands of all blocks of one proposal, each at most once.</summary>
     /// <param name="objects">The objects of the proposal, ascending: one, or those of a transaction; the sessions of the first are used.</param>
@@ -54,4 +61,29 @@ public abstract class ObjectStates
     /// <summary>Replaces the object's state and sessions by what <see cref="WriteObject"/> wrote.</summary>
     /// <exception cref="Wire.WireFormatException">The bytes are no state of an object; nothing was changed.</exception>
     public abstract void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state);
+
+    /// <summary>An upper bound for the bytes of results that can expire in the object's sessions.</summary>
+    public virtual int ResultBytes(ObjectKey key) => 0;
+
+    /// <summary>The same for a state that <see cref="WriteObject"/> wrote; 0 if it cannot be read.</summary>
+    public virtual int ResultBytes(byte[] state) => 0;
+
+    /// <summary>
+    /// Drops the object's results that the mark covers, and moves the mark to those that remain. The sessions still
+    /// know that the commands were executed: a late copy ends as <see cref="CommandStatus.ResultDropped"/>, or as
+    /// <see cref="CommandStatus.Invalid"/> without a reason if the command was refused.
+    /// </summary>
+    public virtual void ExpireResults(ObjectKey key, ResultMark mark)
+    {
+    }
+
+    /// <summary>The same for a state that <see cref="WriteObject"/> wrote.</summary>
+    /// <returns>A new state, or the given array if nothing was dropped or it cannot be read.</returns>
+    public virtual byte[] ExpireResults(byte[] state, ResultMark mark) => state;
+
+    /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
+    /// <param name="change">In bytes; negative when they are released.</param>
+    public virtual void CountBytes(long change)
+    {
+    }
 }

@@ -25,6 +25,7 @@ public sealed class ReplicatedObjects : ObjectStates
     private const int ChecksumBytes = sizeof(uint);
 
     private readonly IObjectStateMachine _machine;
+    private readonly KeyValueStore? _store;
     private readonly CommandRunner _runner;
     private readonly MachineGuard? _guard;
     private readonly ObjectHasher? _hasher;
@@ -40,6 +41,7 @@ public sealed class ReplicatedObjects : ObjectStates
     private byte[] _packed = PackedSessions.None;
     private PackedSessions.Place _place;
     private Session? _session;
+    private int _bytesAtOpen;
     private bool _isTrying;
 
     /// <param name="machine">Holds the objects; empty.</param>
@@ -53,12 +55,15 @@ public sealed class ReplicatedObjects : ObjectStates
     internal ReplicatedObjects(IObjectStateMachine machine, SessionLimits limits, MachineWatch? watch)
     {
         _machine = machine;
+        _store = IWrappedMachine.StoreWithin(machine);
         machine.OrderEachObject();
         _guard = watch is null ? null : MachineGuard.Of(machine, watch, hasOneOrder: false);
         _hasher = watch?.CompareInterval > TimeSpan.Zero ? new ObjectHasher(machine, watch) : null;
         _runner = new CommandRunner(machine, limits.Checked().MaxOutstanding, _guard);
         _maxSessions = Math.Min(limits.MaxSessions, MaxSessionsPerObject);
     }
+
+    public override bool AlwaysFits => _store is not null;
 
     public override void Execute(ReadOnlySpan<ObjectKey> objects, Batch batch, ResultBlocks? results)
     {
@@ -172,13 +177,93 @@ public sealed class ReplicatedObjects : ObjectStates
         _guard?.AfterChange();
         _writer.Clear();
         sessions.Write(_writer.Buffer);
-        if (_writer.WrittenSpan.SequenceEqual(PackedSessions.None))
+        Replace(key, _writer.WrittenSpan.SequenceEqual(PackedSessions.None) ? null
+            : _writer.Length <= PackedSessions.MaxBytes ? _writer.ToArray() : sessions);
+    }
+
+    public override int ResultBytes(ObjectKey key) => _objects.GetValueOrDefault(key) switch
+    {
+        ObjectSessions large => large.ResultBytes,
+        byte[] packed => ObjectResults.Measure(packed),
+        _ => 0,
+    };
+
+    public override int ResultBytes(byte[] state)
+    {
+        try
+        {
+            return state.Length > ChecksumBytes ? ObjectResults.Measure(state.AsMemory(..^ChecksumBytes)) : 0;
+        }
+        catch (WireFormatException)
+        {
+            // ReadObject reports the damage when the state is used.
+            return 0;
+        }
+    }
+
+    public override void ExpireResults(ObjectKey key, ResultMark mark)
+    {
+        var large = _objects.GetValueOrDefault(key) as ObjectSessions;
+        _writer.Clear();
+        large?.Write(_writer.Buffer);
+        var reader = new WireReader(large is null ? PackedOf(key) : _writer.ToArray());
+        _writer.Clear();
+        ObjectResults.Expire(ref reader, mark, _writer);
+
+        // The buffers of large sessions may still have results that were acknowledged, so they are always replaced.
+        if (mark.DroppedBytes > 0 || large is not null)
+        {
+            reader = new WireReader(_writer.WrittenMemory);
+            Replace(key, _writer.Length <= PackedSessions.MaxBytes
+                ? _writer.ToArray()
+                : ObjectSessions.Read(ref reader, _maxSessions));
+        }
+    }
+
+    public override byte[] ExpireResults(byte[] state, ResultMark mark)
+    {
+        (mark.DroppedBytes, mark.KeptBytes) = (0, 0);
+        if (ResultBytes(state) == 0)
+        {
+            return state;
+        }
+
+        var content = state.AsMemory(..^ChecksumBytes);
+        var reader = new WireReader(content);
+        _writer.Clear();
+        ObjectResults.Expire(ref reader, mark, _writer);
+        if (mark.DroppedBytes == 0)
+        {
+            return state;
+        }
+
+        // The difference is kept: it marks the form with a version, and a damaged state must stay damaged.
+        var difference = BinaryPrimitives.ReadUInt32LittleEndian(state.AsSpan(^ChecksumBytes..))
+            ^ JournalRecord.Checksum(content.Span, default);
+        _writer.Raw(content.Span[reader.Position..]);
+        _writer.UInt32(JournalRecord.Checksum(_writer.WrittenSpan, default) ^ difference);
+        return _writer.ToArray();
+    }
+
+    public override void CountBytes(long change) => _store?.ObjectBytes += change;
+
+    private static int BytesOf(ObjectKey key, object? sessions) => sessions switch
+    {
+        byte[] packed when !ReferenceEquals(packed, PackedSessions.None) => key.Length + packed.Length,
+        ObjectSessions large => key.Length + large.Bytes,
+        _ => 0,
+    };
+
+    private void Replace(ObjectKey key, object? sessions)
+    {
+        CountBytes(BytesOf(key, sessions) - BytesOf(key, _objects.GetValueOrDefault(key)));
+        if (sessions is null)
         {
             _objects.Remove(key);
         }
         else
         {
-            _objects[key] = _writer.Length <= PackedSessions.MaxBytes ? _writer.ToArray() : sessions;
+            _objects[key] = sessions;
         }
     }
 
@@ -187,6 +272,7 @@ public sealed class ReplicatedObjects : ObjectStates
     private void Open(ObjectKey key, ulong id, long lowest)
     {
         var held = _objects.GetValueOrDefault(key);
+        _bytesAtOpen = BytesOf(key, held);
         _large = held as ObjectSessions;
         if (_large is null)
         {
@@ -275,6 +361,7 @@ public sealed class ReplicatedObjects : ObjectStates
             }
         }
 
+        CountBytes(BytesOf(key, (object?)_large ?? _packed) - _bytesAtOpen);
         (_large, _session) = (null, null);
     }
 }

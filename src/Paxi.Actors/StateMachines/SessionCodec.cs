@@ -16,7 +16,7 @@ internal static class SessionCodec
 {
     /// <summary>A session without entries takes at least this.</summary>
     public const int MinSessionBytes = 10;
-    private const int MinEntryBytes = 3;
+    public const int MinEntryBytes = 3;
     private const int MostHeadBytes = sizeof(ulong) + (2 * BufferWriting.MaxVarUIntBytes);
     private const int MostEntryBytes = 1 + (2 * BufferWriting.MaxVarUIntBytes);
 
@@ -32,10 +32,16 @@ internal static class SessionCodec
         for (var index = 0; index < session.Count; index++)
         {
             var (sequence, status, result) = session[index];
-            writer.WriteVarUInt((ulong)sequence);
-            writer.WriteByte((byte)status);
-            writer.WriteBytes(result.Span);
+            WriteEntry(sequence, status, result.Span, writer);
         }
+    }
+
+    public static void WriteEntry(
+        long sequence, CommandStatus status, ReadOnlySpan<byte> result, IBufferWriter<byte> writer)
+    {
+        writer.WriteVarUInt((ulong)sequence);
+        writer.WriteByte((byte)status);
+        writer.WriteBytes(result);
     }
 
     /// <summary>How many entries follow.</summary>

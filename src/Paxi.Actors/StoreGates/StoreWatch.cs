@@ -5,12 +5,6 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.StoreGates;
 
-/// <summary>A state machine that stands around another one and hands it every command.</summary>
-internal interface IWrappedMachine
-{
-    IStateMachine Inner { get; }
-}
-
 /// <summary>To the gateway, for <see cref="StoreGate"/>.</summary>
 internal sealed record StoreSignal(string Name) : IGateMessage, INoSerializationVerificationNeeded
 {
@@ -43,7 +37,7 @@ internal sealed class StoreWatch(LocalStore local)
     /// <returns>The same one.</returns>
     public IStateMachine Attach(IStateMachine machine)
     {
-        var store = StoreWithin(machine);
+        var store = IWrappedMachine.StoreWithin(machine);
         store?.Pulsed = OnPulse;
         IsStore = store is not null;
         return machine;
@@ -59,9 +53,6 @@ internal sealed class StoreWatch(LocalStore local)
             return _ticked;
         }
     }
-
-    private static KeyValueStore? StoreWithin(IStateMachine machine) =>
-        machine is IWrappedMachine wrapped ? StoreWithin(wrapped.Inner) : machine as KeyValueStore;
 
     private void OnPulse(StorePulse pulse)
     {

@@ -67,7 +67,8 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         var hasOwnTable = promises.Order == CommandOrder.None || promises.MovesObjects;
         page.Gauge("paxi_keys", "Keys that the replica holds",
             hasOwnTable ? Number(ReplicaHealth.Values(status, "objects").FirstOrDefault()) : stores.Keys);
-        page.Gauge("paxi_store_bytes", "Bytes of keys and versions in memory", hasOwnTable ? null : stores.Bytes);
+        page.Gauge("paxi_store_bytes", "Bytes of keys, versions and the sessions of objects in memory",
+            promises.Order == CommandOrder.None ? null : stores.Bytes);
         page.Gauge("paxi_revision", "The revision of the store; 0 until revisions begin",
             promises.OneLog ? Number(status.Find(KernelRoles.Gateway, "revision")) ?? 0 : null);
     }

@@ -15,7 +15,7 @@ internal sealed class StoreCensus(Func<IStateMachine> create)
 
     public long Keys => _stores.Sum(static store => (long)store.Count);
 
-    public long Bytes => _stores.Sum(static store => store.ContentBytes);
+    public long Bytes => _stores.Sum(static store => store.HeldBytes);
 
     /// <summary>Roles start. They take over the store of the epoch before, or make all of theirs anew.</summary>
     public void RolesStart()

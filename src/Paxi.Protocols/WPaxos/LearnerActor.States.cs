@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
@@ -29,15 +30,22 @@ internal sealed partial class LearnerActor
     /// <summary>The acceptor waits for a checkpoint.</summary>
     private bool _isWanted;
 
+    /// <summary>When a checkpoint is due because the journal has results that have expired in memory.</summary>
+    private TimeSpan? _rewriteAt;
+
     private void MarkExecuted(Place place, long bytes)
+    {
+        MarkDirty(place);
+        _slotsSince++;
+        _bytesSince += bytes;
+    }
+
+    private void MarkDirty(Place place)
     {
         if (_table.Advance(place, isDirty: true))
         {
             _dirty.Enqueue(place.Object);
         }
-
-        _slotsSince++;
-        _bytesSince += bytes;
     }
 
     private void CheckpointIfDue()
@@ -45,7 +53,7 @@ internal sealed partial class LearnerActor
         var isDue = _slotsSince >= _options.SnapshotEverySlots || _bytesSince >= _options.SnapshotEveryBytes || ((_isWanted || _covering.Count > 0) && _dirty.Count > 0);
         if (_writing is null && isDue)
         {
-            (_slotsSince, _bytesSince, _leftToWrite, _isWanted) = (0, 0, _dirty.Count, false);
+            (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
             WriteSlice();
         }
     }
@@ -104,6 +112,47 @@ internal sealed partial class LearnerActor
             NoteCovered(slice.Places);
             CheckpointIfDue();
         }
+    }
+
+    // Results that expire.
+
+    private void OnExpiryTick()
+    {
+        RunExpiry();
+        _isWanted |= _rewriteAt <= Now;
+        CheckpointIfDue();
+        var pause = _expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_options.ResultRetention);
+        Timers.StartSingleTimer(ExpiryTick.Instance, ExpiryTick.Instance, pause);
+    }
+
+    /// <summary>Not while a slot is executed: in a transaction, objects have borrowed states.</summary>
+    private void LimitResults()
+    {
+        if (_expiry.IsFull)
+        {
+            RunExpiry();
+        }
+    }
+
+    private void RunExpiry()
+    {
+        if (_expiry.Run() is > 0 and var bytes)
+        {
+            _context.Observer.ResultsExpired(_self, bytes);
+        }
+    }
+
+    private int ExpireResults(ObjectKey key, ResultMark mark)
+    {
+        _states.ExpireResults(key, mark);
+        if (mark.DroppedBytes > 0)
+        {
+            // A checkpoint writes all dirty objects, so expiry causes at most one per retention period.
+            MarkDirty(_table.Find(key));
+            _rewriteAt ??= Now + _options.ResultRetention;
+        }
+
+        return 0;
     }
 
     // What this replica lacks.
@@ -207,12 +256,31 @@ internal sealed partial class LearnerActor
             var place = _table.Find(request.Places[index].Object);
             if (place.Slot > request.Places[index].Slot)
             {
-                var writer = new WireWriter();
-                WPaxosWire.WriteTied(place.Object, _states, TieOf(place.Object), writer);
-                bytes += writer.Length;
-                _context.Links.Send(request.From, new ObjectState(_self, place, writer.WrittenMemory));
+                var state = StateToSend(place.Object);
+                bytes += state.Length;
+                _context.Links.Send(request.From, new ObjectState(_self, place, state));
             }
         }
+    }
+
+    private ReadOnlyMemory<byte> StateToSend(ObjectKey key)
+    {
+        var writer = new WireWriter();
+        WPaxosWire.WriteTied(key, _states, TieOf(key), writer);
+        if (writer.Length > WPaxosWire.LargestPart)
+        {
+            // The proposer of the transaction checked the size with its own state, in which results may have expired.
+            ExpireResults(key, new ResultMark { CoversAll = true });
+            writer.Clear();
+            WPaxosWire.WriteTied(key, _states, TieOf(key), writer);
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    private sealed record ExpiryTick : INoSerializationVerificationNeeded
+    {
+        public static readonly ExpiryTick Instance = new();
     }
 
     /// <summary>A part of a checkpoint on its way to the disk.</summary>

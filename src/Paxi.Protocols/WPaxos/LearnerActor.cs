@@ -23,6 +23,7 @@ internal sealed partial class LearnerActor : RoleActor
     private readonly LearnerTable _table = new();
     private readonly WaitingProposals _waiting = new();
     private readonly StateFetch _fetch;
+    private readonly ResultExpiry _expiry;
     private readonly Queue<ObjectKey> _toDrain = new();
     private readonly List<Place> _passed = [];
     private readonly bool _isObserved;
@@ -40,6 +41,7 @@ internal sealed partial class LearnerActor : RoleActor
         (_context, _options, _self) = (context, options, context.Self);
         _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _fetch = new StateFetch(context, options.RetransmitInterval);
+        _expiry = new ResultExpiry(options.ResultRetention, static () => Now, ExpireResults);
         _random = context.Random(WPaxosRoles.Learner);
         _isObserved = context.Observer.Watches;
     }
@@ -59,7 +61,11 @@ internal sealed partial class LearnerActor : RoleActor
 
             _table.Advance(place, isDirty: false);
             ObserveRestored(place);
+            _expiry.Note(place.Object, _states.ResultBytes(place.Object));
+            LimitResults();
         }
+
+        Timers.StartSingleTimer(ExpiryTick.Instance, ExpiryTick.Instance, _options.ResultRetention);
     }
 
     protected override void OnReceive(object message)
@@ -110,6 +116,9 @@ internal sealed partial class LearnerActor : RoleActor
                 break;
             case TieLook:
                 LookAfterTies();
+                break;
+            case ExpiryTick:
+                OnExpiryTick();
                 break;
             case Tick:
                 OnTick();
@@ -231,6 +240,7 @@ internal sealed partial class LearnerActor : RoleActor
     private void Advance(Place place, long bytes)
     {
         MarkExecuted(place, bytes);
+        _expiry.Note(place.Object, _states.ResultBytes(place.Object));
         _fetch.Reached(place.Object, place.Slot);
         if (_tieAskers.Count > 0 && _tieAskers.TryGetValue(place.Object, out var waiting) && place.Slot >= waiting.Slot)
         {
@@ -291,6 +301,7 @@ internal sealed partial class LearnerActor : RoleActor
         }
 
         TellTies();
+        LimitResults();
         CheckpointIfDue();
     }
 

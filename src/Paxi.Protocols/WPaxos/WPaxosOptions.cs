@@ -22,7 +22,11 @@ public sealed record WPaxosOptions : ProtocolOptions
         OwnerIdle = Span(paxi, "owners.idle", 1, 86_400_000);
         AnnounceDelay = Span(paxi, "owners.announce-delay", 1, 10_000);
         MaxOwners = Whole(paxi, "owners.max-active", 16, 1 << 22);
+        ResultRetention = ResultExpiry.RetentionOf(paxi);
     }
+
+    /// <summary>The result of a write is kept for one to two times this long.</summary>
+    internal TimeSpan ResultRetention { get; init; }
 
     /// <summary>Slots of one object under way at a time.</summary>
     public int Pipeline { get; init; }

@@ -19,6 +19,39 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
 
     public override IReadOnlyList<ResultBlock> Execute(Batch batch, bool wantsResults)
     {
+        table.ExpireResults();
+        return Run(batch, wantsResults);
+    }
+
+    /// <remarks>The owners let only reads come here.</remarks>
+    public override IReadOnlyList<ResultBlock> Read(Batch batch)
+    {
+        if (batch is CopyQuery query)
+        {
+            tell(Copy(query.Errands));
+        }
+        else if (batch is ExpiryQuery)
+        {
+            table.TellIfExpiryIsDue();
+        }
+
+        return Run(batch, wantsResults: true);
+    }
+
+    /// <summary>The objects may have left since, with their sessions: the commands go their way once more.</summary>
+    public override IReadOnlyList<ResultBlock> Recall(Batch batch)
+    {
+        tell(new NotServed(batch));
+        return [];
+    }
+
+    public override void ListKeys(KeysQuery query) => query.Add(table.Keys);
+
+    private static Batch Alone(in BatchReader command) =>
+        BatchWriter.Block(command.Session, command.Lowest, [(command.Sequence, command.Body)]);
+
+    private ResultBlock[] Run(Batch batch, bool wantsResults)
+    {
         var results = wantsResults ? new ResultBlocks(batch.Count) : null;
         List<Batch>? unserved = null;
         for (var reader = new BatchReader(batch); reader.NextBlock();)
@@ -49,29 +82,6 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
 
         return results?.ToBlocks() ?? [];
     }
-
-    /// <remarks>The owners let only reads come here.</remarks>
-    public override IReadOnlyList<ResultBlock> Read(Batch batch)
-    {
-        if (batch is CopyQuery query)
-        {
-            tell(Copy(query.Errands));
-        }
-
-        return Execute(batch, wantsResults: true);
-    }
-
-    /// <summary>The objects may have left since, with their sessions: the commands go their way once more.</summary>
-    public override IReadOnlyList<ResultBlock> Recall(Batch batch)
-    {
-        tell(new NotServed(batch));
-        return [];
-    }
-
-    public override void ListKeys(KeysQuery query) => query.Add(table.Keys);
-
-    private static Batch Alone(in BatchReader command) =>
-        BatchWriter.Block(command.Session, command.Lowest, [(command.Sequence, command.Body)]);
 
     private bool Has(ReadOnlySpan<byte> command, bool takesFrozen)
     {

@@ -116,9 +116,12 @@ internal sealed partial class GroupTable
             {
                 table._save?.Invoke(entry);
                 table.Unload(entry);
+                table._objects.CountBytes(-entry.CountedBytes);
             }
 
             (table._byKey, table._entries) = (_byKey, _entries);
+            _entries.ForEach(table.Count);
+            _entries.ForEach(table.NoteResults);
             table._tell(new RowsRestored(table._group, _rows));
         }
 

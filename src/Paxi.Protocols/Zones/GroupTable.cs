@@ -15,6 +15,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private readonly ZoneRules _rules;
     private readonly ObjectStates _objects;
     private readonly Action<object> _tell;
+    private readonly ResultExpiry? _expiry;
     private readonly WireWriter _writer = new();
 
     /// <summary>The state of an object that was never written.</summary>
@@ -25,9 +26,14 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private List<(ObjectKey, Row)> _changed = [];
 
     /// <param name="objects">Empty.</param>
-    /// <param name="tell">Takes <see cref="RowsChanged"/>, <see cref="RowsRestored"/> and <see cref="TooLarge"/>.</param>
-    public GroupTable(int group, ZoneRules rules, ObjectStates objects, Action<object> tell)
+    /// <param name="tell">Takes the messages for the owners, such as <see cref="RowsChanged"/>.</param>
+    /// <param name="retention">Results are kept for one to two times this long.</param>
+    /// <param name="now">A monotonic clock.</param>
+    public GroupTable(
+        int group, ZoneRules rules, ObjectStates objects, Action<object> tell, TimeSpan retention, Func<TimeSpan> now)
     {
+        // Whether a step takes effect depends on the size of its object, and all replicas must decide that alike.
+        _expiry = objects.AlwaysFits ? new ResultExpiry(retention, now, Expire) : null;
         (_group, _rules, _objects, _tell) = (group, rules, objects, tell);
         objects.WriteObject(default, _writer);
         _absent = _writer.ToArray();
@@ -65,6 +71,8 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
         Unload(entry);
         entry.Take(row);
+        Count(entry);
+        NoteResults(entry);
         _changed.Add((entry.Key, entry.Row));
     }
 
@@ -78,10 +86,35 @@ internal sealed partial class GroupTable : IPartedStateMachine
             {
                 _objects.ReadObject(key, state.Length == 0 ? _absent : state);
                 entry.Stored = null;
+                Count(entry);
             }
         }
 
         _objects.Execute(keys, command, results);
+        if (!isRead)
+        {
+            NoteResults(_byKey[keys[0]]);
+        }
+    }
+
+    /// <summary>
+    /// Only as part of a slot. A replica may write the snapshot of one slot twice, over the parts of the first, so the
+    /// table must not change between slots.
+    /// </summary>
+    public void ExpireResults()
+    {
+        if (_expiry?.Run() is long bytes and > 0)
+        {
+            _tell(new ResultsExpired(bytes));
+        }
+    }
+
+    public void TellIfExpiryIsDue()
+    {
+        if (_expiry is { IsDue: true })
+        {
+            _tell(new ExpiryDue(_group));
+        }
     }
 
     /// <summary>The present state of an object that has a row.</summary>
@@ -149,6 +182,45 @@ internal sealed partial class GroupTable : IPartedStateMachine
         return entry;
     }
 
+    /// <returns>The bytes of the state that may have been copied.</returns>
+    private int Expire(ObjectKey key, ResultMark mark)
+    {
+        // The row may be gone if a snapshot has replaced the table.
+        if (_byKey.TryGetValue(key, out var entry))
+        {
+            _save?.Invoke(entry);
+        }
+
+        if (entry?.Encoded is not { } before)
+        {
+            _objects.ExpireResults(key, mark);
+            return 0;
+        }
+
+        var state = _objects.ExpireResults(before, mark);
+        if (mark.DroppedBytes > 0)
+        {
+            Unload(entry);
+            entry.Take(entry.Row with { State = state });
+            Count(entry);
+
+            // The owners keep the rows too, and with them the states of frozen objects.
+            _changed.Add((entry.Key, entry.Row));
+        }
+
+        return before.Length;
+    }
+
+    private void NoteResults(Entry entry) => _expiry?.Note(
+        entry.Key, entry.Encoded is { } state ? _objects.ResultBytes(state) : _objects.ResultBytes(entry.Key));
+
+    private void Count(Entry entry)
+    {
+        var bytes = entry.Key.Length + (entry.Encoded?.Length ?? 0);
+        _objects.CountBytes(bytes - entry.CountedBytes);
+        entry.CountedBytes = bytes;
+    }
+
     private void Unload(Entry entry)
     {
         if (entry.Stored is null)
@@ -167,6 +239,12 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
         /// <summary>The state until its first use, when the state machine gets it: so a snapshot is installed at once.</summary>
         public byte[]? Stored { get; set; } = [];
+
+        /// <summary>The state that the table itself holds; null if only the state machine has it.</summary>
+        public byte[]? Encoded => Row.Serves ? Stored : Row.State;
+
+        /// <summary>Its share of the bytes that the replica reports as held.</summary>
+        public int CountedBytes { get; set; }
 
         public void Take(Row row) => (Stored, Row) = (row.State, row.Serves ? row with { State = [] } : row);
     }

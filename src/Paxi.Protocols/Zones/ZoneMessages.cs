@@ -27,6 +27,12 @@ namespace Paxi.Protocols.Zones;
 /// <param name="Ballot">The object's ballot that it is about.</param>
 internal sealed record Step(string Verb, ObjectKey Object, long Ballot) : IFormattable
 {
+    /// <summary>
+    /// Gives an idle group a slot in which results can expire. No rules know this verb, so it changes no row, in any
+    /// release.
+    /// </summary>
+    public static readonly Step Expire = new("expire", default, 0);
+
     /// <summary>Where the object is to go.</summary>
     public int Zone { get; init; }
 
@@ -79,6 +85,15 @@ internal sealed class CopyQuery(IReadOnlyList<Errand> errands) : Batch(0, defaul
 {
     public IReadOnlyList<Errand> Errands => errands;
 }
+
+/// <summary>A read of the protocol's own: answered with <see cref="ExpiryDue"/> if results wait to expire.</summary>
+internal sealed class ExpiryQuery() : Batch(0, default);
+
+/// <summary>Learner → owners: the group needs a slot, so that results can expire.</summary>
+internal sealed record ExpiryDue(int Group) : INoSerializationVerificationNeeded;
+
+/// <summary>Learner → owners: this many bytes of results have expired.</summary>
+internal sealed record ResultsExpired(long Bytes) : INoSerializationVerificationNeeded;
 
 /// <summary>Reads that any copy may answer.</summary>
 internal sealed class StaleReads(Batch reads) : Batch(reads.Count, reads.Payload);

@@ -21,6 +21,9 @@ internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, 
 
     private static readonly Config OfGroups = ConfigurationFactory.ParseString("lease.duration = 0ms, ephemeral-leader = off");
 
+    /// <summary>The result of a write is kept for one to two times this long.</summary>
+    public TimeSpan ResultRetention { get; init; }
+
     /// <param name="zoneKey">The key of <paramref name="own"/> that names the leading zone; 0 there is the first.</param>
     /// <exception cref="ArgumentException">A value is out of range: the one line to show.</exception>
     public static ZoneOptions Create(
@@ -36,6 +39,9 @@ internal sealed record ZoneOptions(ZoneRules Rules, Func<IStealPolicy>? Policy, 
         var zone = Whole(own.WithDefaults(context.Settings), own.PathOf(zoneKey), 0, ushort.MaxValue);
         return zone == 0 || zones.Contains(zone)
             ? new ZoneOptions(rules, policy, PaxosOptions.Create(OfGroups.WithFallback(context.Settings)), zone == 0 ? zones[0] : zone)
+            {
+                ResultRetention = ResultExpiry.RetentionOf(context.Settings),
+            }
             : throw new ArgumentException(FormattableString.Invariant(
                 $"paxi.{own.PathOf(zoneKey)} = {zone}; it may be {string.Join(", ", zones)}, or 0 for the first"));
     }

@@ -57,7 +57,9 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
 
     protected override void PreStart()
     {
-        var self = Self;
+        var (self, retention) = (Self, _options.ResultRetention);
+        Timers.StartPeriodicTimer(
+            ExpiryTick.Instance, ExpiryTick.Instance, retention, ResultExpiry.IntervalOf(retention));
         foreach (var (zone, plan) in _options.Groups(_context))
         {
             var context = _context.WithOwnRoles() with { ReplicatedState = (machine, limits) => StateOf(zone, machine, limits, self) };
@@ -139,6 +141,16 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
             case TooLarge large:
                 OnTooLarge(large);
                 break;
+            case ExpiryTick:
+                _groups[ZoneRules.Wide].Read(new ExpiryQuery());
+                Own.Read(new ExpiryQuery());
+                break;
+            case ExpiryDue due:
+                _groups[due.Group].Propose([Step.Expire], isDetour: false);
+                break;
+            case ResultsExpired expired:
+                _context.Observer.ResultsExpired(_context.Self, expired.Bytes);
+                break;
             case GroupStarted started:
                 _byNumber[started.Group].Links = started.Links;
                 break;
@@ -167,7 +179,9 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
     private GroupState StateOf(int zone, IStateMachine machine, SessionLimits limits, IActorRef owners)
     {
         var objects = (IObjectStateMachine)machine;
-        var table = new GroupTable(zone, _options.Rules, _context.ObjectStates(objects, limits), owners.Tell);
+        var states = _context.ObjectStates(objects, limits);
+        var table = new GroupTable(
+            zone, _options.Rules, states, owners.Tell, _options.ResultRetention, static () => Now);
         return new GroupState(table, objects, limits, owners.Tell);
     }
 
@@ -290,6 +304,11 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
         ]);
 
         static string Show(long number) => number.ToString(CultureInfo.InvariantCulture);
+    }
+
+    private sealed record ExpiryTick : INoSerializationVerificationNeeded
+    {
+        public static readonly ExpiryTick Instance = new();
     }
 
     private sealed record Wake : INoSerializationVerificationNeeded

@@ -1,7 +1,6 @@
 using System.Buffers;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 
 namespace Paxi.TestKit.Checks;

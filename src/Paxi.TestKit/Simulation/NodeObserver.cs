@@ -38,6 +38,14 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
+    public void ResultsExpired(ReplicaId replica, long bytes)
+    {
+        if (!system.IsDead)
+        {
+            cluster.Coverage["bytes of results expired"] += bytes;
+        }
+    }
+
     public void Differs(ReplicaId replica, ReplicaId peer, string where) =>
         cluster.Checks.Report(SimulationRun.HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
 

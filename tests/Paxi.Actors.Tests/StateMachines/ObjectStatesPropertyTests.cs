@@ -45,6 +45,51 @@ public sealed class ObjectStatesPropertyTests
         Assert.All(met, rule => Assert.True(rule.Value > 50, $"{rule.Key} was met {rule.Value} times"));
     }
 
+    /// <summary>So replicas may drop results at different times, and mix with releases that never do.</summary>
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void Expiry_changes_nothing_but_the_results_of_repeated_commands()
+    {
+        var dropped = 0;
+        for (var seed = 0; seed < 60; seed++)
+        {
+            var (random, keeping, expiring) = (new Random(seed), New(Limits(seed)), New(Limits(seed)));
+            var marks = Names.ToDictionary(
+                name => new ObjectKey(name), _ => (Held: new ResultMark(), Stored: new ResultMark()));
+            foreach (var (objects, batch) in Traffic(seed))
+            {
+                var (kept, ended) = (Execute(keeping, objects, batch), Execute(expiring, objects, batch));
+                Assert.Equal(kept.Select(Fact), ended.Select(Fact));
+                foreach (var (full, one) in kept.Zip(ended).Where(pair => !pair.First.Result.IsEmpty))
+                {
+                    var isDropped = one.Result.IsEmpty && one.Status != CommandStatus.Done;
+                    Assert.True(isDropped || one.Result.Span.SequenceEqual(full.Result.Span));
+                    dropped += isDropped ? 1 : 0;
+                }
+
+                foreach (var (key, (held, stored)) in marks.Where(_ => random.Next(3) == 0))
+                {
+                    var state = expiring.ExpireResults(Bytes(expiring, key), stored);
+                    expiring.ExpireResults(key, held);
+                    Assert.Equal(state, Bytes(expiring, key));
+                    Assert.Equal(held.KeptBytes, expiring.ResultBytes(state));
+                }
+            }
+
+            foreach (var key in marks.Keys)
+            {
+                keeping.ExpireResults(key, new ResultMark { CoversAll = true });
+                expiring.ExpireResults(key, new ResultMark { CoversAll = true });
+                Assert.Equal(Bytes(keeping, key), Bytes(expiring, key));
+            }
+        }
+
+        Assert.InRange(dropped, 500, int.MaxValue);
+
+        static (ulong, long, CommandStatus) Fact(Ended one) =>
+            (one.Session, one.Sequence, one.Status == CommandStatus.ResultDropped ? CommandStatus.Done : one.Status);
+    }
+
     /// <summary>
     /// One replica answers; another executes the same order of each object, the objects interleaved otherwise; a third is restored from the first, object by object, again and again.
     /// Their states are equal byte for byte.

@@ -1,3 +1,4 @@
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -12,6 +13,7 @@ public sealed class GroupTableTests
     private static readonly string[] Verbs = [WanKeeperRules.Take, WanKeeperRules.GiveUp, WanKeeperRules.Forget];
 
     private readonly Random _random = new(1);
+    private TimeSpan _now;
 
     [Fact]
     public void A_snapshot_is_the_table_of_its_beginning_however_it_is_cut()
@@ -58,8 +60,39 @@ public sealed class GroupTableTests
         Assert.InRange(refused, 450, 500);
     }
 
-    private static GroupTable NewTable() =>
-        new(1, new WanKeeperRules(TimeSpan.Zero), new ReplicatedObjects(new KeyValueStore(), new SessionLimits(8, 8)), static _ => { });
+    /// <summary>A snapshot may be written twice for one slot, and must then have the same bytes.</summary>
+    [Fact]
+    public void Results_expire_only_in_a_slot_and_not_in_a_snapshot_that_has_begun()
+    {
+        var (table, key, frozen) = (NewTable(), new ObjectKey("k"), new WireWriter());
+        var state = new GroupState(table, new KeyValueStore(), new SessionLimits(), static _ => { });
+        state.Execute(ZoneWire.Block([new Step(WanKeeperRules.Take, key, 1)]), wantsResults: false);
+        foreach (var (index, command) in new Command[] { new Set("k", new byte[1_000]), new Delete("k") }.Index())
+        {
+            var body = new WireWriter();
+            KeyValueCodec.Write(command, body);
+            state.Execute(BatchWriter.Block(1, 1, [(index + 1, body.WrittenMemory)]), wantsResults: false);
+        }
+
+        using var parts = table.BeginSnapshot();
+        var before = Bytes(table);
+        for (var visit = 0; visit < 2; visit++)
+        {
+            _now += TimeSpan.FromSeconds(1);
+            state.Read(new ExpiryQuery());
+            Assert.Equal(before, Bytes(table));
+            state.Execute(ZoneWire.Block([Step.Expire]), wantsResults: false);
+        }
+
+        Assert.InRange(Bytes(table).Length, 1, before.Length - 1_000);
+        Assert.Equal([key], table.Keys);
+        parts.Write(frozen, int.MaxValue);
+        Assert.Equal(before, frozen.ToArray());
+    }
+
+    private GroupTable NewTable() => new(
+        1, new WanKeeperRules(TimeSpan.Zero), new ReplicatedObjects(new KeyValueStore(), new SessionLimits(8, 8)),
+        static _ => { }, TimeSpan.FromSeconds(1), () => _now);
 
     private static byte[] Bytes(GroupTable table)
     {

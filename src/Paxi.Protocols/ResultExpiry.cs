@@ -1,0 +1,99 @@
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols;
+
+/// <summary>
+/// Decides when a replica drops the results in the sessions of its objects. An object learns that a result has arrived
+/// only when the same client writes it again, so results must expire by time.
+/// <para>
+/// An object that holds results is visited once per retention period, and each visit drops what the previous one saw.
+/// So a result stays for one to two periods, however busy its object is. Each replica uses its own clock: results never
+/// decide whether a command is executed, so replicas need not agree on them.
+/// </para>
+/// </summary>
+/// <param name="retention">The time between two visits of an object.</param>
+/// <param name="now">A monotonic clock.</param>
+/// <param name="expire">Expires the results of one object. Returns how many bytes it copied besides them.</param>
+internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<ObjectKey, ResultMark, int> expire)
+{
+    /// <summary>Above this many bytes of results, the objects that are next in line lose theirs early.</summary>
+    public const long MaxBytes = 64 << 20;
+
+    /// <summary>Limits one call of <see cref="Run"/>, during which the replica executes nothing.</summary>
+    private const int MaxBytesPerRun = 4 << 20;
+
+    /// <summary>What a visit counts toward that limit, besides the bytes that it handles.</summary>
+    private const int BytesPerVisit = 1 << 10;
+
+    private readonly Queue<(ObjectKey Key, TimeSpan Due, ResultMark? Mark)> _visits = new();
+
+    /// <summary>The bytes of results of each object in the queue.</summary>
+    private readonly Dictionary<ObjectKey, int> _held = [];
+
+    private long _bytes;
+
+    public bool IsFull => _bytes > MaxBytes;
+
+    /// <summary>Whether <see cref="Run"/> has work to do.</summary>
+    public bool IsDue => _visits.TryPeek(out var first) && (IsFull || first.Due <= now());
+
+    /// <exception cref="ArgumentException">The setting is out of range.</exception>
+    public static TimeSpan RetentionOf(Config paxi) =>
+        OptionReader.Span(paxi, "sessions.result-retention", 1, 3_600_000);
+
+    /// <summary>How often to check <see cref="IsDue"/>.</summary>
+    public static TimeSpan IntervalOf(TimeSpan retention) =>
+        TimeSpan.FromMilliseconds(Math.Clamp(retention.TotalMilliseconds / 2, 1, 1000));
+
+    /// <summary>Notes that the object has changed, and now holds this many bytes of results.</summary>
+    public void Note(ObjectKey key, int bytes)
+    {
+        ref var held = ref CollectionsMarshal.GetValueRefOrNullRef(_held, key);
+        if (!Unsafe.IsNullRef(ref held))
+        {
+            _bytes += bytes - held;
+            held = bytes;
+        }
+        else if (bytes > 0)
+        {
+            Schedule(key, bytes, mark: null);
+        }
+    }
+
+    /// <summary>Visits a limited number of the objects that are due. Returns the bytes of results dropped.</summary>
+    public long Run()
+    {
+        var dropped = 0L;
+        for (var work = 0; work < MaxBytesPerRun && IsDue;)
+        {
+            var (key, _, last) = _visits.Dequeue();
+            var mark = IsFull ? new ResultMark { CoversAll = true } : last ?? new ResultMark();
+            _held.Remove(key, out var held);
+            _bytes -= held;
+            work += BytesPerVisit + held + expire(key, mark);
+            dropped += mark.DroppedBytes;
+            if (mark.KeptBytes > 0)
+            {
+                Schedule(key, mark.KeptBytes, mark);
+            }
+            else if (_visits.Count < _visits.Capacity / 4)
+            {
+                _visits.TrimExcess();
+                _held.TrimExcess();
+            }
+        }
+
+        return dropped;
+    }
+
+    private void Schedule(ObjectKey key, int bytes, ResultMark? mark)
+    {
+        _held.Add(key, bytes);
+        _bytes += bytes;
+        _visits.Enqueue((key, now() + retention, mark));
+    }
+}
