@@ -21,7 +21,7 @@ public enum MemberChangeAccess
 /// <summary>
 /// The setting <c>paxi.epochs.changes</c>, and who is let through by it. It keeps mistakes and strangers' requests
 /// away, and is no authentication: the host in an address of Akka is the asker's own word, and a proxy on the replica's
-/// machine makes all that it passes on local.
+/// machine makes all that it passes on local, unless it adds a forwarding header.
 /// </summary>
 public static class MemberChanges
 {

@@ -15,6 +15,10 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
+    /// <summary>A proxy adds one of these. Its own address says nothing about where the request comes from.</summary>
+    private static readonly string[] ProxyHeaders =
+        ["Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-IP"];
+
     public static bool Serves(string segment) => segment is "members";
 
     /// <summary>Whether a request for it changes who votes.</summary>
@@ -50,6 +54,14 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
         if (!changes.Allows(context.Connection.RemoteIpAddress))
         {
             await Answers.TextAsync(context, StatusCodes.Status403Forbidden, changes.Refusal());
+            return;
+        }
+
+        if (changes == MemberChangeAccess.Local
+            && Array.Find(ProxyHeaders, context.Request.Headers.ContainsKey) is { } header)
+        {
+            await Answers.TextAsync(context, StatusCodes.Status403Forbidden,
+                $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}");
             return;
         }
 

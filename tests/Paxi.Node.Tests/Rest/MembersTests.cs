@@ -50,5 +50,23 @@ public sealed class MembersTests(RestFixture server) : IClassFixture<RestFixture
         Assert.Equal(code == 200 ? 1 : 0, server.Replica.Take().Count);
     }
 
+    [Theory]
+    [InlineData("X-Forwarded-For: 192.0.2.7")]
+    [InlineData("x-forwarded-for: 127.0.0.1")]
+    [InlineData("Forwarded: for=192.0.2.7")]
+    [InlineData("X-Real-IP: 192.0.2.7")]
+    [InlineData("Via: 1.1 proxy")]
+    public async Task A_request_through_a_local_proxy_is_not_local(string header)
+    {
+        server.Replica.Take();
+
+        var refused = await server.SendAsync("GET", Change, headers: $"{header}\r\n", port: server.QuorumPort);
+
+        Assert.Equal(403, refused.Code);
+        Assert.StartsWith("a request through a proxy is not local", refused.Body, StringComparison.Ordinal);
+        Assert.Empty(server.Replica.Take());
+        Assert.Equal(200, (await server.SendAsync("GET", Change, headers: $"{header}\r\n")).Code);
+    }
+
     private static (int Code, string Body) Plain(RawAnswer answer) => (answer.Code, answer.Body);
 }
