@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
@@ -11,6 +12,38 @@ internal static class PortCheck
     private const string HostKey = "akka.remote.dot-netty.tcp.hostname";
     private const string PortKey = "akka.remote.dot-netty.tcp.port";
     private const string NameRemedy = "write a host name there";
+
+    /// <summary>Longer than resolvers in container platforms cache a missing name.</summary>
+    private static readonly TimeSpan NameTimeout = TimeSpan.FromMinutes(5);
+
+    private static readonly TimeSpan NameInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>First waits until the replica's own name resolves: a container may start before DNS has it.</summary>
+    /// <param name="settings">Of the node.</param>
+    /// <param name="replica">The one that it runs.</param>
+    /// <param name="report">Takes the line that says what is waited for.</param>
+    /// <param name="cancellation">Ends the waiting.</param>
+    /// <param name="timeout">After it the name is an error; null for five minutes.</param>
+    /// <inheritdoc cref="Check"/>
+    public static async Task CheckAsync(
+        PaxiSettings settings, ReplicaAddress replica, Action<string> report, CancellationToken cancellation,
+        TimeSpan? timeout = null)
+    {
+        SystemConfiguration.CheckNode(settings);
+        var (host, limit, clock) = (RemotingHost(settings, replica), timeout ?? NameTimeout, Stopwatch.StartNew());
+        for (var attempt = 0; !await ResolvesAsync(host, cancellation) && clock.Elapsed < limit; attempt++)
+        {
+            if (attempt == 0)
+            {
+                report($"warning: the host name {host} of replica {replica.Id} does not resolve yet; waiting up to "
+                    + $"{limit.TotalSeconds:0} s. Check paxi.address, or set {HostKey} = 0.0.0.0 to start without it");
+            }
+
+            await Task.Delay(NameInterval, cancellation);
+        }
+
+        Check(settings, [replica]);
+    }
 
     /// <exception cref="ConfigurationException">A port in use, or an address that is not this machine's; one line that names the key.</exception>
     public static void Check(PaxiSettings settings, IReadOnlyList<ReplicaAddress> replicas)
@@ -102,6 +135,18 @@ internal static class PortCheck
 
     /// <summary>A host without the brackets of an IPv6 literal.</summary>
     private static string Bare(string host) => host.Trim('[', ']');
+
+    private static async Task<bool> ResolvesAsync(string host, CancellationToken cancellation)
+    {
+        try
+        {
+            return IPAddress.TryParse(host, out _) || (await Dns.GetHostAddressesAsync(host, cancellation)).Length > 0;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
 
     private static IPAddress Resolve(string key, string host, string source)
     {

@@ -43,7 +43,7 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
     public async Task<int> RunAsync(ImmutableArray<Contact> contacts, NodeConsole output, CancellationToken cancellation)
     {
         var alone = SharedSettings.Create("--address, --http-address", [self], [], own);
-        PortCheck.Check(alone, [self]);
+        await PortCheck.CheckAsync(alone, self, output.Error, cancellation);
         var file = new KeptHandout(alone, self, output);
         var kept = file.Read();
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");

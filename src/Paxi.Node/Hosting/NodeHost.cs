@@ -34,7 +34,7 @@ public static class NodeHost
         CancellationToken cancellation)
     {
         var deployment = Deployment.Of(settings);
-        PortCheck.Check(settings, [self]);
+        await PortCheck.CheckAsync(settings, self, output.Error, cancellation);
         var arrival = join is null ? null : await join.ArriveAsync(deployment, self, output, cancellation);
         return await RunAsync(deployment, [self], arrival, output, cancellation);
     }

@@ -74,7 +74,6 @@ public sealed class BadStartTests
 
     [Theory]
     [InlineData("192.0.2.1", "192.0.2.1 is no address of this machine; in a container or behind NAT, set akka.remote.dot-netty.tcp.hostname = 0.0.0.0")]
-    [InlineData("no-such-host.invalid", "the host no-such-host.invalid is not known here")]
     public async Task An_address_of_another_machine_is_named(string host, string message)
     {
         await using var cluster = new TestCluster(1, host: host);
@@ -83,6 +82,34 @@ public sealed class BadStartTests
             () => NodeHost.RunServerAsync(cluster.Settings, new ReplicaId(1, 1), null, cluster.Console, CancellationToken.None));
 
         Assert.Contains(message, fault.Message, StringComparison.Ordinal);
+        AssertNothingHappened(cluster, fault);
+    }
+
+    [Fact]
+    public async Task A_node_waits_for_its_own_name_and_says_so()
+    {
+        await using var cluster = new TestCluster(1, host: "no-such-host.invalid");
+        using var stop = new CancellationTokenSource();
+        var run = NodeHost.RunServerAsync(cluster.Settings, new ReplicaId(1, 1), null, cluster.Console, stop.Token);
+
+        await cluster.UntilAsync("it says what it waits for", () => Task.FromResult(cluster.Console.Lines.Count > 0));
+        await stop.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run);
+        Assert.Contains("no-such-host.invalid of replica 1.1 does not resolve yet",
+            Assert.Single(cluster.Console.Lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_name_that_does_not_resolve_in_time_is_an_error()
+    {
+        await using var cluster = new TestCluster(1, host: "no-such-host.invalid");
+
+        var fault = await Assert.ThrowsAsync<ConfigurationException>(() => Paxi.Node.Configuration.PortCheck.CheckAsync(
+            cluster.Settings, cluster.Settings.Replicas[0], cluster.Console.Error, CancellationToken.None,
+            TimeSpan.Zero));
+
+        Assert.Contains("the host no-such-host.invalid is not known here", fault.Message, StringComparison.Ordinal);
         AssertNothingHappened(cluster, fault);
     }
 
