@@ -40,6 +40,11 @@ internal sealed partial class SettingKind
             return OneOf(words, StringComparer.Ordinal);
         }
 
+        if (path == ClusterIdSetting.Key)
+        {
+            return new SettingKind(ClusterIdSetting.MayBe, ClusterIdSetting.Accepts);
+        }
+
         if (path.StartsWith("tls.", StringComparison.Ordinal))
         {
             // Every text is right, so no password is ever shown as a wrong one.

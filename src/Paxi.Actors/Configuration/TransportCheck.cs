@@ -31,6 +31,7 @@ internal static class TransportCheck
         if (IsOnAkkas(settings))
         {
             RequireNoRules(settings, isReplica);
+            RequireNoClusterId(settings, isReplica);
         }
     }
 
@@ -68,6 +69,11 @@ internal static class TransportCheck
             RequireNoRules(settings, isReplica);
         }
 
+        if (!isOurs)
+        {
+            RequireNoClusterId(settings, isReplica);
+        }
+
         if (!isOurs && isReplica && !hasSetup && own.Protocol == ReplicaAddresses.Secure
             && (config.GetBoolean($"{Section}.ssl.suppress-validation") || !config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)))
         {
@@ -99,6 +105,15 @@ internal static class TransportCheck
             throw new ConfigurationException($"paxi.address.\"{odd.Id}\" = {odd.Remote}: " + (hasTls
                 ? $"TLS is on here, so it must begin with {scheme}://"
                 : "that is an address with TLS, which is off here; set paxi.tls.certificate, key and authority") + $" ({settings.Source})");
+        }
+    }
+
+    private static void RequireNoClusterId(PaxiSettings settings, bool isReplica)
+    {
+        if (!isReplica && ClusterIdSetting.Read(settings.Section) > 0)
+        {
+            throw new ConfigurationException($"paxi.{ClusterIdSetting.Key} cannot be checked on Akka's own transport; "
+                + $"remove it, or set {Ours} ({settings.Source})");
         }
     }
 

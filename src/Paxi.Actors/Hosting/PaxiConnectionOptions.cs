@@ -40,6 +40,12 @@ public sealed class PaxiConnectionOptions
     /// <summary>How a read is answered that does not say; null for <c>read</c>, by the log.</summary>
     public ReadMode? Read { get; set; }
 
+    /// <summary>
+    /// The ID of the cluster, as 16 hexadecimal digits; replicas of any other cluster are skipped. It may also be
+    /// <c>first-seen</c> or <c>any</c>. Null for <c>client.cluster-id</c>, which is <c>first-seen</c> by default.
+    /// </summary>
+    public string? ClusterId { get; set; }
+
     /// <summary>Turns TLS on, and goes in front of the file's <c>paxi.tls</c>.</summary>
     public PaxiTlsOptions? Tls { get; set; }
 
@@ -101,6 +107,13 @@ public sealed class PaxiConnectionOptions
             }
 
             settings = With(settings, FormattableString.Invariant($"client.timeout = {(long)timeout.TotalMilliseconds}ms"));
+        }
+
+        if (!string.IsNullOrEmpty(ClusterId))
+        {
+            settings = ClusterIdSetting.Accepts(ClusterId)
+                ? With(settings, $"{ClusterIdSetting.Key} = {SettingsLoader.Quote(ClusterId)}")
+                : throw Wrong($"ClusterId = {ClusterId}: it may be {ClusterIdSetting.MayBe}");
         }
 
         return Read is { } read

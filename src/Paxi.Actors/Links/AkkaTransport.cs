@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
@@ -18,10 +19,22 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<ReplicaId, Peer> _peers = new();
 
+    /// <summary>Null where the system hosts one of the replicas, whose cluster ID is then the one expected.</summary>
+    private readonly ClusterPin? _pin;
+
     /// <param name="system">With the remote or cluster provider.</param>
     /// <param name="addresses">Where each replica's actor system listens.</param>
     /// <exception cref="ConfigurationException">The system's frames are too small for the messages of Paxi.</exception>
     public AkkaTransport(ActorSystem system, IEnumerable<KeyValuePair<ReplicaId, Address>> addresses)
+        : this(system, [.. addresses], cluster: 0)
+    {
+    }
+
+    /// <param name="system">With the remote or cluster provider.</param>
+    /// <param name="addresses">Where each replica's actor system listens.</param>
+    /// <param name="cluster">As <see cref="ClusterIdSetting.Read"/> returns it.</param>
+    private AkkaTransport(
+        ActorSystem system, ImmutableArray<KeyValuePair<ReplicaId, Address>> addresses, ulong? cluster)
     {
         _system = (ExtendedActorSystem)system;
         if (_system.Provider.DefaultAddress.HasGlobalScope && FrameSize.Fault(system.Settings.Config, $"configuration of the actor system {system.Name}") is { } fault)
@@ -31,6 +44,19 @@ public sealed class AkkaTransport : ITransport, IClientTransport
         }
 
         _system.EventStream.Subscribe(new Discards(_system.Provider), typeof(DeadLetter));
+        if (ClusterIds.Find(system) is { } ids)
+        {
+            ImmutableArray<Address> listed = [.. addresses.Select(static pair => pair.Value)];
+            if (ids.IsNode || listed.Contains(_system.Provider.DefaultAddress))
+            {
+                ids.SetOwnAddresses(listed);
+            }
+            else
+            {
+                _pin = new ClusterPin(listed, cluster);
+            }
+        }
+
         foreach (var (id, address) in addresses)
         {
             Move(id, address);
@@ -38,9 +64,10 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     }
 
     /// <param name="system">With the remote or cluster provider.</param>
-    /// <param name="settings">Says where each replica's actor system listens.</param>
+    /// <param name="settings">Says where each replica's actor system listens, and which cluster ID to expect.</param>
     public AkkaTransport(ActorSystem system, PaxiSettings settings)
-        : this(system, settings.Replicas.Select(replica => KeyValuePair.Create(replica.Id, replica.Remote)))
+        : this(system, [.. settings.Replicas.Select(replica => KeyValuePair.Create(replica.Id, replica.Remote))],
+            ClusterIdSetting.Read(settings.Section))
     {
     }
 
@@ -49,6 +76,11 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     {
         if (!_peers.TryGetValue(id, out var known) || !known.Address.Equals(address))
         {
+            if (_pin is not null)
+            {
+                ClusterIds.Of(_system).Expect(address, _pin);
+            }
+
             _peers[id] = new Peer(_system, address);
             known?.Link?.StartAnew();
         }

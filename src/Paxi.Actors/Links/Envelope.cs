@@ -11,6 +11,9 @@ public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWire
     /// <summary>The epoch in which the sender's roles act. Roles take only what comes from their own epoch.</summary>
     public long Epoch { get; init; } = 1;
 
+    /// <summary>The sender's cluster ID, if the transport saw that it may not be the receiver's; otherwise 0.</summary>
+    internal ulong Cluster { get; init; }
+
     /// <summary>Told its length by who serializes it; null for one that came in. Not on the wire.</summary>
     internal ByteCount? Count { get; init; }
 

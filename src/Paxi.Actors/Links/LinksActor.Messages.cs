@@ -13,7 +13,12 @@ public sealed partial class LinksActor
     internal sealed record Outbound(ReplicaId? To, IWireMessage Message, ulong Start) : INoSerializationVerificationNeeded;
 
     /// <summary>From here on roles of this start send, in this epoch.</summary>
-    internal sealed record StartRoles(ulong Number, long Epoch, uint Fingerprint, ImmutableArray<ReplicaId> Members) : INoSerializationVerificationNeeded;
+    internal sealed record StartRoles(ulong Number, long Epoch, uint Fingerprint, ImmutableArray<ReplicaId> Members)
+        : INoSerializationVerificationNeeded
+    {
+        /// <summary>The cluster ID of the epoch; 0 for none.</summary>
+        public ulong Cluster { get; init; }
+    }
 
     /// <summary>The replica's roles are there: deliver to them.</summary>
     internal sealed record AttachRoles(ReplicaContext Context) : INoSerializationVerificationNeeded;

@@ -46,6 +46,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private ulong _start;
     private uint _fingerprint;
     private long _epoch;
+    private ulong _cluster;
     private bool _isPaused;
     private bool _flushQueued;
     private long _envelopes;
@@ -94,6 +95,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 break;
             case StartRoles start:
                 (_start, _epoch, _fingerprint) = (start.Number, start.Epoch, start.Fingerprint);
+                _cluster = start.Cluster;
+                Remoting.ClusterIds.Find(Context.System)?.SetOwn(_cluster);
                 SetMembers(start.Members);
                 break;
             case AttachRoles attach:
@@ -237,7 +240,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     private void Deliver(Envelope envelope)
     {
-        if (!_byId.TryGetValue(envelope.From, out var link) || !HasOurSettings(envelope, link))
+        var isForeign = envelope.Cluster != 0 && _cluster != 0 && envelope.Cluster != _cluster;
+        if (isForeign || !_byId.TryGetValue(envelope.From, out var link) || !HasOurSettings(envelope, link))
         {
             _refused += envelope.Messages.Count;
             if (envelope.From != _self && envelope.Messages.FirstOrDefault(static message => message is EpochIdentity) is EpochIdentity identity)

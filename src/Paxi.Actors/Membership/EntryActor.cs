@@ -115,8 +115,10 @@ public sealed class EntryActor : ReceiveActor, IWithTimers
 
     private void OnProbed(Probed probed)
     {
-        _refusals[probed.Address] = probed.IsRefused ? _refusals.GetValueOrDefault(probed.Address) + 1 : 0;
-        _silences[probed.Address] = probed.IsRefused ? 0 : _silences.GetValueOrDefault(probed.Address) + 1;
+        // A process of another cluster at the address proves as much as a refused connection does.
+        var isGone = probed.IsRefused || ClusterIds.Find(Context.System)?.IsForeign(probed.Address) == true;
+        _refusals[probed.Address] = isGone ? _refusals.GetValueOrDefault(probed.Address) + 1 : 0;
+        _silences[probed.Address] = isGone ? 0 : _silences.GetValueOrDefault(probed.Address) + 1;
         var state = _cluster.State;
         if (state.Members.IsEmpty)
         {

@@ -3,6 +3,7 @@ using Akka.Cluster;
 using Akka.Event;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
+using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Membership;
 
@@ -62,6 +63,12 @@ public sealed class MembershipActor : ReceiveActor
 
     /// <summary>All members of the cluster, the one that was heard of last at the end. Several may have one id.</summary>
     private readonly List<MemberView> _members = [];
+
+    /// <summary>Members that are replicas of another Paxi cluster. They are not among the other members.</summary>
+    private readonly List<MemberView> _foreign = [];
+
+    /// <summary>Where each replica was before its last move.</summary>
+    private readonly Dictionary<ReplicaId, Address> _before = [];
     private readonly AkkaTransport _transport;
     private readonly IActorRef _links;
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -77,21 +84,27 @@ public sealed class MembershipActor : ReceiveActor
         Receive<ClusterEvent.UnreachableMember>(unreachable => Set(unreachable.Member, false));
         Receive<ClusterEvent.MemberRemoved>(removed => Remove(removed.Member));
         Receive<ClusterEvent.IMemberEvent>(other => Up(other.Member));
+        Receive<ForeignPeer>(_ => DropForeign());
         Receive<MembershipQuery>(_ => Sender.Tell(View()));
     }
 
     public static Props Props(AkkaTransport transport, IActorRef? links = null) =>
         Akka.Actor.Props.Create(() => new MembershipActor(transport, links ?? ActorRefs.Nobody));
 
-    protected override void PreStart() => _cluster.Subscribe(
-        Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
-        typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+    protected override void PreStart()
+    {
+        Context.System.EventStream.Subscribe(Self, typeof(ForeignPeer));
+        _cluster.Subscribe(
+            Self, ClusterEvent.SubscriptionInitialStateMode.InitialStateAsEvents,
+            typeof(ClusterEvent.IMemberEvent), typeof(ClusterEvent.IReachabilityEvent));
+    }
 
     protected override void PostStop() => _cluster.Unsubscribe(Self);
 
     private void Up(Member member)
     {
-        if (NodeRoles.Find(member) is not { } id)
+        if (NodeRoles.Find(member) is not { } id
+            || _foreign.Exists(known => known.Address.Equals(member.UniqueAddress)))
         {
             return;
         }
@@ -105,8 +118,33 @@ public sealed class MembershipActor : ReceiveActor
             Rest = NodeRoles.FindRest(member),
             Etcd = NodeRoles.FindEtcd(member),
         });
+        DropForeign();
         Changed(id);
         _links.Tell(new PeerSeen(id));
+    }
+
+    /// <summary>
+    /// A node without a cluster ID is let into any Akka.Cluster, so a member can turn out to be foreign after its
+    /// address was taken into the address book. That move is undone.
+    /// </summary>
+    private void DropForeign()
+    {
+        if (ClusterIds.Find(Context.System) is not { } ids)
+        {
+            return;
+        }
+
+        foreach (var member in _members.FindAll(known => ids.IsForeign(known.Address.Address, known.Address.Uid)))
+        {
+            _members.Remove(member);
+            _foreign.Add(member);
+            if (member.Address.Address.Equals(_transport.Find(member.Id)) && _before.Remove(member.Id, out var before))
+            {
+                _transport.Move(member.Id, before);
+            }
+
+            Changed(member.Id);
+        }
     }
 
     private void Set(Member member, bool reachable)
@@ -121,6 +159,7 @@ public sealed class MembershipActor : ReceiveActor
 
     private void Remove(Member member)
     {
+        _foreign.RemoveAll(known => known.Address.Equals(member.UniqueAddress));
         if (IndexOf(member) is >= 0 and var index)
         {
             var id = _members[index].Id;
@@ -134,6 +173,11 @@ public sealed class MembershipActor : ReceiveActor
         if (Current(id)?.Address.Address is { } address && !address.Equals(_transport.Find(id)))
         {
             _log.Info("replica {0} is at {1}", id, address);
+            if (_transport.Find(id) is { } before)
+            {
+                _before[id] = before;
+            }
+
             _transport.Move(id, address);
         }
 
@@ -150,7 +194,10 @@ public sealed class MembershipActor : ReceiveActor
     }
 
     private MembershipView View() =>
-        new([.. _members.Select(static member => member.Id).Distinct().Order().Select(Current).OfType<MemberView>()]);
+        new([.. _members.Select(static member => member.Id).Distinct().Order().Select(Current).OfType<MemberView>()])
+        {
+            Foreign = [.. _foreign],
+        };
 
     /// <summary>Of exactly this incarnation; -1 when it is not known.</summary>
     private int IndexOf(Member member) => _members.FindIndex(known => known.Address.Equals(member.UniqueAddress));
@@ -164,7 +211,11 @@ public sealed record MembershipQuery : INoSerializationVerificationNeeded
 
 /// <summary>Who is in the cluster, as this node sees it.</summary>
 /// <param name="Members">In the order of their ids.</param>
-public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSerializationVerificationNeeded;
+public sealed record MembershipView(IReadOnlyList<MemberView> Members) : INoSerializationVerificationNeeded
+{
+    /// <summary>Nodes in this Akka.Cluster that have another cluster ID. Do not use their addresses.</summary>
+    public IReadOnlyList<MemberView> Foreign { get; init; } = [];
+}
 
 /// <summary>One incarnation of a replica's process.</summary>
 /// <param name="Address">Of its actor system, with the number of the incarnation.</param>

@@ -28,6 +28,10 @@ internal enum AkkaCommand
 /// <summary>Frames that are instructions.</summary>
 internal static class AkkaInstruction
 {
+    public static ByteString Heartbeat { get; } = ToFrame(AkkaCommand.Heartbeat);
+
+    public static ByteString ShuttingDown { get; } = ToFrame(AkkaCommand.ShuttingDown);
+
     public static AkkaCommand CommandOf(ReadOnlyMemory<byte> frame)
     {
         for (var fields = new ProtoFields(ProtoFields.Find(frame, 2)); fields.Next();)
@@ -159,6 +163,9 @@ internal readonly record struct AkkaPayload(ReadOnlyMemory<byte> Bytes, int Seri
 internal readonly record struct AkkaMessage(string Recipient, AkkaPayload Payload, string Sender, ulong Sequence = AkkaMessage.NoSequence)
 {
     public const ulong NoSequence = ulong.MaxValue;
+
+    /// <summary>Whether a frame that Akka wrote is a container and not an instruction, by its first byte.</summary>
+    public static bool IsOne(ReadOnlySpan<byte> frame) => frame is [0x0A, ..];
 
     /// <summary>Null when the frame holds none. An acknowledgement that goes with it is left out.</summary>
     public static AkkaMessage? Find(ReadOnlyMemory<byte> frame)

@@ -20,10 +20,10 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
     /// <summary>Of the system's name in an alias.</summary>
     public const string AliasPrefix = "paxi-caller-";
 
-    private static readonly ByteString Heartbeat = AkkaInstruction.ToFrame(AkkaCommand.Heartbeat);
+    private static readonly ByteString Heartbeat = AkkaInstruction.Heartbeat;
 
     /// <summary>Whatever the peer says at its end: Akka then forgets it, and nobody is told of a quarantine.</summary>
-    private static readonly ByteString End = AkkaInstruction.ToFrame(AkkaCommand.ShuttingDown);
+    private static readonly ByteString End = AkkaInstruction.ShuttingDown;
 
     private readonly SocketConnection _connection;
     private readonly ClientFilter _filter;

@@ -40,6 +40,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
     private static readonly byte[] TlsAlert = [0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x0A];
 
     private readonly RemoteAccess _access = RemoteAccess.Of(system);
+    private readonly ClusterIds _clusters = ClusterIds.Of(system);
 
     public Places Strangers { get; } = new(MaxStrangers, MaxStrangersOfOne);
 
@@ -94,6 +95,14 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);
                 await TurnAwayAsync(stream, filter, own, handshake.Origin, end.Token).ConfigureAwait(false);
+                return null;
+            }
+
+            if (PeerInfo.Find(frame) is { } info && (info.IsProbe || info.Dialled != PeerInfo.NameOf(own)))
+            {
+                // Akka would give up its working connection with that peer for this one, which the peer closes.
+                var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), "").ToFrame();
+                await WriteFrameAsync(stream, _clusters.OwnInfo.AppendTo(answer), end.Token).ConfigureAwait(false);
                 return null;
             }
 

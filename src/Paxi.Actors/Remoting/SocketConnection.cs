@@ -77,14 +77,35 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>A frame that was read before the connection was made; the listener gets it first.</summary>
     public ByteString? ReadAhead { get; init; }
 
-    /// <summary>Told the first frame that comes, or null when the connection ends without one.</summary>
-    public Action<ByteString?>? Answered { get; init; }
+    /// <summary>
+    /// Told the first frame that comes, or null when the connection ends without one. If it returns false, the
+    /// connection is closed and the listener does not get the frame.
+    /// </summary>
+    public Func<ByteString?, bool>? Answered { get; init; }
 
     /// <summary>Told in place of <see cref="Answered"/> when the first that comes is no frame.</summary>
     public Action? AnsweredNoFrame { get; init; }
 
+    /// <summary>Checks the cluster ID in both directions; null for no check.</summary>
+    public ClusterGate? Cluster
+    {
+        get;
+        init
+        {
+            field = value;
+            value?.Attach(this);
+        }
+    }
+
+    public bool IsClosed => Volatile.Read(ref _isClosed);
+
+    /// <returns>False when it is closed, or too much waits, or a client is still choosing its cluster.</returns>
+    public override bool Write(ByteString payload) =>
+        Cluster is { IsOpen: false } gate ? gate.Write(payload) : WriteUnchecked(payload);
+
+    /// <summary>Writes a frame that <see cref="Cluster"/> has let pass.</summary>
     /// <returns>False when it is closed, or too much waits.</returns>
-    public override bool Write(ByteString payload)
+    public bool WriteUnchecked(ByteString payload)
     {
         LinkBytes.Attach(_unsent);
         lock (_gate)
@@ -197,6 +218,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     private void Listen(IHandleEventListener listener)
     {
         bool isClosed;
+        listener = Cluster?.Before(listener) ?? listener;
         listener = Answered is null ? listener : new FirstEvent(this, listener);
         lock (_gate)
         {
@@ -382,9 +404,10 @@ internal sealed partial class SocketConnection : AssociationHandle
                 connection._listener = listener;
             }
 
-            if (!IsTold)
+            if (!IsTold && !connection.Answered!((ev as InboundPayload)?.Payload) && ev is InboundPayload)
             {
-                connection.Answered!((ev as InboundPayload)?.Payload);
+                connection.Close(DisassociateInfo.Unknown);
+                return;
             }
 
             listener.Notify(ev);

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -21,6 +22,8 @@ public sealed partial class SocketTransport
 
     private readonly Trust _trust;
     private readonly RemoteAccess _access;
+    private readonly ClusterIds _clusters;
+    private readonly PeerWarnings _warnings;
     private readonly Places _anonymous = new(MaxAnonymous, MaxAnonymousOfOne);
     private long _aliases;
 
@@ -57,6 +60,7 @@ public sealed partial class SocketTransport
         {
             Tls = entrant.Tls,
             ReadAhead = entrant.Frame,
+            Cluster = new ClusterGate(System, entrant.Handshake.Origin, isDialled: false, ProbeAsync, _warnings),
         };
         if (_trust.Rules.IsOn && entrant.Tls is null && entrant.Caller == _trust.Rules.Anonymous)
         {
@@ -80,11 +84,45 @@ public sealed partial class SocketTransport
         }
     }
 
-    private void Forget(SocketConnection closed) => _connections.TryRemove(closed, out _);
+    private void Forget(SocketConnection closed)
+    {
+        _connections.TryRemove(closed, out _);
+        if (closed.Cluster is { } gate)
+        {
+            _clusters.Remove(gate);
+        }
+    }
 
+    /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
+    /// <inheritdoc cref="ClusterProbe"/>
+    private async Task<ulong?> ProbeAsync(Address replica, CancellationToken cancellation)
+    {
+        try
+        {
+            var (place, other) = await _settings.ResolveAsync(replica.Host, replica.Port ?? 0)
+                .WaitAsync(cancellation).ConfigureAwait(false);
+            using var socket = await ConnectAsync(place, other, cancellation).ConfigureAwait(false);
+            // An older replica hands the connection to Akka, which must not take it for this system's real one.
+            var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
+            var probe = new HandshakeProbe(origin, replica);
+            await GreetAsync(socket, replica, probe, cancellation).ConfigureAwait(false);
+            return await probe.AskAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is SocketException or OperationCanceledException or ObjectDisposedException
+            or InvalidAssociationException)
+        {
+            return null;
+        }
+    }
+
+    /// <param name="socket">Connected.</param>
+    /// <param name="remote">The address that was dialled.</param>
+    /// <param name="probe">Gets the connection in place of Akka; null for Akka.</param>
+    /// <param name="patience">Ends the TLS handshake.</param>
     /// <exception cref="InvalidAssociationException">The peer is refused, or refuses; the socket is closed then.</exception>
     [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
-    private async Task<AssociationHandle> GreetAsync(Socket socket, Address remote, CancellationToken patience)
+    private async Task<AssociationHandle> GreetAsync(
+        Socket socket, Address remote, HandshakeProbe? probe, CancellationToken patience)
     {
         var peer = FormattableString.Invariant($"{remote.Host}:{remote.Port}");
         SslStream? tls = null;
@@ -111,9 +149,13 @@ public sealed partial class SocketTransport
             var connection = Keep(new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
             {
                 Tls = tls,
-                Answered = frame => _access.Obstacle = OtherName(frame, remote, peer) ?? ObstacleIn(frame, peer),
+                Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
                 AnsweredNoFrame = () => _access.Obstacle = OtherProtocol(peer),
+                Cluster = probe is null
+                    ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
+                    : null,
             });
+            probe?.Use(connection, token);
             return !caller.May(Rights.Replicate)
                 ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
                 : token is null ? connection
@@ -135,7 +177,7 @@ public sealed partial class SocketTransport
             var reason = objection is not null
                 ? $"{peer} is refused: {objection}"
                 : $"{peer} did not finish the handshake of TLS (it may have none, or be the wrong port): {fault.GetBaseException().Message}";
-            _access.Obstacle = Refused.Line(reason);
+            _access.Obstacle = probe is null ? Refused.Line(reason) : _access.Obstacle;
             throw new InvalidAssociationException(Refused.Line(reason), fault);
         }
     }
@@ -147,18 +189,27 @@ public sealed partial class SocketTransport
         return line;
     }
 
+    /// <summary>A connection to the wrong peer is closed, so that the next attempt resolves the name again.</summary>
+    private bool IsRightPeer(ByteString? first, Address dialled, string peer)
+    {
+        var wrong = OtherName(first, dialled, peer);
+        _access.Obstacle = wrong ?? ObstacleIn(first, peer);
+        return wrong is null;
+    }
+
     /// <summary>An actor system drops what is sent to it under another address than its own, as localhost for 127.0.0.1.</summary>
     private string? OtherName(ByteString? first, Address dialled, string peer)
     {
-        if (first is null || AkkaHandshake.Find(first.Memory) is not { Origin: var own } || (own.System == dialled.System && own.Port == dialled.Port
-            && string.Equals(own.Host.Trim('[', ']'), dialled.Host.Trim('[', ']'), StringComparison.OrdinalIgnoreCase)))
+        if (first is null || AkkaHandshake.Find(first.Memory) is not { Origin: var own }
+            || PeerInfo.NameOf(own) == PeerInfo.NameOf(dialled))
         {
             return null;
         }
 
-        var line = Refused.Line(
-            $"{peer} calls itself {ClientConnection.Whole(own)} and takes nothing for {ClientConnection.Whole(dialled)}; write its address as it does");
-        _log.Warning("{0}", line);
+        var line = Refused.Line($"{peer} calls itself {ClientConnection.Whole(own)} "
+                + $"and takes nothing for {ClientConnection.Whole(dialled)}")
+            + "; write its address as it does, or wait if DNS is stale: the name is resolved again for each attempt";
+        _warnings.Warn(line);
         return line;
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
@@ -37,6 +38,9 @@ public sealed partial class SocketTransport : Transport
     /// </summary>
     private static readonly TimeSpan NextTry = TimeSpan.FromSeconds(1);
 
+    /// <summary>An address that stays silent for this long may be stale, so its name is resolved again.</summary>
+    private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(4);
+
     /// <summary>Of the family that comes first, where a name has addresses of both (RFC 8305, section 5).</summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
@@ -73,6 +77,14 @@ public sealed partial class SocketTransport : Transport
 
         _access = RemoteAccess.Of(system);
         _access.HasRules = _trust.Rules.IsOn;
+        _warnings = new PeerWarnings(_log);
+        _clusters = ClusterIds.Of(system);
+        if (config.GetString(ClusterIds.NodeKey) is { } cluster)
+        {
+            _clusters.IsNode = true;
+            _clusters.SetOwn(ulong.Parse(cluster, CultureInfo.InvariantCulture));
+        }
+
         Reception = new Reception(system, _trust, _settings.ConnectTimeout, _log);
         _trust.Tls?.Unusable += line => _log.Warning("{0}", line);
         SchemeIdentifier = _trust.Tls is null ? "tcp" : "ssl.tcp";
@@ -134,10 +146,11 @@ public sealed partial class SocketTransport : Transport
         using var patience = new CancellationTokenSource(_settings.ConnectTimeout);
         try
         {
-            var (place, other) = await _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0).ConfigureAwait(false);
-            var socket = await ConnectAsync(place, other).ConfigureAwait(false);
+            var socket = await DialAsync(
+                () => _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0), ResolveInterval,
+                patience.Token).ConfigureAwait(false);
             _access.NoteDialled(remoteAddress, fault: null);
-            return await GreetAsync(socket, remoteAddress, patience.Token).ConfigureAwait(false);
+            return await GreetAsync(socket, remoteAddress, null, patience.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -171,11 +184,33 @@ public sealed partial class SocketTransport : Transport
         }
     }
 
+    /// <summary>Connects to what a name resolves to, and resolves it again after each silent interval.</summary>
+    internal async Task<Socket> DialAsync(
+        Func<Task<(IPEndPoint Place, IPEndPoint? Other)>> resolve, TimeSpan interval, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var (place, other) = await resolve().WaitAsync(cancellation).ConfigureAwait(false);
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            attempt.CancelAfter(interval);
+            try
+            {
+                return await ConnectAsync(place, other, attempt.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+            {
+                // Only this attempt has timed out.
+            }
+        }
+    }
+
     /// <summary>A port is often published for one family alone. Where neither place answers, the fault is that of the first.</summary>
     /// <param name="other">Tried when <paramref name="place"/> fails or is slow.</param>
-    internal async Task<Socket> ConnectAsync(IPEndPoint place, IPEndPoint? other)
+    /// <param name="cancellation">Ends the attempt.</param>
+    internal async Task<Socket> ConnectAsync(
+        IPEndPoint place, IPEndPoint? other, CancellationToken cancellation = default)
     {
-        using var patience = new CancellationTokenSource(_settings.ConnectTimeout);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var first = InsistAsync(place, patience.Token);
         if (other is not null)
         {
@@ -250,6 +285,11 @@ public sealed partial class SocketTransport : Transport
     private SocketConnection Keep(SocketConnection connection)
     {
         _connections.TryAdd(connection, 0);
+        if (connection.Cluster is { } gate)
+        {
+            _clusters.Add(gate);
+        }
+
         if (_isShutDown)
         {
             // It may have been added behind the back of who closes them all.

@@ -214,7 +214,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         (_isWaiting, _reason) = (true, acts ? "asks the other replicas of its configuration which deployment they are in"
             : "waits until it is known whether it has a past; a majority of the voters must be there");
         var configured = new Epoch(1, _start.Quorums.Members);
-        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), _epoch.Members));
+        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), _epoch.Members)
+        {
+            Cluster = known?.Identity?.Id ?? 0,
+        });
         StartEpochs(acts ? null : new FirstStart(Founds: known is null && !_start.Joins && _start.FirstEpoch.Voters.Contains(_start.Self), Asks: _start.Joins || _start.Store.IsVolatile), holdsBack);
     }
 
@@ -276,7 +279,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             : context.WatchedBy((isNext ? _context?.StoreWatch : null) ?? new StoreWatch(LocalStore.Of(Context.System)));
         _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);
-        _links.Tell(new LinksActor.StartRoles(_starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members));
+        _links.Tell(new LinksActor.StartRoles(
+            _starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members)
+        {
+            Cluster = _epoch.Identity?.Id ?? 0,
+        });
         context.Add(KernelRoles.Journal, _journal!);
         context.Add(KernelRoles.Epochs, _epochs!);
         var gateway = Child(GatewayActor.Props(context, _start.Protocol, _start.Transport), KernelRoles.Gateway);

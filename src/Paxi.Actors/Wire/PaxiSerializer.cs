@@ -11,6 +11,7 @@ namespace Paxi.Actors.Wire;
 /// Carries <see cref="IWireMessage"/>s in their compact binary form. The manifest is one letter: what the bytes hold.
 /// <code>
 /// E  Envelope          as in EnvelopeCodec: from u32, settings u32, epoch varint, { tag u8, length u32, body{length} }*
+/// X  Envelope          cluster u64, then as E; never sent: the receiving transport adds the sender's cluster ID
 /// Q  ClientRequests    its binary form
 /// R  ClientReplies     its binary form
 /// F  ClientRefusal     its binary form
@@ -25,8 +26,9 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
     /// <summary>Names this serializer on the wire; never changes. Akka keeps 0 to 40 and some negative numbers for its own.</summary>
     public const int FixedIdentifier = 7294;
 
-    private const string EnvelopeManifest = "E";
-    private const string RequestsManifest = "Q";
+    internal const string EnvelopeManifest = "E";
+    internal const string MarkedEnvelopeManifest = "X";
+    internal const string RequestsManifest = "Q";
     private const string RepliesManifest = "R";
     private const string RefusalManifest = "F";
     private const string InterruptedManifest = "I";
@@ -83,7 +85,8 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         {
             return Read(bytes, manifest);
         }
-        catch (WireFormatException) when (manifest == EnvelopeManifest && Wire.Registry is null)
+        catch (WireFormatException)
+            when (manifest is EnvelopeManifest or MarkedEnvelopeManifest && Wire.Registry is null)
         {
             // Peers send as soon as the system listens, and its replica starts a moment later.
             Wire.Refusals.ReportQuietly($"a message '{manifest}'", NoReplica);
@@ -128,12 +131,19 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         }
     }
 
+    private Envelope ReadMarked(ref WireReader reader)
+    {
+        var cluster = reader.UInt64();
+        return EnvelopeCodec.Read(ref reader, Registry, Wire.Refusals) with { Cluster = cluster };
+    }
+
     private object Read(byte[] bytes, string manifest)
     {
         var reader = new WireReader(bytes);
         object message = manifest switch
         {
             EnvelopeManifest => EnvelopeCodec.Read(ref reader, Registry, Wire.Refusals),
+            MarkedEnvelopeManifest => ReadMarked(ref reader),
             RequestsManifest => ClientWire.ReadRequests(ref reader),
             RepliesManifest => ClientWire.ReadReplies(ref reader),
             RefusalManifest => ClientWire.ReadRefusal(ref reader),

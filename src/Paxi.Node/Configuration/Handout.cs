@@ -28,15 +28,21 @@ internal sealed partial record Handout(
 
     private const int Format = 1;
     private const int MaxSettings = 512;
+    private const string ClusterIdKey = "client.cluster-id";
 
     public ReplicaAddress? Find(ReplicaId id) => Replicas.FirstOrDefault(replica => replica.Id == id);
 
     public bool HasVote(ReplicaId id) => Epoch?.Members.Contains(id) ?? true;
 
-    /// <summary>A client can do without what a later version has added.</summary>
+    /// <summary>A client can do without what a later version has added. It expects this cluster's ID.</summary>
     /// <exception cref="ConfigurationException">A value is none that its key may have.</exception>
-    public PaxiSettings ForClient(string source, MachineSettings? own = null) =>
-        SharedSettings.Create(source, Replicas, Settings.Where(static pair => SharedSettings.IsKnown(pair.Key)), own);
+    public PaxiSettings ForClient(string source, MachineSettings? own = null)
+    {
+        var settings = Deployment == 0 || Settings.ContainsKey(ClusterIdKey) ? Settings
+            : Settings.Add(ClusterIdKey, DeploymentIdentity.Show(Deployment));
+        return SharedSettings.Create(
+            source, Replicas, settings.Where(static pair => SharedSettings.IsKnown(pair.Key)), own);
+    }
 
     public string ToJson()
     {

@@ -250,6 +250,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         akka.AddHocon(SystemConfiguration.Node(settings), HoconAddMode.Prepend)
+            .AddHocon(NodeIdentity.Of(_store), HoconAddMode.Prepend)
             .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)
             .AddHocon(AkkaLog.Own, HoconAddMode.Prepend)
@@ -304,7 +305,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _replica = handle.Replica;
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
         system.ActorOf(EntryActor.Props(_founds ? _seeds : []), EntryActor.Name);
-        system.ActorOf(ReturnActor.Props(Voters, () => _outside.TrySetResult()), ReturnActor.Name);
+        system.ActorOf(
+            ReturnActor.Props(Voters, () => _roster.Now.Deployment, () => _outside.TrySetResult()), ReturnActor.Name);
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
+using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
 
@@ -7,6 +8,7 @@ namespace Paxi.Node.Hosting;
 /// Finds out that this node is outside the Akka.Cluster in which the other voters are: it was silent while another node waited
 /// to get in, and was removed (<see cref="Paxi.Actors.Membership.EntryActor"/>). Akka tells it nothing, and lets an actor
 /// system in only once. So while a voter or member is missing, it asks the voters in turn how they see the cluster.
+/// A voter's address may have been reassigned, so before the node leaves it also asks that voter for its cluster ID.
 /// </summary>
 internal sealed class ReturnActor : ReceiveActor, IWithTimers
 {
@@ -27,8 +29,9 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
     private int _turn;
 
     /// <param name="voters">Where they are now.</param>
+    /// <param name="clusterId">Of this node; 0 while it has none.</param>
     /// <param name="outside">Called, maybe several times, when only a new actor system gets in again.</param>
-    public ReturnActor(Func<IEnumerable<Address>> voters, Action outside)
+    public ReturnActor(Func<IEnumerable<Address>> voters, Func<ulong> clusterId, Action outside)
     {
         (_voters, _outside) = (voters, outside);
         Receive<Tick>(_ => OnTick());
@@ -38,6 +41,11 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
         {
             if (ClusterPicture.Parse(text) is { } other && Picture().YieldsTo(other))
             {
+                Context.ActorSelection($"{Sender.Path.Address}/user/{RosterActor.Name}").Tell(RosterActor.Question);
+            }
+            else if (Sender.Path.Name == RosterActor.Name && Handout.Parse(text) is { } told
+                && (clusterId() == 0 || clusterId() == told.Deployment))
+            {
                 _outside();
             }
         });
@@ -45,8 +53,8 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(Func<IEnumerable<Address>> voters, Action outside) =>
-        Akka.Actor.Props.Create(() => new ReturnActor(voters, outside));
+    public static Props Props(Func<IEnumerable<Address>> voters, Func<ulong> clusterId, Action outside) =>
+        Akka.Actor.Props.Create(() => new ReturnActor(voters, clusterId, outside));
 
     protected override void PreStart()
     {

@@ -14,6 +14,9 @@ namespace Paxi.Node.Hosting;
 internal sealed class Roster
 {
     private readonly SortedDictionary<ReplicaId, ReplicaAddress> _places = [];
+
+    /// <summary>Where each replica was before its last move.</summary>
+    private readonly Dictionary<ReplicaId, ReplicaAddress> _before = [];
     private HashSet<ReplicaId> _running = [];
     private volatile Handout _now;
 
@@ -47,6 +50,15 @@ internal sealed class Roster
     public void See(MembershipView view)
     {
         _running = [.. view.Members.Where(static member => member.Reachable).Select(static member => member.Id)];
+        foreach (var member in view.Foreign)
+        {
+            var isTaken = member.Address.Address.Equals(_places.GetValueOrDefault(member.Id)?.Remote);
+            if (isTaken && _before.Remove(member.Id, out var before))
+            {
+                _places[member.Id] = before;
+            }
+        }
+
         foreach (var member in view.Members.Where(member => member.Id != _now.From))
         {
             var (remote, known) = (member.Address.Address, _places.GetValueOrDefault(member.Id));
@@ -54,6 +66,11 @@ internal sealed class Roster
             var rest = member.Rest is { } text ? Contact.Find(text, Contact.HttpScheme)?.Rest
                 : remote.Equals(known?.Remote) ? known.Rest : null;
             var etcd = member.Etcd is null ? null : Contact.Find(member.Etcd, Contact.HttpScheme)?.Rest;
+            if (known is not null && !known.Remote.Equals(remote))
+            {
+                _before[member.Id] = known;
+            }
+
             Place(new ReplicaAddress(member.Id, remote, rest) { Etcd = etcd });
         }
 
@@ -72,6 +89,7 @@ internal sealed class Roster
         foreach (var id in _places.Keys.OrderBy(Rank).Skip(Handout.MaxReplicas).ToList())
         {
             _places.Remove(id);
+            _before.Remove(id);
         }
 
         _now = next with { Replicas = [.. _places.Values.Where(replica => Rank(replica.Id) < int.MaxValue)] };

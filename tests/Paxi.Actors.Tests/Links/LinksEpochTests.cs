@@ -93,6 +93,30 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
         Assert.Equal(("2", "2"), Counts(links));
     }
 
+    /// <summary>Fingerprints are compared only within one epoch, and two clusters may be in different ones.</summary>
+    [Fact]
+    public void Of_another_cluster_only_the_identity_is_heard()
+    {
+        var (gateway, epochs) = (CreateTestProbe(), CreateTestProbe());
+        var registry = new WireRegistry();
+        GatewayWire.Register(registry);
+        EpochWire.Register(registry);
+        var links = Links(registry);
+        links.Tell(new LinksActor.AttachEpochs(epochs));
+        links.Tell(new LinksActor.StartRoles(1, 2, Settings, [s_self, s_peer]) { Cluster = 7 });
+        links.Tell(new LinksActor.AttachRoles(Context(KernelRoles.Gateway, gateway)));
+        var (identity, seat) = (new EpochIdentity(s_peer, 9, 1), new SeatRequest(s_peer, 1));
+
+        links.Tell(new Envelope(s_peer, Settings, [ForwardOf(1), seat, identity]) { Cluster = 9 });
+        links.Tell(new Envelope(s_peer, Settings, [ForwardOf(2)]) { Cluster = 7 });
+
+        Assert.Equal(2, gateway.ExpectMsg<Forward>().Request);
+        Assert.Equal(identity, epochs.ExpectMsg<Stranger>().Identity);
+        Assert.Equal(("3", "0"), Counts(links));
+
+        static Forward ForwardOf(long request) => new(s_peer, 1, 7, request, ReadMode.Log, Request(request).Block);
+    }
+
     [Fact]
     public void Between_two_epochs_requests_wait_for_the_next_gateway()
     {

@@ -194,6 +194,60 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         await Assert.ThrowsAsync<SocketException>(() => transport.ConnectAsync(closed, closed));
     }
 
+    [Fact]
+    public async Task A_connection_to_a_peer_with_another_name_is_closed()
+    {
+        using var listener = Listen();
+        var port = ((IPEndPoint)listener.LocalEndPoint!).Port;
+        Sys.ActorSelection($"akka.tcp://other@127.0.0.1:{port}/user/mirror").Tell("hello");
+        using var socket = await listener.AcceptAsync().WaitAsync(Patience);
+        await using var accepted = new NetworkStream(socket);
+
+        await accepted.WriteAsync(Framed(HandshakeOf("wrong.test", port)));
+
+        using var received = new MemoryStream();
+        await accepted.CopyToAsync(received).WaitAsync(Patience);
+        Assert.Equal(-1, received.ToArray().AsSpan().IndexOf("hello"u8));
+        Assert.Contains("DNS is stale", SocketTransport.FindObstacle(Sys), StringComparison.Ordinal);
+    }
+
+    /// <summary>Akka would replace its working connection with that peer by the misdirected one.</summary>
+    [Fact]
+    public async Task A_peer_that_dialled_another_name_is_told_the_right_one_and_is_not_let_in()
+    {
+        var own = ((ExtendedActorSystem)Sys).Provider.DefaultAddress;
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, own.Port!.Value);
+        var stream = client.GetStream();
+        var info = new PeerInfo(0, 0, IsClient: false) { Dialled = PeerInfo.NameOf(own.WithHost("wrong.test")) };
+
+        await stream.WriteAsync(Framed(info.AppendTo(HandshakeOf("127.0.0.1", 1))));
+
+        using var received = new MemoryStream();
+        await stream.CopyToAsync(received).WaitAsync(Patience);
+        Assert.Equal(own.Host, AkkaHandshake.Find(received.ToArray().AsMemory(FrameReader.HeaderBytes))?.Origin.Host);
+    }
+
+    [Fact]
+    public async Task A_name_is_resolved_again_while_its_address_is_silent()
+    {
+        using var right = Listen();
+        using var full = Listen(backlog: 0);
+        var (silent, open) = ((IPEndPoint)full.LocalEndPoint!, (IPEndPoint)right.LocalEndPoint!);
+        using var queued = new TcpClient();
+        await queued.ConnectAsync(silent);
+        var transport = new SocketTransport(Sys, Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
+        var lookups = 0;
+        using var timeout = new CancellationTokenSource(Patience);
+
+        using var socket = await transport.DialAsync(
+            () => Task.FromResult<(IPEndPoint, IPEndPoint?)>((lookups++ == 0 ? silent : open, null)),
+            TimeSpan.FromMilliseconds(200), timeout.Token);
+
+        // Only Linux leaves a connection unanswered when the backlog is full.
+        Assert.True(!OperatingSystem.IsLinux() || open.Equals(socket.RemoteEndPoint));
+    }
+
     [Theory]
     [InlineData("enable-ssl = on", "enable-ssl = on needs Akka's own transport")]
     [InlineData("maximum-frame-size = 1k", "maximum-frame-size must be at least 32000 bytes")]
@@ -202,6 +256,16 @@ public sealed class SocketTransportTests() : Akka.TestKit.Xunit2.TestKit(Setting
         var config = ConfigurationFactory.ParseString(setting).WithFallback(Sys.Settings.Config.GetConfig("akka.remote.dot-netty.tcp"));
         var fault = Assert.Throws<ConfigurationException>(() => new SocketTransport(Sys, config));
         Assert.StartsWith(reason, fault.Message, StringComparison.Ordinal);
+    }
+
+    private static ByteString HandshakeOf(string host, int port) =>
+        new AkkaHandshake(new Address("tcp", "other", host, port), 1, "").ToFrame();
+
+    private static ReadOnlyMemory<byte> Framed(ByteString frame)
+    {
+        var buffer = new FrameBuffer();
+        buffer.Add(frame);
+        return buffer.Written;
     }
 
     private static Socket Listen(int backlog = int.MaxValue)

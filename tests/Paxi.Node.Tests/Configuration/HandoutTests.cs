@@ -177,6 +177,36 @@ public sealed class HandoutTests : ConfigurationFiles
     private static ImmutableArray<ReplicaId> Ids(string text) =>
         [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static word => ReplicaId.Parse(word))];
 
+    [Theory]
+    [InlineData("", "00000000000000aa")]
+    [InlineData("client.cluster-id = any", "any")]
+    public void A_client_expects_the_cluster_that_handed_out_its_configuration(string paxi, string expected) =>
+        Assert.Equal(
+            expected, (Told(paxi) with { Deployment = 0xaa }).ForClient("test").Section.GetString("client.cluster-id"));
+
+    [Theory]
+    [InlineData("aa")]
+    [InlineData("0000000000000000")]
+    [InlineData("production")]
+    public void A_cluster_id_that_is_none_is_refused(string id) => Assert.Contains(
+        "it may be first-seen, any or a cluster ID", RefusedPaxi($"client.cluster-id = {id}"),
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void The_address_of_a_member_of_another_cluster_is_taken_back()
+    {
+        var roster = RosterOf("");
+        var listed = roster.Now.Replicas[1];
+        var elsewhere = listed.Remote.WithPort(9);
+        var member = new MemberView(listed.Id, new UniqueAddress(elsewhere, 1), "Up", true);
+        roster.See(new MembershipView([member]));
+        Assert.Equal(elsewhere, roster.Now.Find(listed.Id)!.Remote);
+
+        roster.See(new MembershipView([]) { Foreign = [member] });
+
+        Assert.Equal(listed, roster.Now.Find(listed.Id));
+    }
+
     private Handout With(string key, string value) =>
         Handout.Parse((Told() with { Settings = ImmutableSortedDictionary<string, string>.Empty.Add(key, value) }).ToJson())!;
 

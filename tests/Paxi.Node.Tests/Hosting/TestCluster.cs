@@ -20,9 +20,10 @@ internal sealed class TestCluster : IAsyncDisposable
     private readonly SortedDictionary<ReplicaId, ReplicaNode> _nodes = [];
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(15) };
 
-    public TestCluster(int nodes, string paxi = "", string akka = "", string host = "127.0.0.1")
+    public TestCluster(int nodes, string paxi = "", string akka = "", string host = "127.0.0.1", int? lastPort = null)
     {
-        var ports = FreePorts.Take(2 * nodes);
+        int[] ports = [.. FreePorts.Take(2 * nodes)];
+        ports[nodes - 1] = lastPort ?? ports[nodes - 1];
         var text = new StringBuilder("paxi {\n admin = on\n").AppendLine(paxi);
         for (var node = 1; node <= nodes; node++)
         {

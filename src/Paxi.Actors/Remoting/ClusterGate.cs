@@ -1,0 +1,307 @@
+using Akka.Actor;
+using Akka.Remote.Transport;
+using Google.Protobuf;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Security;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Remoting;
+
+/// <summary>
+/// Checks the cluster ID on one connection. Both ends send a <see cref="PeerInfo"/> before their first message, and
+/// again when they get an ID. While the IDs agree, or the peer reports none, messages pass without being parsed.
+/// <para>
+/// From a peer of another cluster only envelopes pass, marked with the peer's ID: the epochs must hear of a rival
+/// cluster, and the links drop the rest. Client requests and the messages of Akka.Cluster are dropped here. The
+/// messages of an application that embeds Paxi always pass. Thread-safe.
+/// </para>
+/// </summary>
+/// <param name="system">That has the connection.</param>
+/// <param name="remote">The address that was dialled, or the one that the dialling peer gave as its own.</param>
+/// <param name="isDialled">Whether this end dialled.</param>
+/// <param name="probe">Asks other replicas before a client pins an ID.</param>
+/// <param name="warnings">Of the transport.</param>
+internal sealed class ClusterGate(
+    ActorSystem system, Address remote, bool isDialled, ClusterProbe probe, PeerWarnings warnings)
+    : IHandleEventListener
+{
+    /// <summary>Long enough for rival clusters to compare themselves. Then the name is resolved again.</summary>
+    private static readonly TimeSpan MismatchLifetime = TimeSpan.FromSeconds(5);
+
+    private readonly ClusterIds _ids = ClusterIds.Of(system);
+    private readonly RemoteAccess _access = RemoteAccess.Of(system);
+    private readonly Lock _lock = new();
+    private SocketConnection _connection = null!;
+    private IHandleEventListener _akka = null!;
+    private volatile State _state = new(0, 0, Requests.Pass);
+    private volatile bool _isOpen;
+    private volatile ForeignPeer? _foreign;
+    private ulong _uid;
+
+    /// <summary>What each end said last; null before its handshake, and for a peer that says nothing.</summary>
+    private PeerInfo? _sent;
+    private PeerInfo? _received;
+
+    /// <summary>The choice of a client's ID that this connection has started, and the information behind it.</summary>
+    private PeerInfo? _choosingFor;
+    private Requests _choice = Requests.Pass;
+
+    /// <summary>What happens to the client requests that this end sends.</summary>
+    private enum Requests
+    {
+        Pass,
+        Wait,
+        Drop,
+    }
+
+    /// <summary>Whether messages need no check in either direction.</summary>
+    public bool IsOpen => _isOpen;
+
+    /// <summary>Null unless the peer is of another cluster.</summary>
+    public ForeignPeer? Foreign => _foreign;
+
+    /// <summary>Whether the system has no application's traffic, so that the whole connection is Paxi's.</summary>
+    private bool IsExclusive => _ids.IsNode || _access.IsClientAlone;
+
+    public void Attach(SocketConnection connection) => _connection = connection;
+
+    public IHandleEventListener Before(IHandleEventListener akka)
+    {
+        _akka = akka;
+        return this;
+    }
+
+    /// <returns>False if Akka should keep the frame and try again.</returns>
+    public bool Write(ByteString frame)
+    {
+        if (AkkaMessage.IsOne(frame.Span))
+        {
+            var requests = _state.Requests;
+            return requests == Requests.Pass || !IsRequest(AkkaMessage.Find(frame.Memory))
+                ? _connection.WriteUnchecked(frame)
+                : requests == Requests.Drop;
+        }
+
+        if (AkkaHandshake.Find(frame.Memory) is null)
+        {
+            return _connection.WriteUnchecked(frame);
+        }
+
+        bool isWritten;
+        lock (_lock)
+        {
+            _sent = InfoOf(_ids.FindPin(remote));
+            var info = _sent with { Dialled = isDialled ? PeerInfo.NameOf(remote) : "" };
+            isWritten = _connection.WriteUnchecked(info.AppendTo(frame));
+        }
+
+        Refresh();
+        return isWritten;
+    }
+
+    public void Notify(IHandleEvent ev)
+    {
+        if (ev is InboundPayload { Payload: var frame })
+        {
+            if (!AkkaMessage.IsOne(frame.Span))
+            {
+                Hear(frame);
+            }
+            else if (!_isOpen)
+            {
+                ev = new InboundPayload(Screen(frame) ?? AkkaInstruction.Heartbeat);
+            }
+        }
+
+        _akka.Notify(ev);
+    }
+
+    /// <summary>Compares the IDs again, and sends the own one if it has changed.</summary>
+    public void Refresh()
+    {
+        ClusterPin? pin;
+        PeerInfo? chooseFor = null;
+        (PeerInfo Own, PeerInfo Peer, ForeignPeer Event)? mismatch = null;
+        lock (_lock)
+        {
+            pin = _ids.FindPin(remote);
+            var own = InfoOf(pin);
+            if (_sent is not null && _sent != own)
+            {
+                _sent = own;
+                _connection.WriteUnchecked(own.AppendTo(AkkaInstruction.Heartbeat));
+            }
+
+            var peer = own.IsClient && _received is { IsClient: true } ? null : _received;
+            if (pin is { IsOpen: true } && peer is not null && peer != _choosingFor)
+            {
+                (chooseFor, _choosingFor, _choice) = (peer, peer, Requests.Wait);
+            }
+
+            var state = _state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
+            _isOpen = _sent is not null && state.Requests == Requests.Pass && (own.IsClient || !state.IsUnverified);
+            if (state.IsForeign != _foreign is not null)
+            {
+                _foreign = state.IsForeign ? new ForeignPeer(PeerInfo.NameOf(remote), _uid) : null;
+                mismatch = state.IsForeign ? (own, peer!, _foreign!) : null;
+            }
+        }
+
+        if (mismatch is var (ours, theirs, foreign))
+        {
+            Report(Describe(pin, ours, theirs), isObstacle: !theirs.IsClient);
+            system.EventStream.Publish(foreign);
+        }
+
+        if (chooseFor is not null)
+        {
+            _ = ChooseAsync(pin!, chooseFor);
+        }
+    }
+
+    private static bool IsRequest(AkkaMessage? message) =>
+        message?.Payload is { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.RequestsManifest };
+
+    private PeerInfo InfoOf(ClusterPin? pin) => pin is null ? _ids.OwnInfo : new PeerInfo(pin.Id, 0, IsClient: true);
+
+    private Requests RequestsOf(ClusterPin? pin, PeerInfo own, PeerInfo? peer)
+    {
+        if (peer is null || own.Cluster != 0)
+        {
+            return peer is { Cluster: not 0 } && peer.Cluster != own.Cluster ? Requests.Drop : Requests.Pass;
+        }
+
+        // A replica without an ID has no way to recognize its cluster but by the configured addresses.
+        return pin is not null ? _choice
+            : peer.Cluster != 0 && own.Addresses != 0 && own.Addresses != peer.Addresses ? Requests.Drop
+            : Requests.Pass;
+    }
+
+    private void Hear(ByteString instruction)
+    {
+        if (PeerInfo.Find(instruction.Memory) is { } info)
+        {
+            lock (_lock)
+            {
+                (_received, _uid) = (info, AkkaHandshake.Find(instruction.Memory)?.Uid ?? _uid);
+            }
+
+            Refresh();
+        }
+    }
+
+    /// <summary>Returns null for a message that is dropped.</summary>
+    private ByteString? Screen(ByteString frame)
+    {
+        var state = _state;
+        try
+        {
+            if (!state.IsUnverified || AkkaMessage.Find(frame.Memory) is not { } message)
+            {
+                return frame;
+            }
+
+            // Also while this replica has no ID: it may have one by the time the message is delivered.
+            return message.Payload switch
+            {
+                { Serializer: PaxiSerializer.FixedIdentifier, Manifest: PaxiSerializer.EnvelopeManifest } =>
+                    (message with { Payload = Marked(message.Payload, state.Peer) }).ToFrame(),
+                _ when IsRequest(message) => null,
+                _ when !state.IsForeign => frame,
+                { Serializer: PaxiSerializer.FixedIdentifier or HyperionSerializer.FixedIdentifier } => null,
+                _ => IsExclusive ? null : frame,
+            };
+        }
+        catch (WireFormatException)
+        {
+            return null;
+        }
+    }
+
+    private static AkkaPayload Marked(AkkaPayload envelope, ulong cluster)
+    {
+        var writer = new WireWriter(sizeof(ulong) + envelope.Bytes.Length);
+        writer.UInt64(cluster);
+        writer.Raw(envelope.Bytes.Span);
+        return envelope with { Bytes = writer.WrittenMemory, Manifest = PaxiSerializer.MarkedEnvelopeManifest };
+    }
+
+    private async Task ChooseAsync(ClusterPin pin, PeerInfo peer)
+    {
+        var conflict = await pin.ChooseAsync(remote, peer, probe).ConfigureAwait(false);
+        lock (_lock)
+        {
+            if (peer == _choosingFor)
+            {
+                _choice = conflict is null ? Requests.Pass : Requests.Drop;
+            }
+        }
+
+        _ids.Refresh();
+        if (conflict is not null)
+        {
+            Report(conflict, isObstacle: true);
+        }
+    }
+
+    private string Describe(ClusterPin? pin, PeerInfo own, PeerInfo peer)
+    {
+        var (ours, theirs) = (DeploymentIdentity.Show(own.Cluster), DeploymentIdentity.Show(peer.Cluster));
+        if (peer.IsClient)
+        {
+            return Refused.Line($"cluster ID mismatch: this replica is in cluster {ours}, but a client at "
+                + $"{remote.Host} expects cluster {theirs}. Its requests are ignored");
+        }
+
+        var place = Refused.Line(FormattableString.Invariant($"{remote.Host}:{remote.Port}"));
+        return pin is null
+            ? $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this replica is in cluster {ours}. "
+                + "Its messages are ignored. Check the addresses, DNS and data directories of both"
+            : $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this client uses cluster {ours}. "
+                + "If the address was reassigned, correct paxi.address. If the cluster was bootstrapped again or "
+                + $"restored, {(pin.IsConfigured ? "update paxi.client.cluster-id and " : "")}restart this client";
+    }
+
+    private void Report(string line, bool isObstacle)
+    {
+        warnings.Warn(line);
+        if (isObstacle)
+        {
+            _access.Obstacle = line;
+        }
+
+        _ = TryAgainAsync();
+    }
+
+    private async Task TryAgainAsync()
+    {
+        await Task.Delay(MismatchLifetime).ConfigureAwait(false);
+        if (_isOpen || _connection.IsClosed)
+        {
+            return;
+        }
+
+        if (IsExclusive)
+        {
+            // An orderly end, of which Akka logs nothing on either side.
+            _connection.WriteUnchecked(AkkaInstruction.ShuttingDown);
+            _connection.Close(DisassociateInfo.Shutdown);
+            return;
+        }
+
+        lock (_lock)
+        {
+            _choosingFor = null;
+        }
+
+        Refresh();
+    }
+
+    private sealed record State(ulong Own, ulong Peer, Requests Requests)
+    {
+        /// <summary>Whether the peer has an ID that this end does not have, or not yet.</summary>
+        public bool IsUnverified => Peer != 0 && Peer != Own;
+
+        public bool IsForeign => IsUnverified && Own != 0;
+    }
+}

@@ -1,0 +1,101 @@
+using System.Buffers.Binary;
+using System.Collections.Concurrent;
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Actor;
+
+namespace Paxi.Actors.Remoting;
+
+/// <summary>
+/// The cluster IDs that the connections of an actor system are checked against: that of its replica, and those that
+/// its clients have pinned. Only <see cref="SocketTransport"/> has it. Thread-safe.
+/// </summary>
+internal sealed class ClusterIds : IExtension
+{
+    /// <summary>In the transport's section, only on a node: the cluster ID in its journal at the start, or 0.</summary>
+    public const string NodeKey = "paxi-node-cluster";
+
+    private readonly ConcurrentDictionary<ClusterGate, byte> _gates = new();
+    private readonly ConcurrentDictionary<string, ClusterPin> _pins = new(StringComparer.Ordinal);
+    private ulong _own;
+    private ulong _ownAddresses;
+
+    /// <summary>Whether the system is a node of the program <c>paxi</c>, and so has no application's traffic.</summary>
+    public bool IsNode { get; set; }
+
+    /// <summary>The cluster ID of the system's replica; 0 while it has none.</summary>
+    public ulong Own => Volatile.Read(ref _own);
+
+    /// <summary>What the system says about itself where it is not a client.</summary>
+    public PeerInfo OwnInfo => new(Own, Volatile.Read(ref _ownAddresses), IsClient: false);
+
+    public static ClusterIds Of(ActorSystem system) => system.WithExtension<ClusterIds, Provider>();
+
+    /// <summary>Returns null in a system with another transport.</summary>
+    public static ClusterIds? Find(ActorSystem system) => system.HasExtension<ClusterIds>() ? Of(system) : null;
+
+    /// <summary>The same for the same addresses in any order.</summary>
+    public static ulong HashOf(IEnumerable<Address> addresses)
+    {
+        var names = string.Join(' ', addresses.Select(PeerInfo.NameOf).Order(StringComparer.Ordinal));
+        return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(names)));
+    }
+
+    /// <summary>When this returns, all connections check against the ID. A value of 0 changes nothing.</summary>
+    public void SetOwn(ulong cluster)
+    {
+        if (cluster != 0 && Interlocked.Exchange(ref _own, cluster) != cluster)
+        {
+            Refresh();
+        }
+    }
+
+    /// <param name="addresses">Of all replicas in the configuration of the system's replica.</param>
+    public void SetOwnAddresses(IEnumerable<Address> addresses)
+    {
+        Volatile.Write(ref _ownAddresses, HashOf(addresses));
+        Refresh();
+    }
+
+    /// <summary>From now on the system is a client of the replica at that address.</summary>
+    public void Expect(Address replica, ClusterPin pin)
+    {
+        _pins[PeerInfo.NameOf(replica)] = pin;
+        Refresh();
+    }
+
+    /// <summary>Returns null if the system is not a client of that address.</summary>
+    public ClusterPin? FindPin(Address peer) => _pins.GetValueOrDefault(PeerInfo.NameOf(peer));
+
+    /// <summary>Whether an open connection shows that the process at that address is of another cluster.</summary>
+    /// <param name="uid">Of the actor system that is meant; null for any.</param>
+    public bool IsForeign(Address peer, long? uid = null)
+    {
+        var name = PeerInfo.NameOf(peer);
+        return _gates.Keys.Any(gate =>
+            gate.Foreign is { } foreign && foreign.Name == name && (uid is null || (int)foreign.Uid == (int)uid));
+    }
+
+    public void Add(ClusterGate gate) => _gates.TryAdd(gate, 0);
+
+    public void Remove(ClusterGate gate) => _gates.TryRemove(gate, out _);
+
+    /// <summary>Checks all connections again.</summary>
+    public void Refresh()
+    {
+        foreach (var gate in _gates.Keys)
+        {
+            gate.Refresh();
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<ClusterIds>
+    {
+        public override ClusterIds CreateExtension(ExtendedActorSystem system) => new();
+    }
+}
+
+/// <summary>Published on the event stream when a connection turns out to lead to another cluster.</summary>
+/// <param name="Name">The <see cref="PeerInfo.NameOf"/> the peer's address.</param>
+/// <param name="Uid">Of the peer's actor system.</param>
+internal sealed record ForeignPeer(string Name, ulong Uid) : INoSerializationVerificationNeeded;

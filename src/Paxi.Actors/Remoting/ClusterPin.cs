@@ -1,0 +1,80 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors.Epochs;
+
+namespace Paxi.Actors.Remoting;
+
+/// <summary>Asks the process at an address for its cluster ID. It never throws.</summary>
+/// <returns>0 for a replica that does not report IDs; null for no answer, or a replica that has no ID yet.</returns>
+internal delegate Task<ulong?> ClusterProbe(Address replica, CancellationToken cancellation);
+
+/// <summary>
+/// The cluster ID that a client expects of its replicas: configured, or chosen once at first contact. The first contact
+/// may be a reassigned address. It is therefore believed only if it lists the same addresses as the client does.
+/// Otherwise the other addresses are asked too, and the most frequent ID is pinned. Thread-safe.
+/// </summary>
+/// <param name="replicas">The addresses in the client's configuration.</param>
+/// <param name="configured">The configured ID; 0 to pin the first one seen; null to accept every cluster.</param>
+internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? configured)
+{
+    /// <summary>How long silent addresses are waited for, if no ID has a majority without them.</summary>
+    private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly ulong _addresses = ClusterIds.HashOf(replicas);
+    private readonly TaskCompletionSource<ulong?> _pinned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>0 while none is pinned.</summary>
+    public ulong Id => IsConfigured ? configured!.Value : _pinned.Task.IsCompleted ? _pinned.Task.Result!.Value : 0;
+
+    public bool IsConfigured => configured > 0;
+
+    /// <summary>Whether an ID is still to be chosen.</summary>
+    public bool IsOpen => configured == 0 && !_pinned.Task.IsCompleted;
+
+    /// <summary>Pins an ID if the replicas have one. Completes synchronously when no other replica is asked.</summary>
+    /// <param name="contact">The replica that has answered.</param>
+    /// <param name="info">What it said.</param>
+    /// <param name="probe">Asks another replica.</param>
+    /// <returns>The error if two clusters have equally many of the addresses; otherwise null.</returns>
+    public async Task<string?> ChooseAsync(Address contact, PeerInfo info, ClusterProbe probe)
+    {
+        List<ulong> answers = info.Cluster == 0 ? [] : [info.Cluster];
+        if (info.Addresses != _addresses)
+        {
+            await SurveyAsync(PeerInfo.NameOf(contact), answers, probe).ConfigureAwait(false);
+        }
+
+        // Replicas that report no ID count as one cluster, so that a single foreign one does not outvote them.
+        var most = answers.CountBy(static id => id).Select(static pair => pair.Value).DefaultIfEmpty().Max();
+        ulong[] leading = [.. answers.CountBy(static id => id)
+            .Where(pair => pair.Value == most && pair.Key != 0).Select(static pair => pair.Key).Order()];
+        if (leading is [var only])
+        {
+            _pinned.TrySetResult(only);
+        }
+
+        return !IsOpen || leading.Length == 0 ? null
+            : "cluster ID mismatch: the addresses in paxi.address lead to different clusters "
+                + $"({string.Join(", ", leading.Select(DeploymentIdentity.Show))}), so this client uses none of them. "
+                + "Set paxi.client.cluster-id to the right ID, or remove the wrong addresses";
+    }
+
+    private async Task SurveyAsync(string contact, List<ulong> answers, ClusterProbe probe)
+    {
+        using var timeout = new CancellationTokenSource(SurveyTimeout);
+        var others = replicas.Where(replica => PeerInfo.NameOf(replica) != contact);
+        var pending = others.Select(replica => probe(replica, timeout.Token)).ToList();
+        while (pending.Count > 0 && IsOpen && !answers.CountBy(static id => id).Any(IsMajority))
+        {
+            var done = await Task.WhenAny([_pinned.Task, .. pending]).ConfigureAwait(false);
+            if (pending.Remove(done) && await done.ConfigureAwait(false) is { } id)
+            {
+                answers.Add(id);
+            }
+        }
+
+        await timeout.CancelAsync().ConfigureAwait(false);
+
+        bool IsMajority(KeyValuePair<ulong, int> votes) => 2 * votes.Value > replicas.Length;
+    }
+}

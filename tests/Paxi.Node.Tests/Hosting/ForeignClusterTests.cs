@@ -1,0 +1,125 @@
+using System.Text;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+using Paxi.Node.Hosting;
+using Xunit;
+
+namespace Paxi.Node.Tests.Hosting;
+
+/// <summary>An address that leads to a replica of another cluster.</summary>
+[Trait("Category", "processes")]
+public sealed class ForeignClusterTests
+{
+    private const string Mismatch = "cluster ID mismatch";
+
+    private static readonly Set s_write = new("k", "v"u8.ToArray());
+
+    [Fact]
+    public async Task Nodes_and_clients_stay_with_their_cluster_when_an_address_is_reassigned()
+    {
+        await using var ours = new TestCluster(3, "client.timeout = 60s");
+        await ours.StartAsync(1, 2, 3);
+        await ours.PutAsync(1, "who", "ours");
+        await ours.PutAsync(2, "who", "ours");
+        await ours.AbortAsync(3);
+        await ours.AbortAsync(2);
+        await ours.AbortAsync(1);
+        var reassigned = ours.Settings.Replicas[2];
+        await using var theirs = new TestCluster(3, "client.timeout = 60s", lastPort: reassigned.Remote.Port);
+        await theirs.StartAsync(1, 2, 3);
+        await theirs.PutAsync(3, "who", "theirs");
+        await theirs.UntilMembersAsync(3, "1.1:Up 1.2:Up 1.3:Up");
+
+        // The first seed node must bootstrap the Akka.Cluster although something listens at the third address.
+        await ours.StartAsync(1, 2);
+        await ours.UntilMembersAsync(2, "1.1:Up 1.2:Up");
+        await using var client = new ClusterAccess(ours.Settings);
+        var read = await client.SendAsync(new Get("who"), reassigned.Id, CancellationToken.None);
+        var written = await client.SendAsync(s_write, reassigned.Id, CancellationToken.None);
+
+        Assert.Equal("ours", Encoding.UTF8.GetString(read.Value!.Value.Span));
+        Assert.Equal(Outcome.Done, written.Outcome);
+        Assert.Equal(("ours", "v"), (await ours.GetAsync(2, "who"), await ours.GetAsync(2, "k")));
+        Assert.Equal(("theirs", ""), (await theirs.GetAsync(3, "who"), await theirs.GetAsync(3, "k")));
+        Assert.Equal("1.1:Up 1.2:Up 1.3:Up", await theirs.MembersAsync(3));
+        Assert.Single(ours.Console.Lines, line => line.Contains(
+            $"1.1 warning: 127.0.0.1:{reassigned.Remote.Port} has a {Mismatch}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_client_that_outlives_its_cluster_says_what_to_do_unless_it_accepts_any()
+    {
+        await using var cluster = new TestCluster(1, "journal = memory");
+        await cluster.StartAsync(1);
+        await using var pinned = Connect(cluster, null);
+        await using var any = Connect(cluster, "any");
+        await UntilDoneAsync(cluster, pinned);
+        await UntilDoneAsync(cluster, any);
+
+        await cluster.StopAsync(1);
+        await cluster.StartAsync(1);
+        await cluster.UntilLedAsync();
+
+        await UntilRefusedAsync(cluster, pinned, "bootstrapped again or restored, restart this client");
+        Assert.Equal("", await cluster.GetAsync(1, "k"));
+        await UntilDoneAsync(cluster, any);
+    }
+
+    [Fact]
+    public async Task A_configured_id_is_checked_before_the_first_command()
+    {
+        await using var cluster = new TestCluster(1, "journal = memory");
+        await cluster.StartAsync(1);
+        await cluster.UntilLedAsync();
+        await using var wrong = Connect(cluster, "00000000000000aa");
+        await using var right = Connect(cluster, cluster[1].Epoch.Identity!.ToString());
+
+        await UntilRefusedAsync(cluster, wrong, "update paxi.client.cluster-id");
+        Assert.Equal("", await cluster.GetAsync(1, "k"));
+        await UntilDoneAsync(cluster, right);
+    }
+
+    /// <summary>The transport does not stop an older release or a node that has no ID yet.</summary>
+    [Theory]
+    [InlineData(7, true)]
+    [InlineData(9, false)]
+    [InlineData(0, false)]
+    public async Task A_node_leaves_its_akka_cluster_only_for_a_voter_with_its_id(ulong theirs, bool leaves)
+    {
+        var timeout = TimeSpan.FromSeconds(30);
+        await using var cluster = new TestCluster(1, "journal = memory");
+        await cluster.StartAsync(1);
+        var roster = await cluster[1].System.ActorSelection($"/user/{RosterActor.Name}").ResolveOne(timeout);
+        var told = Handout.Parse(await roster.Ask<string>(RosterActor.Question, timeout))! with { Deployment = theirs };
+        var outside = new TaskCompletionSource();
+        var actor = cluster[1].System.ActorOf(ReturnActor.Props(() => [], () => 7, outside.SetResult));
+
+        actor.Tell(told.ToJson(), roster);
+        await actor.Ask<string>("cluster", timeout);
+
+        Assert.Equal(leaves, outside.Task.IsCompleted);
+    }
+
+    private static PaxiClient Connect(TestCluster cluster, string? id) => new PaxiConnectionOptions
+    {
+        File = cluster.ConfigurationFile,
+        ClusterId = id,
+        Timeout = TimeSpan.FromSeconds(1),
+    }.Connect(Microsoft.Extensions.Logging.Abstractions.NullLoggerFactory.Instance);
+
+    private static Task UntilDoneAsync(TestCluster cluster, PaxiClient client) =>
+        cluster.UntilAsync("the write is done", async () => (await client.SendAsync(s_write)).Outcome == Outcome.Done);
+
+    private static Task UntilRefusedAsync(TestCluster cluster, PaxiClient client, string advice) =>
+        cluster.UntilAsync("the error names the mismatch", async () =>
+        {
+            var reply = await client.SendAsync(s_write);
+            Assert.NotEqual(Outcome.Done, reply.Outcome);
+            return reply.Error!.Contains(Mismatch, StringComparison.Ordinal)
+                && reply.Error.Contains(advice, StringComparison.Ordinal);
+        });
+}
