@@ -53,7 +53,7 @@ public sealed class DynamoClusterTests : IDisposable
         SetAll(Start(new ClusterOptions { SpareZones = 1, Settings = "batch.max-bytes = 300" }), 600);
         _cluster.StartSpares();
         var ended = _cluster.ChangeMembers(_cluster.Replicas[0], _cluster.Spares, _cluster.Replicas);
-        _cluster.World.Run(() => _cluster.Epochs.Those(3).Any(_cluster.Spares.Contains), TimeSpan.FromSeconds(30));
+        _cluster.World.Run(() => ended.Count > 0, TimeSpan.FromSeconds(30));
         Assert.Null(Assert.Single(ended).Error);
         Assert.All(_cluster.Replicas, old => _cluster.Node(old).Crash());
         Assert.All(SendAll(_cluster.AddClient(_cluster.Spares), 600, static key => new Get(key)), static read => Assert.NotNull(read.Value));

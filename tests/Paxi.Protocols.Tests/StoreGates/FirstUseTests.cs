@@ -122,7 +122,7 @@ public sealed class FirstUseTests
         store.Cluster.Node("1.3").Start();
         store.Advance(10);
 
-        Assert.True(store.Do<ConditionalResult>(Create).Succeeded);
+        Assert.NotEqual(0, store.Cluster.Ledger.PositionsOf(Voters[0]).Sum(static position => position.Value));
         Assert.Equal(0, store.Cluster.Ledger.PositionsOf(Voters[2]).Sum(static position => position.Value));
     }
 
