@@ -96,6 +96,12 @@ groups:
         annotations:
           summary: "The disk of replica {{ $labels.replica }} is nine tenths full; on a full one it stops."
 
+      - alert: PaxiJournalDamaged
+        expr: increase(paxi_journal_damaged_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.replica }} found damage in its journal. Check its disk, and that it has completed the repair."
+
       - alert: PaxiStoreFull
         expr: paxi_store_bytes > 0.8 * 8 * 2 ^ 30
         for: 5m

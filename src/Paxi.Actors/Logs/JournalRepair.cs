@@ -44,6 +44,10 @@ internal sealed class JournalRepair : IDisposable
         (_self, _scheduler, _log) = (actor.Self, actor.System.Scheduler, actor.GetLogger());
         _damaged = new RoleCounter(JournalMetrics.Damaged, context.Self);
         _repairs = new RoleCounter(JournalMetrics.Repairs, context.Self);
+
+        // An alert on an increase needs the series before the first event.
+        _damaged.Add(0);
+        _repairs.Add(0);
         _verifier = new SnapshotVerifier(context, options, store, actor);
         store.Damaged = Report;
     }
