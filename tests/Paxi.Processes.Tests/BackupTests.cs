@@ -48,14 +48,40 @@ public sealed class BackupTests
         Assert.Equal(Entries(file), Entries($"{file}.2"));
     }
 
+    /// <summary>The steps of docs/disaster-recovery.md. With wpaxos, the lost zone decided the write alone.</summary>
+    [Theory]
+    [InlineData("paxos", 3, 1)]
+    [InlineData("wpaxos", 1, 2)]
+    public async Task A_survivor_without_a_quorum_is_saved_and_restored(string algorithm, int nodes, int survivor)
+    {
+        await using var old = new ProcessCluster(3, algorithm: algorithm, nodes: nodes);
+        await using var young = new ProcessCluster(1);
+        await Task.WhenAll(old.StartAllAsync(), young.StartAllAsync());
+        await old.PutAsync(0, "account", "100");
+        await old.UntilEqualAsync();
+        await old.KillAsync(0);
+        await old.KillAsync(3 - survivor);
+
+        var (running, stopped) = (Path.Combine(old.Directory, "running"), Path.Combine(old.Directory, "stopped"));
+        var saved = await RunAsync(old, "backup", running, "--read", "any");
+        Assert.Equal(old.Id(survivor), saved.GetProperty("replica").GetString());
+        await old.KillAsync(survivor);
+        await RunAsync(old, "backup", stopped, "--data", Path.Combine(old.Data, old.Id(survivor)));
+        Assert.Equal(Entries(running), Entries(stopped));
+
+        await RunAsync(young, "restore", stopped);
+        Assert.Equal("100", await young.GetAsync(0, "/account"));
+    }
+
     private static byte[] Text(int number) => System.Text.Encoding.UTF8.GetBytes($"{number}");
 
     private static IEnumerable<string> Entries(string file) =>
         File.ReadLines(file).Where(static line => line.StartsWith("{\"key\"", StringComparison.Ordinal));
 
-    private static async Task<JsonElement> RunAsync(ProcessCluster cluster, string verb, string file)
+    private static async Task<JsonElement> RunAsync(ProcessCluster cluster, params string[] command)
     {
-        await using var paxi = PaxiProcess.Start(verb, file, "--json", "--timeout", "60", "--config", cluster.ConfigurationFile);
+        await using var paxi = PaxiProcess.Start(
+            [.. command, "--json", "--timeout", "60", "--config", cluster.ConfigurationFile]);
         Assert.True(await paxi.ExitStatusAsync(TimeSpan.FromMinutes(2)) == 0, string.Join('\n', paxi.Errors));
         return JsonSerializer.Deserialize<JsonElement>(Assert.Single(paxi.Output));
     }

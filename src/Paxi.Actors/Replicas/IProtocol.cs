@@ -49,6 +49,16 @@ public interface IProtocol
     string? KeysRole => null;
 
     /// <summary>
+    /// The role that takes a <see cref="CheckpointRequest"/>; null if the journal has all that a replica has executed.
+    /// </summary>
+    string? CheckpointRole => null;
+
+    /// <summary>Rebuilds the keys that one replica's journal holds, for a backup without a quorum.</summary>
+    /// <exception cref="Journal.JournalException">The journal is damaged.</exception>
+    /// <exception cref="NotSupportedException">The protocol does not implement this.</exception>
+    void Replay(JournalReplay replay) => throw new NotSupportedException($"{Name} cannot replay its journal");
+
+    /// <summary>
     /// True when the voters may change: the roles then bear it that their replica is no voter, and tell the epochs by <see cref="Epochs.Synced"/> when they hold what the epoch asks for.
     /// </summary>
     bool ChangesMembers => false;

@@ -107,6 +107,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case KeysQuery keys:
                 ListKeys(keys);
                 break;
+            case CheckpointRequest when _state == ReplicaState.Running && _start.Protocol.CheckpointRole is { } role:
+                _context!.Role(role).Forward(message);
+                break;
+            case CheckpointRequest:
+                Sender.Tell(message);
+                break;
             case RoleFailed failed when _state == ReplicaState.Running || _next is not null || _isWaiting:
                 Restart(failed.Reason);
                 break;

@@ -104,6 +104,13 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
     }
 
+    /// <summary>A copy of the value of a key that is present, and its lease or 0.</summary>
+    internal (byte[] Value, long Lease) Newest(ObjectKey key)
+    {
+        var number = _keys.Find(key.Span, out var versions);
+        return (versions.Newest.ToArray(), _revised?.StateOf(number).Facts.Lease ?? 0);
+    }
+
     /// <inheritdoc/>
     public void OrderEachObject() => (_mostContentBytes, _hasNoOrder) = (long.MaxValue, true);
 }

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Security.Cryptography;
+using System.CommandLine.Invocation;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -20,6 +20,8 @@ internal static class BackupVerbs
     public static Verb Backup(CliContext context)
     {
         var file = Inputs.Text("FILE", "where to write; an earlier one is replaced only by a whole one");
+        var read = Inputs.Word("--read", "any", "save what one running replica holds, without a quorum");
+        var data = Inputs.Word("--data", "DIR", "save what a stopped replica holds; its directory is not changed");
         var common = new CommonOptions();
         var verb = new Verb("backup", VerbGroup.Run, "Save all keys of a running deployment", "paxi backup keys.backup")
         {
@@ -28,19 +30,33 @@ internal static class BackupVerbs
             [
                 "Writers go on meanwhile. Every write that was acknowledged before is in it, or was overwritten.",
                 "It holds one instant where the store has revisions, and else each key at some instant during the backup; it says which.",
+                "With --read any or --data, acknowledged writes may be missing; it says which. --id chooses the replica.",
                 "Exit status: 0 done, 1 failed, 3 not answered in time.",
             ],
         };
         verb.Add(file);
-        common.AddTo(verb);
-        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
+        common.AddTo(verb, read, data);
+        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
+            ? StoreCall.RunAsync(context, common, parsed, cluster,
+                call => BackupAsync(call, cluster.Settings, parsed.GetRequiredValue(file), cancellation), cancellation)
+            : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
+        var onCluster = (AsynchronousCommandLineAction)verb.Action!;
+        verb.SetAction((parsed, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
             Files.CheckPlace(path is "" or "-" ? throw new UsageException("FILE must be the name of a file") : path, "FILE");
-            return StoreCall.RunAsync(
-                context, common, parsed, cluster, call => BackupAsync(call, cluster.Settings, path, cancellation), cancellation);
+            return (parsed.GetValue(read), parsed.GetValue(data)) switch
+            {
+                (null or "any", null) => onCluster.InvokeAsync(parsed, cancellation),
+                (null, { } directory) => OfReplica(parsed, cancellation).FromDirectoryAsync(directory, common.IdOf(parsed)),
+                (_, null) => throw new UsageException("--read must be any; without it, a backup reads from a quorum"),
+                _ => throw new UsageException("--read is for a running replica and --data for a stopped one; give one"),
+            };
         });
         return verb;
+
+        ReplicaBackup OfReplica(ParseResult parsed, CancellationToken cancellation) => new(
+            context, StoreCall.Create(context, common, parsed, cancellation), parsed.GetRequiredValue(file), cancellation);
     }
 
     public static Verb Restore(CliContext context)
@@ -85,22 +101,14 @@ internal static class BackupVerbs
         using var listed = await ListUnlessScannedAsync(call, settings, cancellation);
         try
         {
-            using var target = await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
-            using var hash = SHA256.Create();
-            ExportSummary summary;
-            await using (var hashed = new CryptoStream(target.Stream, hash, CryptoStreamMode.Write, leaveOpen: true))
-            {
-                summary = await (listed is null
-                    ? ExportFile.WriteAsync(call.Client, new Scan(KeyRange.All) { Timeout = call.Timeout }, hashed, isSealed: true, cancellation)
-                    : ExportFile.WriteAsync(listed.ReadAsync(call.Client, call.Timeout, cancellation), hashed, isSealed: true, cancellation));
-                await hashed.WriteAsync(ExportFile.Padding(summary.Bytes), cancellation);
-            }
-
-            await target.Stream.WriteAsync(hash.Hash, cancellation);
-            target.Commit();
+            var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
+            var summary = await BackupFile.WriteAsync(path, file => listed is null
+                ? ExportFile.WriteAsync(call.Client, scan, file, isSealed: true, cancellation)
+                : ExportFile.WriteAsync(
+                    listed.ReadAsync(call.Client, call.Timeout, cancellation), file, isSealed: true, cancellation),
+                cancellation);
             var when = listed is null ? $"all at revision {summary.Revision}" : "each as it was at some instant during the backup";
-            var leased = summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which a restore leaves out";
-            return call.Done($"saved {Keys(summary.Keys)}, {when}{leased}", json =>
+            return call.Done($"saved {Keys(summary.Keys)}, {when}{BackupFile.Leased(summary)}", json =>
             {
                 json.WriteNumber("keys", summary.Keys);
                 json.WriteNumber("leased", summary.Leased);
@@ -185,5 +193,5 @@ internal static class BackupVerbs
         }
     }
 
-    private static string Keys(long count) => count == 1 ? "1 key" : $"{count} keys";
+    private static string Keys(long count) => BackupFile.Keys(count);
 }

@@ -13,6 +13,9 @@ internal interface IClusterAccess : IAsyncDisposable
 
     ReplicaApi Rest { get; }
 
+    /// <summary>The replica that sent the configuration; null if that came from a file.</summary>
+    ReplicaId? Nearest => null;
+
     /// <summary>Never throws for an outcome.</summary>
     /// <param name="first">Whom to ask first; null for the first replica listed.</param>
     Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation);
@@ -32,6 +35,8 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
     private ReplicaApi? _rest;
 
     public PaxiSettings Settings { get; } = SystemConfiguration.Check(settings);
+
+    public ReplicaId? Nearest => nearest;
 
     public ReplicaApi Rest => _rest ??= new ReplicaApi(
         RestClient.Create(new SocketsHttpHandler { ConnectTimeout = ReplicaApi.Patience }, Settings.Access, Settings.Tls));

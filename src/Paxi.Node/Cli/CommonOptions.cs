@@ -36,6 +36,8 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
 
     public TimeSpan? TimeoutOf(ParseResult parsed) => parsed.GetValue(Timeout);
 
+    public ReplicaId? IdOf(ParseResult parsed) => parsed.GetValue(Id);
+
     /// <summary>The replica to ask first, which must be one of the cluster.</summary>
     public ReplicaId? FirstOf(ParseResult parsed, IClusterAccess cluster) => parsed.GetValue(Id) is { } id ? cluster.Settings.Find(id).Id : null;
 

@@ -50,13 +50,17 @@ internal static class ExportFile
     }
 
     /// <summary>Keys that are of no one instant; the header has revision 0.</summary>
+    public static Task<ExportSummary> WriteAsync(
+        IAsyncEnumerable<ExportedKey> entries, Stream to, bool isSealed, CancellationToken cancellation) =>
+        WriteAsync(entries, 0, to, isSealed, cancellation);
+
     public static async Task<ExportSummary> WriteAsync(
-        IAsyncEnumerable<ExportedKey> entries, Stream to, bool isSealed, CancellationToken cancellation)
+        IAsyncEnumerable<ExportedKey> entries, long revision, Stream to, bool isSealed, CancellationToken cancellation)
     {
-        var file = new Lines(to, 0, isSealed);
+        var file = new Lines(to, revision, isSealed);
         await foreach (var entry in entries.WithCancellation(cancellation))
         {
-            await file.AddAsync(entry.Key, entry.Value, 0, cancellation);
+            await file.AddAsync(entry.Key, entry.Value, entry.Lease, cancellation);
         }
 
         return await file.EndAsync(cancellation);

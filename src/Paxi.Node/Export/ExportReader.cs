@@ -157,4 +157,8 @@ internal sealed class ExportReader(Stream source)
 }
 
 /// <param name="IsLeased">It was to end with a lease.</param>
-internal sealed record ExportedKey(string Key, byte[] Value, bool IsLeased);
+internal sealed record ExportedKey(string Key, byte[] Value, bool IsLeased)
+{
+    /// <summary>The ID of the lease, for a writer; a reader leaves it 0.</summary>
+    public long Lease { get; init; }
+}

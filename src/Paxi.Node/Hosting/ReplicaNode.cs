@@ -19,6 +19,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Node.Backups;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd;
 using Paxi.Node.Monitoring;
@@ -153,6 +154,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             return;
         }
 
+        await CheckpointAsync();
         using var patience = new CancellationTokenSource(StopPatience);
         try
         {
@@ -203,6 +205,26 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _observer.Dispose();
         // After the actors: a commit that was handed over is finished, none comes any more.
         _store.Dispose();
+    }
+
+    /// <summary>So that the directory of a stopped replica has all that it knew, should it be the last copy.</summary>
+    private async Task CheckpointAsync()
+    {
+        if (_replica is null || _store.IsVolatile || _deployment.Protocol.CheckpointRole is null
+            || Ended.IsCancellationRequested)
+        {
+            return;
+        }
+
+        try
+        {
+            await _replica.Ask<CheckpointRequest>(new CheckpointRequest(), StopPatience)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+        catch (AskTimeoutException)
+        {
+            // The votes of the other replicas cover what is left.
+        }
     }
 
     private WebApplication Build(NodeConsole output)
@@ -318,6 +340,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             access, _deployment.Protocol.Promises, _census, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self));
         _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
+        var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
+        _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
         _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
         _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now);
     }

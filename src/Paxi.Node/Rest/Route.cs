@@ -16,6 +16,7 @@ internal enum Route
     Owner,
     History,
     Keys,
+    Journal,
     Fault,
 
     /// <summary>A file of the live page. It is served before any right is asked for.</summary>
@@ -32,6 +33,7 @@ internal static class Routes
         : MembersEndpoint.Serves(path.Segment) ? (MembersEndpoint.Changes(path) ? Route.ChangeMembers : Route.Members)
         : OwnerEndpoint.Serves(path.Segment) ? Route.Owner
         : AdminEndpoint.Serves(path.Segment) ? (AdminEndpoint.Changes(path) ? Route.Fault : Route.History)
+        : JournalEndpoint.Serves(path) ? Route.Journal
         : path.Segment == KeysEndpoint.Path ? Route.Keys
         : Route.Key;
 
@@ -45,6 +47,8 @@ internal static class Routes
         // Every verb of paxi begins by asking who the replicas are.
         Route.Members => Rights.All,
         Route.Keys => Rights.Read,
+        // A journal also has deleted values and the sessions of clients, which only replicas may see.
+        Route.Journal => Rights.Replicate,
         Route.ChangeMembers => Rights.Members,
         Route.Fault or Route.PageFault => Rights.Faults,
         _ => Rights.None,

@@ -61,6 +61,9 @@ public sealed class AbdProtocol : IProtocol
         AbdWire.Register(registry, 38, Sync, static (from, round, generation, registers) => new Listed(from, round, generation, registers));
     }
 
+    public void Replay(JournalReplay replay) => replay.AddLastWrites(
+        new RegisterTable(replay.Journal).All.Select(static register => register.Command.GetValueOrDefault()));
+
     public void Validate(ReplicaContext context)
     {
         _ = AbdOptions.Create(context.Settings);

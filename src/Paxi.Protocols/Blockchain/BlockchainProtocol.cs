@@ -43,6 +43,12 @@ public sealed class BlockchainProtocol : IProtocol
         BlockchainWire.Register(registry);
     }
 
+    public void Replay(JournalReplay replay)
+    {
+        LogReplay.Run(replay, Log);
+        replay.Limitation = "Blocks that this replica did not know to be final are left out.";
+    }
+
     public void Validate(ReplicaContext context)
     {
         _ = new BlockchainOptions(context.Settings);

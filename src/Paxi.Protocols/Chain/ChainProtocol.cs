@@ -79,6 +79,8 @@ public sealed class ChainProtocol : IProtocol
             static (ref WireReader reader, ReplicaId from) => new Gathered(from, reader.VarInt(), reader.VarInt(), LogWire.ReadEntries(ref reader)));
     }
 
+    public void Replay(JournalReplay replay) => LogReplay.Run(replay, Log);
+
     public void Validate(ReplicaContext context)
     {
         _ = ChainOptions.Create(context.Settings);

@@ -48,6 +48,14 @@ public sealed class DynamoProtocol : IProtocol
 
     public void RegisterMessages(WireRegistry registry) => DynamoWire.Register(registry, Registers);
 
+    public void Replay(JournalReplay replay)
+    {
+        var rows = RowTable.Read(replay.Journal);
+        replay.AddLastWrites(rows.Select(static row => (ReadOnlyMemory<byte>)row.Versions.Winner));
+        replay.Limitation = "Of siblings only the latest is saved. If the cluster has more replicas than copies of a "
+            + "key, this replica has only some of the keys; back up every replica that is left.";
+    }
+
     public void Validate(ReplicaContext context)
     {
         _ = new DynamoOptions(context.Settings);

@@ -54,11 +54,9 @@ internal sealed class RowTable
     public RowTable(ReplicaContext context, Placement placement, long maxHintBytes)
     {
         (_context, _placement, _maxHintBytes) = (context, placement, maxHintBytes);
-        foreach (var (key, value) in context.Store.Read(Table))
+        foreach (var (key, writer, versions) in Read(context.Store))
         {
-            var reader = new WireReader(value);
-            var (writer, versions) = (reader.VarUInt(), Versions.Read(ref reader));
-            SetDurable(SetLatest(new ObjectKey(key), versions, writer), versions);
+            SetDurable(SetLatest(key, versions, writer), versions);
         }
     }
 
@@ -82,6 +80,14 @@ internal sealed class RowTable
 
     /// <summary>Of all rows, hints too, in no order.</summary>
     public IEnumerable<ObjectKey> Keys => _rows.Keys;
+
+    /// <summary>The rows in the journal, hints included.</summary>
+    public static IEnumerable<(ObjectKey Key, ulong Writer, Versions Versions)> Read(IJournalStore store) =>
+        store.Read(Table).Select(static row =>
+        {
+            var reader = new WireReader(row.Value);
+            return (new ObjectKey(row.Key), reader.VarUInt(), Versions.Read(ref reader));
+        });
 
     public Row? Find(ObjectKey key) => _rows.GetValueOrDefault(key);
 

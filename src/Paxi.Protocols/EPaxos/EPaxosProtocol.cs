@@ -38,6 +38,8 @@ public sealed class EPaxosProtocol : IProtocol
 
     public void RegisterMessages(WireRegistry registry) => EPaxosWire.Register(registry);
 
+    public void Replay(JournalReplay replay) => EPaxosReplay.Run(replay);
+
     public void Validate(ReplicaContext context)
     {
         _ = new EPaxosOptions(context.Settings);

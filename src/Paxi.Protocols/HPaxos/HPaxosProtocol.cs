@@ -83,6 +83,8 @@ public sealed class HPaxosProtocol : IProtocol
             static (ref WireReader reader, ReplicaId from) => new Unsettled(from, reader.Ballot(), reader.VarInt()));
     }
 
+    public void Replay(JournalReplay replay) => LogReplay.Run(replay, Log);
+
     public void Validate(ReplicaContext context)
     {
         ProtocolCheck.RequireReadMode(this, context);

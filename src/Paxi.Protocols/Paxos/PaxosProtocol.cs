@@ -47,6 +47,8 @@ public sealed class PaxosProtocol : IProtocol
 
     public void RegisterMessages(WireRegistry registry) => PaxosWire.Register(registry);
 
+    public void Replay(JournalReplay replay) => LogReplay.Run(replay, PaxosRoles.Log);
+
     public void Validate(ReplicaContext context) => _ = PaxosOptions.Create(context.Settings);
 
     private static int Size(Config settings, string name, int majority, int members)

@@ -1,4 +1,5 @@
 using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
 
 namespace Paxi.Protocols.PaxosGroups;
 
@@ -14,6 +15,11 @@ internal sealed class GroupStore(byte group, IJournalStore store) : IJournalStor
         ReadGroup(table, from, waits: false);
 
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done) => store.Commit(Of(group, writes), done);
+
+    /// <summary>The groups that have a snapshot or a log entry in the journal.</summary>
+    public static IEnumerable<(int Number, GroupStore Log)> LogsIn(IJournalStore journal) =>
+        Enumerable.Range(0, byte.MaxValue + 1).Select(number => (number, Log: new GroupStore((byte)number, journal)))
+            .Where(static found => LogReplay.HasLog(found.Log));
 
     /// <summary>The writes of the group's roles as the journal takes them.</summary>
     public static JournalWrite[] Of(byte group, IReadOnlyList<JournalWrite> writes)

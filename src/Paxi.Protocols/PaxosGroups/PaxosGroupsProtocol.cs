@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.PaxosGroups;
@@ -35,6 +37,22 @@ public sealed class PaxosGroupsProtocol : IProtocol
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => QuorumSystem.Majority(members);
 
     public void RegisterMessages(WireRegistry registry) => PaxosGroupsWire.Register(registry);
+
+    public void Replay(JournalReplay replay)
+    {
+        var options = PaxosGroupsOptions.Create(replay.Settings);
+        var groups = GroupStore.LogsIn(replay.Journal).ToList();
+        foreach (var (_, log) in groups)
+        {
+            LogReplay.Run(replay, log, new ReplicatedState(replay.AddStore(), options.Paxos.Sessions));
+        }
+
+        if (options.GroupSize > 0)
+        {
+            replay.Limitation = "Only the keys of this replica's groups are saved "
+                + $"({string.Join(", ", groups.Select(static group => group.Number))}). Back up a replica of each group.";
+        }
+    }
 
     public void Validate(ReplicaContext context)
     {

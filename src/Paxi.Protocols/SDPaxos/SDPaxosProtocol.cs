@@ -49,6 +49,8 @@ public sealed class SDPaxosProtocol : IProtocol
 
     public void RegisterMessages(WireRegistry registry) => SDPaxosWire.Register(registry);
 
+    public void Replay(JournalReplay replay) => LogReplay.Run(replay, Log);
+
     public void Validate(ReplicaContext context)
     {
         _ = Options(context);

@@ -59,6 +59,8 @@ public sealed class VPaxosProtocol : IProtocol
 
     public void RegisterMessages(WireRegistry registry) => ZoneWire.Register(registry);
 
+    public void Replay(JournalReplay replay) => ZoneReplay.Run(replay, new VPaxosRules(TimeSpan.Zero));
+
     public void Validate(ReplicaContext context)
     {
         ProtocolCheck.RequireObjects(this, context);

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -32,6 +33,19 @@ internal sealed partial class LearnerActor
 
     /// <summary>When a checkpoint is due because the journal has results that have expired in memory.</summary>
     private TimeSpan? _rewriteAt;
+
+    /// <summary>Who waits for the checkpoint that is being written. A later request replaces an earlier one.</summary>
+    private IActorRef? _checkpointAsker;
+
+    /// <summary>Extends the running checkpoint, or begins one, so that it covers all that is executed now.</summary>
+    private void OnCheckpointRequest()
+    {
+        (_checkpointAsker, _leftToWrite) = (Sender, _dirty.Count);
+        if (_writing is null)
+        {
+            WriteSlice();
+        }
+    }
 
     private void MarkExecuted(Place place, long bytes)
     {
@@ -66,6 +80,11 @@ internal sealed partial class LearnerActor
         if (_writing is not null)
         {
             _context.Journal.Tell(new Persist(writes, _writing), Self);
+        }
+        else
+        {
+            _checkpointAsker?.Tell(new CheckpointRequest(), Self);
+            _checkpointAsker = null;
         }
     }
 

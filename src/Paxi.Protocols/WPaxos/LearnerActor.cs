@@ -105,6 +105,9 @@ internal sealed partial class LearnerActor : RoleActor
                 _isWanted = _writing is null;
                 CheckpointIfDue();
                 break;
+            case CheckpointRequest:
+                OnCheckpointRequest();
+                break;
             case CompareTables compare:
                 OnCompare(compare.Peer);
                 break;
@@ -222,7 +225,7 @@ internal sealed partial class LearnerActor : RoleActor
         }
         else
         {
-            ExecuteShare(proposal, proposal.Share, isOwn ? _results : null);
+            ExecuteShare(proposal, isOwn ? _results : null);
         }
     }
 

@@ -54,9 +54,13 @@ public sealed class WPaxosProtocol : IProtocol
 
     public string KeysRole => WPaxosRoles.Acceptor;
 
+    public string CheckpointRole => WPaxosRoles.Learner;
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => _quorums(members, WPaxosOptions.Create(settings));
 
     public void RegisterMessages(WireRegistry registry) => WPaxosWire.Register(registry);
+
+    public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);
 
     public void Validate(ReplicaContext context)
     {

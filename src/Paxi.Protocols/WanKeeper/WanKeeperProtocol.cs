@@ -63,6 +63,8 @@ public sealed class WanKeeperProtocol : IProtocol
 
     public void RegisterMessages(WireRegistry registry) => ZoneWire.Register(registry);
 
+    public void Replay(JournalReplay replay) => ZoneReplay.Run(replay, new WanKeeperRules(TimeSpan.Zero));
+
     public void Validate(ReplicaContext context)
     {
         ProtocolCheck.RequireObjects(this, context);

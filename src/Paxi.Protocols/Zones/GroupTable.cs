@@ -44,6 +44,8 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
     public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
 
+    public bool Contains(ObjectKey key) => _byKey.ContainsKey(key);
+
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Apply(command.ToArray());
 
     public bool IsReadOnly(ReadOnlySpan<byte> command) => false;

@@ -7,6 +7,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
@@ -21,7 +22,8 @@ namespace Paxi.Node.Tests.Rest;
 /// <summary>The REST server on a port of its own. Behind it instead of a cluster: an actor that keeps keys in memory and one that stands for the replica.</summary>
 public sealed class RestFixture : IAsyncLifetime
 {
-    private readonly ActorSystem _system = ActorSystem.Create("rest", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+    private readonly ActorSystem _system = ActorSystem.Create(
+        "rest", "akka { loglevel = OFF, stdout-loglevel = OFF }\npaxi.dispatcher.type = Dispatcher");
     private readonly List<WebApplication> _servers = [];
     private IActorRef? _replica;
     private SendCommand? _client;
@@ -100,6 +102,7 @@ public sealed class RestFixture : IAsyncLifetime
             new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),
+            Journal = new JournalEndpoint(_system, _replica!, new MemoryJournalStore(), new(access.Self, "paxos")),
         };
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         RestServer.Configure(builder, new IPEndPoint(IPAddress.Loopback, 0), security);
@@ -181,6 +184,7 @@ internal sealed class FakeReplica : ReceiveActor
             Sender.Tell(new FaultInjected(inject.Fault));
         });
         Receive<EpochRequest>(_ => Sender.Tell(Epoch(3)));
+        Receive<CheckpointRequest>(request => Sender.Tell(request));
         Receive<KeysQuery>(_ => Sender.Tell(new KeysQuery(wantsKeys: true) { Epoch = Epoch(3).ToEpoch() }));
         Receive<ChangeMembers>(change =>
         {

@@ -26,6 +26,11 @@ internal sealed class StoreCall
     /// <summary>Whether a command that changes something was sent: only then is there an effect to be unsure of.</summary>
     private bool Writes { get; set; }
 
+    /// <summary>A call without a <see cref="Client"/>, which only reports its outcome.</summary>
+    public static StoreCall Create(
+        CliContext context, CommonOptions common, ParseResult parsed, CancellationToken cancellation) =>
+        new(context, parsed.CommandResult.Command.Name, common.IsJson(parsed), common.TimeoutOf(parsed), cancellation);
+
     /// <summary>
     /// Connects and runs <paramref name="action"/>; a command that is not done ends it with a line and its exit status.
     /// </summary>
@@ -33,8 +38,7 @@ internal sealed class StoreCall
         CliContext context, CommonOptions common, ParseResult parsed, IClusterAccess cluster, Func<StoreCall, Task<int>> action,
         CancellationToken cancellation)
     {
-        var call = new StoreCall(
-            context, parsed.CommandResult.Command.Name, common.IsJson(parsed), common.TimeoutOf(parsed), cancellation);
+        var call = Create(context, common, parsed, cancellation);
         try
         {
             call._client = await cluster.ConnectAsync(common.FirstOf(parsed, cluster), cancellation);

@@ -18,81 +18,18 @@ internal sealed partial class LearnerActor
     private readonly Queue<ObjectKey> _tiesToTell = new();
     private readonly Random _random;
 
-    private void ExecuteShare(Proposal proposal, Share? share, ResultBlocks? results)
+    private SlotExecutor Executor => field ??= new SlotExecutor(_states, Complete);
+
+    private void ExecuteShare(Proposal proposal, ResultBlocks? results)
     {
         var key = proposal.Place.Object;
-        var tie = _ties.Count > 0 ? _ties.GetValueOrDefault(key)?.Share : null;
-        if (tie is { Kind: ShareKind.Hold } && (share?.Kind is not (ShareKind.Release or ShareKind.Abandon) || share.Id != tie.Id))
+        if (Executor.Execute(proposal, TieOf(key), results) is { } tie)
         {
-            throw new InvalidOperationException($"slot {proposal.Place.Slot} of object {key} does not end the transaction that holds it");
+            BeTied(key, tie);
         }
-
-        switch (share?.Kind)
-        {
-            case ShareKind.Commit:
-                ExecuteApart(proposal, share, proposal.Batch, results);
-                break;
-            case ShareKind.Release when tie is null:
-                throw new InvalidOperationException($"slot {proposal.Place.Slot} of object {key} releases it, and it is not held");
-            case ShareKind.Release when !tie.IsBrief:
-                ExecuteApart(proposal, tie, tie.Command, results: null);
-                break;
-            case ShareKind.Release when tie.States is [var after]:
-                _states.ReadObject(key, after);
-                Complete(proposal);
-                break;
-            case ShareKind.Refusal:
-                _states.Refuse(key, proposal.Batch, share.States[0].Span, results);
-                Complete(proposal);
-                break;
-            case null:
-                _states.Execute([key], proposal.Batch, results);
-                Complete(proposal);
-                break;
-            default:
-                Complete(proposal);
-                break;
-        }
-
-        if (share is { Ties: true })
-        {
-            BeTied(key, share.Kind == ShareKind.Commit ? share.Of(ShareKind.Commit) : share);
-        }
-        else if (tie is not null)
+        else
         {
             _ties.Remove(key);
-        }
-    }
-
-    /// <summary>
-    /// The transaction takes effect on this object alone: the others are lent their states from before it, and have their own ones back afterwards. They do the same, each in its own slot,
-    /// with the same outcome.
-    /// </summary>
-    private void ExecuteApart(Proposal proposal, Share share, Batch command, ResultBlocks? results)
-    {
-        var objects = share.Objects();
-        var own = Array.ConvertAll(objects, key => key == proposal.Place.Object ? default : StateOf(key));
-        Replace(objects, share.States, but: proposal.Place.Object);
-        _states.Execute(objects, command, results);
-        Complete(proposal);
-        Replace(objects, own, but: proposal.Place.Object);
-    }
-
-    private ReadOnlyMemory<byte> StateOf(ObjectKey key)
-    {
-        var writer = new WireWriter();
-        _states.WriteObject(key, writer.Buffer);
-        return writer.WrittenMemory;
-    }
-
-    private void Replace(ObjectKey[] objects, IReadOnlyList<ReadOnlyMemory<byte>> states, ObjectKey? but = null)
-    {
-        for (var index = 0; index < objects.Length; index++)
-        {
-            if (objects[index] != but)
-            {
-                _states.ReadObject(objects[index], states[index]);
-            }
         }
     }
 
@@ -195,13 +132,13 @@ internal sealed partial class LearnerActor
 
         ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
         var room = query.MostBytes;
-        ReadOnlyMemory<byte>[] before = [.. objects.Select(StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
+        ReadOnlyMemory<byte>[] before = [.. objects.Select(Executor.StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
         ReadOnlyMemory<byte>[]? after = null;
         if (room >= 0 && query.Tried is { } command)
         {
             _states.Try(objects, command);
-            after = Array.ConvertAll(objects, StateOf);
-            Replace(objects, before);
+            after = Array.ConvertAll(objects, Executor.StateOf);
+            Executor.Replace(objects, before);
         }
 
         Sender.Tell(new StatesKnown(query.Number, room >= 0 ? before : null, after), Self);

@@ -1,0 +1,116 @@
+using System.Text;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>
+/// Rebuilds the key-value store from the journal of one replica, for a backup without a quorum. It needs no roles, no
+/// network and no configuration file, and it writes nothing. <see cref="IProtocol.Replay"/> reads the protocol's tables.
+/// <para>
+/// Votes are executed as if they were decided, because the last acknowledged writes are often only votes here. A new
+/// leader that heard from this replica alone would choose the same values.
+/// </para>
+/// </summary>
+public sealed class JournalReplay
+{
+    private readonly List<KeyValueStore> _stores = [];
+
+    private JournalReplay(IJournalStore journal, JournalIdentity identity)
+    {
+        (Journal, Identity) = (journal, identity);
+        var lines = identity.Settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(static setting => setting.Split('=', 2))
+            .Select(static pair => $"{pair[0]} = {SettingsLoader.Quote(pair[^1])}");
+        Settings = Reference.Section(ConfigurationFactory.ParseString(string.Join('\n', lines)));
+        ClusterId = EpochJournal.Find(journal)?.Identity?.ToString();
+    }
+
+    /// <summary>The journal to read.</summary>
+    public IJournalStore Journal { get; }
+
+    /// <summary>The replica and the protocol that wrote it.</summary>
+    public JournalIdentity Identity { get; }
+
+    /// <summary>The section <c>paxi</c>: the settings that the journal was written with, and defaults.</summary>
+    public Config Settings { get; }
+
+    /// <summary>The ID of the cluster; null if the journal has none.</summary>
+    public string? ClusterId { get; }
+
+    /// <summary>The number of executed log entries that the journal does not mark as decided.</summary>
+    public long Undecided { get; set; }
+
+    /// <summary>The number of log entries that were not executed because an entry before them is missing.</summary>
+    public long Skipped { get; set; }
+
+    /// <summary>What else a single replica of this protocol may lack, in full sentences; null for nothing.</summary>
+    public string? Limitation { get; set; }
+
+    /// <summary>The number of keys that have a value.</summary>
+    public long Count => _stores.Sum(static store => (long)store.Count);
+
+    /// <summary>The revision of the result; 0 for a store without revisions.</summary>
+    public long Revision => _stores is [var only] ? only.Pulse.Revision : 0;
+
+    /// <summary>Replays a journal that nobody writes to meanwhile.</summary>
+    /// <exception cref="JournalException">It is damaged, or holds another state machine than the store.</exception>
+    /// <exception cref="NotSupportedException">The protocol cannot replay its journal.</exception>
+    public static JournalReplay Run(IProtocol protocol, IJournalStore journal, JournalIdentity identity)
+    {
+        ArgumentNullException.ThrowIfNull(protocol);
+        ArgumentNullException.ThrowIfNull(identity);
+        try
+        {
+            var replay = new JournalReplay(journal, identity);
+            protocol.Replay(replay);
+            return replay;
+        }
+        catch (Exception damage) when (damage is WireFormatException or InvalidCommandException or FormatException)
+        {
+            throw new JournalException(
+                $"the journal of {identity} cannot be read as a key-value store: {damage.Message}", damage);
+        }
+    }
+
+    /// <summary>Creates an empty store that is not part of the result.</summary>
+    public KeyValueStore CreateStore() => new(Settings.GetInt("store.max-versions"));
+
+    /// <summary>Creates an empty store whose keys are part of the result. No key may be in two of them.</summary>
+    public KeyValueStore AddStore()
+    {
+        _stores.Add(CreateStore());
+        return _stores[^1];
+    }
+
+    /// <summary>Adds the result of a protocol that keeps the last write of each key instead of a state.</summary>
+    /// <param name="writes">One command for each key; empty for a key that was deleted.</param>
+    public void AddLastWrites(IEnumerable<ReadOnlyMemory<byte>> writes)
+    {
+        var (store, result) = (AddStore(), new WireWriter());
+        store.OrderEachObject();
+        foreach (var write in writes.Where(static write => !write.IsEmpty))
+        {
+            result.Clear();
+            store.Execute(write.Span, result.Buffer);
+        }
+    }
+
+    /// <summary>Every key with its newest value, and its lease or 0.</summary>
+    public IEnumerable<(string Key, byte[] Value, long Lease)> Entries() => _stores.SelectMany(static store =>
+        store.Keys().Select(key =>
+        {
+            var (value, lease) = store.Newest(key);
+            return (Encoding.UTF8.GetString(key.Span), value, lease);
+        }));
+}
+
+/// <summary>
+/// Asks a replica to write the state that it has only in memory to its journal. The replica sends this message back
+/// when that is durable, or at once if it has no such state. No answer comes if its roles stop meanwhile.
+/// </summary>
+public sealed record CheckpointRequest : Akka.Actor.INoSerializationVerificationNeeded;

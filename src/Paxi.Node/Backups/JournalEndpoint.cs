@@ -1,0 +1,85 @@
+using Akka.Actor;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>
+/// <c>/_paxi/keys?from=journal</c>: sends this replica's journal as a <see cref="JournalStream"/>, whether or not its
+/// roles run. The caller replays it, so the last replica of a cluster needs no memory for a second copy of its state.
+/// </summary>
+internal sealed class JournalEndpoint(
+    ActorSystem system, IActorRef replica, IJournalStore journal, JournalIdentity identity)
+{
+    public const string Target = $"/{KeysEndpoint.Path}?from=journal";
+
+    /// <summary>The journal's format, its protocol and its settings, separated by spaces.</summary>
+    public const string IdentityHeader = "Paxi-Journal";
+
+    /// <summary>Each open reader keeps the database from deleting files.</summary>
+    private int _isSending;
+
+    public static bool Serves(RestPath path) => path.Segment == KeysEndpoint.Path && path.Parameter("from") == "journal";
+
+    public async Task HandleAsync(HttpContext context, RestPath path)
+    {
+        if (!Answers.IsLook(context.Request.Method))
+        {
+            await Answers.NotAKeyAsync(context, path.Segment);
+            return;
+        }
+
+        if (Interlocked.Exchange(ref _isSending, 1) == 1)
+        {
+            await Answers.TextAsync(
+                context, StatusCodes.Status503ServiceUnavailable, "another backup is reading its journal; try again");
+            return;
+        }
+
+        var reader = system.ActorOf(JournalReaderActor.Props(journal));
+        try
+        {
+            context.Response.ContentType = "application/octet-stream";
+            context.Response.Headers[KeysEndpoint.ReplicaHeader] = identity.Replica.ToString();
+            context.Response.Headers[IdentityHeader] = $"{JournalIdentity.Format} {identity.Algorithm} {identity.Settings}";
+            JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context));
+            await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
+        }
+        finally
+        {
+            system.Stop(reader);
+            Volatile.Write(ref _isSending, 0);
+        }
+    }
+
+    /// <returns>Why not all records were sent; null if they were.</returns>
+    private async Task<string?> SendAsync(IActorRef reader, HttpContext context)
+    {
+        try
+        {
+            await AskAsync<CheckpointRequest>(replica, new CheckpointRequest(), context);
+            while (true)
+            {
+                var page = await AskAsync<JournalReaderActor.Page>(reader, new JournalReaderActor.NextPage(), context);
+                if (page.Records.Count == 0)
+                {
+                    return page.Damage;
+                }
+
+                page.Records.ForEach(record => JournalStream.Write(context.Response.BodyWriter, record));
+                await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
+            }
+        }
+        catch (AskTimeoutException)
+        {
+            return "the replica did not answer in time; try again";
+        }
+    }
+
+    private static async Task<T> AskAsync<T>(IActorRef actor, object message, HttpContext context) =>
+        // What follows must not run on the thread of the roles.
+        await actor.Ask<T>(message, KeysEndpoint.Patience, context.RequestAborted)
+            .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+}

@@ -1,0 +1,84 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>Applies a slot to the state of its object. The slot may be a share of a transaction.</summary>
+/// <param name="complete">Called when the slot has taken effect.</param>
+internal sealed class SlotExecutor(ObjectStates states, Action<Proposal> complete)
+{
+    /// <summary>Whether a slot with this share may be the next one of an object with this tie.</summary>
+    public static bool MayFollow(Share? tie, Share? share) => tie is { Kind: ShareKind.Hold }
+        ? share?.Kind is ShareKind.Release or ShareKind.Abandon && share.Id == tie.Id
+        : tie is not null || share?.Kind != ShareKind.Release;
+
+    /// <param name="tie">The object's tie before the slot.</param>
+    /// <returns>The object's tie after the slot.</returns>
+    public Share? Execute(Proposal proposal, Share? tie, ResultBlocks? results)
+    {
+        var (key, share) = (proposal.Place.Object, proposal.Share);
+        if (!MayFollow(tie, share))
+        {
+            throw new InvalidOperationException($"slot {proposal.Place.Slot} of object {key} " + (tie is null
+                ? "releases it, and it is not held"
+                : "does not end the transaction that holds it"));
+        }
+
+        switch (share?.Kind)
+        {
+            case ShareKind.Commit:
+                ExecuteApart(proposal, share, proposal.Batch, results);
+                return share.Of(ShareKind.Commit);
+            case ShareKind.Release when !tie!.IsBrief:
+                ExecuteApart(proposal, tie, tie.Command, results: null);
+                return null;
+            case ShareKind.Release when tie.States is [var after]:
+                states.ReadObject(key, after);
+                break;
+            case ShareKind.Refusal:
+                states.Refuse(key, proposal.Batch, share.States[0].Span, results);
+                break;
+            case null:
+                states.Execute([key], proposal.Batch, results);
+                break;
+            default:
+                break;
+        }
+
+        complete(proposal);
+        return share is { Ties: true } ? share : null;
+    }
+
+    public ReadOnlyMemory<byte> StateOf(ObjectKey key)
+    {
+        var writer = new WireWriter();
+        states.WriteObject(key, writer.Buffer);
+        return writer.WrittenMemory;
+    }
+
+    public void Replace(ObjectKey[] objects, IReadOnlyList<ReadOnlyMemory<byte>> others, ObjectKey? but = null)
+    {
+        for (var index = 0; index < objects.Length; index++)
+        {
+            if (objects[index] != but)
+            {
+                states.ReadObject(objects[index], others[index]);
+            }
+        }
+    }
+
+    /// <summary>
+    /// The transaction takes effect on this object alone: the others are lent their states from before it, and have
+    /// their own ones back afterwards. They do the same, each in its own slot, with the same outcome.
+    /// </summary>
+    private void ExecuteApart(Proposal proposal, Share share, Batch command, ResultBlocks? results)
+    {
+        var objects = share.Objects();
+        var own = Array.ConvertAll(objects, key => key == proposal.Place.Object ? default : StateOf(key));
+        Replace(objects, share.States, but: proposal.Place.Object);
+        states.Execute(objects, command, results);
+        complete(proposal);
+        Replace(objects, own, but: proposal.Place.Object);
+    }
+}

@@ -1,0 +1,139 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
+using Xunit;
+
+namespace Paxi.Protocols.Tests;
+
+/// <summary>What the journal of a single replica yields when the others are lost.</summary>
+public sealed class JournalReplayTests
+{
+    private const string Snapshots = "snapshot { every-slots = 8, retain-slots = 2 }\n";
+
+    public static TheoryData<string> Names => [.. ProtocolList.All.Select(static protocol => protocol.Name)];
+
+    /// <summary>No time passes after the last answer, so the last write is often only a vote.</summary>
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void Some_journal_has_every_write_at_the_moment_of_its_answer(string algorithm)
+    {
+        using var cluster = new PlainCluster(algorithm, 1, 3, Snapshots);
+        var (asked, expected) = (cluster.Replicas[0], new SortedDictionary<string, string>(StringComparer.Ordinal));
+        for (var step = 0; step < 40; step++)
+        {
+            var key = $"k{step % 7}";
+            if (step % 5 == 4)
+            {
+                cluster.Do(asked, new Delete(key));
+                expected.Remove(key);
+            }
+            else
+            {
+                cluster.Do(asked, Set(key, expected[key] = $"v{step}"));
+            }
+
+            Assert.Contains(expected.GetValueOrDefault(key), cluster.Replicas.Select(
+                id => Keys(cluster.Replay(id)).GetValueOrDefault(key)));
+        }
+
+        cluster.Pass();
+        Assert.All(cluster.Replicas, id => Assert.Equal(expected, Keys(cluster.Replay(id))));
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("paxos_groups")]
+    [InlineData("hpaxos")]
+    [InlineData("sdpaxos")]
+    [InlineData("chain")]
+    [InlineData("epaxos")]
+    [InlineData("wpaxos")]
+    public void A_majority_of_journals_has_the_write_that_was_just_acknowledged(string algorithm)
+    {
+        using var cluster = new PlainCluster(algorithm, 1, 3);
+        cluster.Do(cluster.Replicas[0], Set("account", "100"));
+
+        var replays = cluster.Replicas.Select(id => cluster.Replay(id)).Where(static one => one.Count == 1).ToList();
+        Assert.InRange(replays.Count, 2, 3);
+        Assert.Contains(replays, static replay => replay.Undecided > 0);
+    }
+
+    [Fact]
+    public void Entries_after_a_gap_are_counted_and_not_executed()
+    {
+        using var cluster = new PlainCluster("paxos", 1, 3);
+        var id = cluster.Replicas[0];
+        foreach (var key in new[] { "a", "b", "c" })
+        {
+            cluster.Do(id, Set(key, key));
+        }
+
+        cluster.Pass();
+        var journal = cluster[id].Store;
+        var lost = journal.Read(LogJournal.LogTable).SkipLast(1).Last().Key;
+        cluster[id].Disk.Store(JournalWrite.Delete(LogJournal.LogTable, lost));
+
+        var replay = cluster.Replay(id);
+        Assert.Equal(["a"], Keys(replay).Keys);
+        Assert.Equal(1, replay.Skipped);
+    }
+
+    [Fact]
+    public void A_checkpoint_saves_what_another_zone_decided_alone()
+    {
+        using var cluster = new PlainCluster("wpaxos", 3, 3);
+        var survivor = ReplicaId.Parse("2.1");
+        cluster.Do(cluster.Replicas[0], Set("k", "of zone 1"));
+        cluster.Pass();
+        Array.ForEach(["1.1", "1.2", "1.3"], id => cluster[ReplicaId.Parse(id)].Crash());
+        Assert.Empty(Keys(cluster.Replay(survivor)));
+
+        cluster.Checkpoint(survivor);
+        Assert.Equal("of zone 1", Keys(cluster.Replay(survivor))["k"]);
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    public void A_transaction_is_complete_before_its_objects_are_released(string algorithm)
+    {
+        using var cluster = new PlainCluster(algorithm, 1, 3, Snapshots);
+        var asked = cluster.Replicas[0];
+        for (var step = 0; step < 10; step++)
+        {
+            var value = $"v{step}";
+            cluster.Do(asked, new Transact([Set("a", value), Set("b", value), Set("c", value)]));
+            Assert.Equal([value, value, value], Keys(cluster.Replay(cluster.Replicas[0])).Values);
+        }
+    }
+
+    [Theory]
+    [InlineData("vpaxos", "here=3", "other zones have 1")]
+    [InlineData("wankeeper", "here=3 there=3", "token")]
+    public void A_zone_has_the_newest_value_of_its_own_keys(string algorithm, string expected, string limitation)
+    {
+        using var cluster = new PlainCluster(
+            algorithm, 3, 1, "steal.adaptive = off\nprotocol.wankeeper.policy = immediate");
+        var (here, there) = (cluster.Replicas[1], cluster.Replicas[2]);
+        Array.ForEach(["1", "2", "3"], value => cluster.Do(there, Set("there", value)));
+        cluster.Do(there, Set("here", "1"));
+        cluster.Do(here, Set("here", "2"));
+        cluster.Pass();
+        cluster.Do(here, Set("here", "2"));
+        cluster.Pass();
+        cluster.Do(here, Set("here", "3"));
+
+        var replay = cluster.Replay(cluster.Replicas[1]);
+        Assert.Equal(expected, string.Join(' ', Keys(replay).Select(static pair => $"{pair.Key}={pair.Value}")));
+        Assert.Contains(limitation, replay.Limitation, StringComparison.Ordinal);
+    }
+
+    private static Set Set(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
+
+    private static SortedDictionary<string, string> Keys(JournalReplay replay) => new(
+        replay.Entries().ToDictionary(static entry => entry.Key, static entry => Encoding.UTF8.GetString(entry.Value)),
+        StringComparer.Ordinal);
+}
