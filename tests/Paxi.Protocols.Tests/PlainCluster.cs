@@ -36,7 +36,8 @@ internal sealed class PlainCluster : IDisposable
         _network = new SimulatedNetwork(_world);
         Replicas = [.. Enumerable.Range(0, zones * nodes)
             .Select(index => new ReplicaId((ushort)((index / nodes) + 1), (ushort)((index % nodes) + 1)))];
-        _nodes = Replicas.ToDictionary(id => id, id => new SimulatedNode(_world, _network, id, Boot, null, SystemConfig));
+        _nodes = Replicas.ToDictionary(
+            id => id, id => new SimulatedNode(_world, _network, id, Boot, null, SystemConfig));
         foreach (var id in Replicas)
         {
             _nodes[id].Start();

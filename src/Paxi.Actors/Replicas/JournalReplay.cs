@@ -10,7 +10,7 @@ namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// Rebuilds the key-value store from the journal of one replica, for a backup without a quorum. It needs no roles, no
-/// network and no configuration file, and it writes nothing. <see cref="IProtocol.Replay"/> reads the protocol's tables.
+/// network and no configuration file, and it writes nothing. <see cref="IProtocol.Replay"/> reads the tables.
 /// <para>
 /// Votes are executed as if they were decided, because the last acknowledged writes are often only votes here. A new
 /// leader that heard from this replica alone would choose the same values.

@@ -4,7 +4,7 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Backups;
 
-/// <summary>Writes an <see cref="ExportFile"/> with its checksum. An earlier file stays until this one is complete.</summary>
+/// <summary>Writes an <see cref="ExportFile"/> with its checksum, and only then replaces an earlier file.</summary>
 internal static class BackupFile
 {
     /// <param name="write">Writes a sealed export to the stream.</param>

@@ -30,7 +30,7 @@ internal static class BackupVerbs
             [
                 "Writers go on meanwhile. Every write that was acknowledged before is in it, or was overwritten.",
                 "It holds one instant where the store has revisions, and else each key at some instant during the backup; it says which.",
-                "With --read any or --data, acknowledged writes may be missing; it says which. --id chooses the replica.",
+                "With --read any or --data, acknowledged writes may be missing, and --id chooses the replica.",
                 "Exit status: 0 done, 1 failed, 3 not answered in time.",
             ],
         };
@@ -48,7 +48,8 @@ internal static class BackupVerbs
             return (parsed.GetValue(read), parsed.GetValue(data)) switch
             {
                 (null or "any", null) => onCluster.InvokeAsync(parsed, cancellation),
-                (null, { } directory) => OfReplica(parsed, cancellation).FromDirectoryAsync(directory, common.IdOf(parsed)),
+                (null, { } directory) =>
+                    OfReplica(parsed, cancellation).FromDirectoryAsync(directory, common.IdOf(parsed)),
                 (_, null) => throw new UsageException("--read must be any; without it, a backup reads from a quorum"),
                 _ => throw new UsageException("--read is for a running replica and --data for a stopped one; give one"),
             };
@@ -56,7 +57,8 @@ internal static class BackupVerbs
         return verb;
 
         ReplicaBackup OfReplica(ParseResult parsed, CancellationToken cancellation) => new(
-            context, StoreCall.Create(context, common, parsed, cancellation), parsed.GetRequiredValue(file), cancellation);
+            context, StoreCall.Create(context, common, parsed, cancellation),
+            parsed.GetRequiredValue(file), cancellation);
     }
 
     public static Verb Restore(CliContext context)
@@ -98,9 +100,9 @@ internal static class BackupVerbs
 
     private static async Task<int> BackupAsync(StoreCall call, PaxiSettings settings, string path, CancellationToken cancellation)
     {
-        using var listed = await ListUnlessScannedAsync(call, settings, cancellation);
         try
         {
+            using var listed = await ListUnlessScannedAsync(call, settings, cancellation);
             var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
             var summary = await BackupFile.WriteAsync(path, file => listed is null
                 ? ExportFile.WriteAsync(call.Client, scan, file, isSealed: true, cancellation)
@@ -115,6 +117,11 @@ internal static class BackupVerbs
                 json.WriteBoolean("one_instant", listed is null);
                 json.WriteNumber("revision", summary.Revision);
             });
+        }
+        catch (PaxiException fault) when (!cancellation.IsCancellationRequested)
+        {
+            return call.NotDone(
+                fault.Reply with { Error = $"{fault.Reply.Error}; if the quorum is lost, use --read any" });
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {

@@ -34,7 +34,8 @@ internal static class JournalDownload
             using var response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
             await RequireSuccessAsync(response, timeout.Token);
             copy = JournalCopy.Create(IdentityOf(response, replica));
-            await using var body = new BufferedStream(await response.Content.ReadAsStreamAsync(timeout.Token), 64 << 10);
+            await using var body =
+                new BufferedStream(await response.Content.ReadAsStreamAsync(timeout.Token), 64 << 10);
             await FillAsync(copy.Store, body, timeout);
             (var complete, copy) = (copy, null);
             return complete;
@@ -98,7 +99,8 @@ internal static class JournalDownload
                 bytes += 64 + record.Key.Length + record.Value.Length;
             }
 
-            var written = new TaskCompletionSource<JournalException?>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var written =
+                new TaskCompletionSource<JournalException?>(TaskCreationOptions.RunContinuationsAsynchronously);
             copy.Commit(records, written.SetResult);
             if (await written.Task is { } fault)
             {

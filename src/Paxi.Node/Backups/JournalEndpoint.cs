@@ -21,7 +21,8 @@ internal sealed class JournalEndpoint(
     /// <summary>Each open reader keeps the database from deleting files.</summary>
     private int _isSending;
 
-    public static bool Serves(RestPath path) => path.Segment == KeysEndpoint.Path && path.Parameter("from") == "journal";
+    public static bool Serves(RestPath path) =>
+        path.Segment == KeysEndpoint.Path && path.Parameter("from") == "journal";
 
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
@@ -43,7 +44,8 @@ internal sealed class JournalEndpoint(
         {
             context.Response.ContentType = "application/octet-stream";
             context.Response.Headers[KeysEndpoint.ReplicaHeader] = identity.Replica.ToString();
-            context.Response.Headers[IdentityHeader] = $"{JournalIdentity.Format} {identity.Algorithm} {identity.Settings}";
+            context.Response.Headers[IdentityHeader] =
+                $"{JournalIdentity.Format} {identity.Algorithm} {identity.Settings}";
             JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context));
             await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
         }

@@ -27,7 +27,7 @@ internal static class JournalStream
         Write(body, isRecord: false, 0, [], Encoding.UTF8.GetBytes(problem ?? ""));
 
     /// <returns>Null at the end of a complete journal.</returns>
-    /// <exception cref="IOException">The body is cut or malformed, or the replica could not read its journal.</exception>
+    /// <exception cref="IOException">The body is cut or malformed, or the replica reports a problem.</exception>
     public static async Task<JournalWrite?> ReadAsync(Stream body, CancellationToken cancellation)
     {
         var head = new byte[HeadBytes];

@@ -71,8 +71,9 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
         if (found is not [var directory])
         {
             throw new UsageException(found.Length == 0
-                ? $"--data must be the data directory of a replica; {data} has no journal{(id is null ? "" : $" of {id}")}"
-                : $"--data {data} has the replicas {string.Join(", ", found.Select(Path.GetFileName))}; choose one with --id");
+                ? $"--data must be a replica's directory; {data} has no journal{(id is null ? "" : $" of {id}")}"
+                : $"--data {data} has the replicas {string.Join(", ", found.Select(Path.GetFileName))}; "
+                    + "choose one with --id");
         }
 
         for (var place = Path.GetFullPath(path); place is not null; place = Path.GetDirectoryName(place))
@@ -86,7 +87,7 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
         return directory;
     }
 
-    /// <summary>Deletes the copy afterwards. A replica without keys fails, so it never replaces a useful backup.</summary>
+    /// <summary>Deletes the copy afterwards. An empty replica fails, so it never replaces a useful backup.</summary>
     private async Task<JournalReplay> ReplayAsync(JournalCopy copy)
     {
         using (copy)
@@ -116,7 +117,8 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
 
         string[] warnings = [.. Warnings(replay, isStopped)];
         var source = $"replica {replay.Identity}{(replay.ClusterId is { } cluster ? $" of cluster {cluster}" : "")}";
-        var status = call.Done($"saved {BackupFile.Keys(summary.Keys)} from {source}{BackupFile.Leased(summary)}", json =>
+        var line = $"saved {BackupFile.Keys(summary.Keys)} from {source}{BackupFile.Leased(summary)}";
+        var status = call.Done(line, json =>
         {
             json.WriteNumber("keys", summary.Keys);
             json.WriteNumber("leased", summary.Leased);

@@ -50,7 +50,8 @@ public sealed class PaxosGroupsProtocol : IProtocol
         if (options.GroupSize > 0)
         {
             replay.Limitation = "Only the keys of this replica's groups are saved "
-                + $"({string.Join(", ", groups.Select(static group => group.Number))}). Back up a replica of each group.";
+                + $"({string.Join(", ", groups.Select(static group => group.Number))}). "
+                + "Back up a replica of each group.";
         }
     }
 

@@ -6,7 +6,7 @@ using Paxi.Protocols.PaxosGroups;
 
 namespace Paxi.Protocols.Zones;
 
-/// <summary>Replays the logs of the wide group and of the replica's zone, and takes each object's newer state.</summary>
+/// <summary>Replays the wide group and the replica's zone, and takes each object's newer state.</summary>
 internal static class ZoneReplay
 {
     public static void Run(JournalReplay replay, ZoneRules rules)
@@ -16,7 +16,9 @@ internal static class ZoneReplay
         foreach (var (number, log) in GroupStore.LogsIn(replay.Journal))
         {
             var (zone, store) = (number == 0 ? ZoneRules.Wide : replay.Identity.Replica.Zone, replay.CreateStore());
-            var table = new GroupTable(zone, rules, new ReplicatedObjects(store, limits), static _ => { });
+            // The clock stands still, so no result expires.
+            var table = new GroupTable(zone, rules, new ReplicatedObjects(store, limits), static _ => { },
+                retention: TimeSpan.FromHours(1), now: static () => TimeSpan.Zero);
             LogReplay.Run(replay, log, new GroupState(table, store, limits, static _ => { }));
             tables.Add(table);
         }

@@ -93,7 +93,8 @@ public sealed class BackupTests
 
         Assert.Equal(
             "1 paxi backup: failed, without effect: too few replicas list their keys: dynamo needs more of them; missing are 1.1; "
-            + "1.1: connection refused\n", await RunAsync(cluster, "backup", file));
+            + "1.1: connection refused; if the quorum is lost, use --read any\n",
+            await RunAsync(cluster, "backup", file));
         Assert.Equal("earlier", await File.ReadAllTextAsync(Assert.Single(Directory.GetFiles(cluster.Directory, "keys.*"))));
     }
 

@@ -58,7 +58,7 @@ public sealed class ReplicaBackupTests : IDisposable
         Assert.Equal(expected, Keys());
     }
 
-    /// <summary>Without a checkpoint the journal of 1.2 would have a vote at most, and the backup would say so.</summary>
+    /// <summary>Without a checkpoint the journal of 1.2 has a vote at most, and the backup says so.</summary>
     [Fact]
     [Trait("Category", "processes")]
     public async Task An_orderly_stop_keeps_what_wpaxos_had_only_in_memory()
@@ -115,7 +115,8 @@ public sealed class ReplicaBackupTests : IDisposable
         foreach (var (key, value) in expected)
         {
             var found = saved.ConvertAll(keys => keys.GetValueOrDefault(key));
-            Assert.True(found.Count(one => one == value) >= (isPartitioned ? 1 : 2), $"{key} is {string.Join('|', found)}");
+            Assert.True(found.Count(one => one == value) >= (isPartitioned ? 1 : 2),
+                $"{key} is {string.Join('|', found)}");
         }
     }
 
@@ -125,7 +126,8 @@ public sealed class ReplicaBackupTests : IDisposable
         Unpack("0.2.0/paxos.tar.gz");
         var printed = await RunAsync("--data", Data, "--id", "1.1", "--json");
 
-        var report = JsonSerializer.Deserialize<JsonElement>(printed[2..printed.IndexOf('\n', StringComparison.Ordinal)]);
+        var report =
+            JsonSerializer.Deserialize<JsonElement>(printed[2..printed.IndexOf('\n', StringComparison.Ordinal)]);
         await using var file = File.OpenRead(Backup);
         var summary = new ExportReader(file).Check();
         Assert.True(summary is { Revision: > 15, Leased: > 0 }, $"{summary}");
@@ -143,7 +145,8 @@ public sealed class ReplicaBackupTests : IDisposable
         Assert.Matches("^2 .*belongs to replica 1.1", await RunAsync("--data", replica, "--id", "9.9"));
         Assert.Matches("^2 .*--read must be any", await RunAsync("--read", "log"));
         Assert.Matches("^2 .*give one", await RunAsync("--read", "any", "--data", replica));
-        Assert.Matches("^2 .*FILE must be outside", await SaveAsync(Path.Combine(replica, "synced"), "--data", replica));
+        Assert.Matches("^2 .*FILE must be outside",
+            await SaveAsync(Path.Combine(replica, "synced"), "--data", replica));
 
         await File.WriteAllTextAsync(Directory.GetFiles(Path.Combine(replica, "db"), "*.log").Max()!, "cut");
         Assert.Matches("^1 .*not written: .*1.1: .*damaged", await RunAsync("--data", replica));
@@ -186,5 +189,6 @@ public sealed class ReplicaBackupTests : IDisposable
     }
 
     private List<string> Fingerprint() => [.. Directory.GetFiles(Data, "*", SearchOption.AllDirectories).Order().Select(
-        static file => $"{file} {File.GetLastWriteTimeUtc(file):O} {Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file)))}")];
+        static file => $"{file} {File.GetLastWriteTimeUtc(file):O} "
+            + Convert.ToHexString(SHA256.HashData(File.ReadAllBytes(file))))];
 }

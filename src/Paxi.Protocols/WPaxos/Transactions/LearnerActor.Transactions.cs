@@ -132,7 +132,8 @@ internal sealed partial class LearnerActor
 
         ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
         var room = query.MostBytes;
-        ReadOnlyMemory<byte>[] before = [.. objects.Select(Executor.StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
+        ReadOnlyMemory<byte>[] before =
+            [.. objects.Select(Executor.StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
         ReadOnlyMemory<byte>[]? after = null;
         if (room >= 0 && query.Tried is { } command)
         {
