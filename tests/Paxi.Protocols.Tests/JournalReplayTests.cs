@@ -61,8 +61,10 @@ public sealed class JournalReplayTests
         Assert.Contains(replays, static replay => replay.Undecided > 0);
     }
 
-    [Fact]
-    public void Entries_after_a_gap_are_counted_and_not_executed()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Entries_after_a_missing_or_damaged_one_are_counted_and_not_executed(bool isDamaged)
     {
         using var cluster = new PlainCluster("paxos", 1, 3);
         var id = cluster.Replicas[0];
@@ -74,11 +76,18 @@ public sealed class JournalReplayTests
         cluster.Pass();
         var journal = cluster[id].Store;
         var lost = journal.Read(LogJournal.LogTable).SkipLast(1).Last().Key;
-        cluster[id].Disk.Store(JournalWrite.Delete(LogJournal.LogTable, lost));
+        if (isDamaged)
+        {
+            cluster[id].Disk.Corrupt(LogJournal.LogTable, lost);
+        }
+        else
+        {
+            cluster[id].Disk.Store(JournalWrite.Delete(LogJournal.LogTable, lost));
+        }
 
         var replay = cluster.Replay(id);
         Assert.Equal(["a"], Keys(replay).Keys);
-        Assert.Equal(1, replay.Skipped);
+        Assert.Equal((1, isDamaged), (replay.Skipped, replay.HasDamagedEntry));
     }
 
     [Fact]

@@ -134,7 +134,9 @@ public sealed partial class EpochsActor
         {
             return $"of its voters only {string.Join(", ", left)} {(left.Length == 1 ? "is" : "are")} left, "
                 + "too few to give it a vote. Only a lost journal brings the cluster back. "
-                + $"The data on {string.Join(", ", left)} may be the last copy, so keep it. {BeginAnew}";
+                + $"The data on {string.Join(", ", left)} may be the last copy, so keep it. "
+                + $"Save it with `paxi backup FILE --read any --id {left[0]}`, or with `paxi backup FILE --data DIR` "
+                + $"if that replica is stopped, and restore it into a new cluster. {BeginAnew}";
         }
 
         return !_context.ChangesMembers ? "its protocol cannot change its members, so only that journal can bring it back"

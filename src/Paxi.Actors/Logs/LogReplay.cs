@@ -48,12 +48,16 @@ public static class LogReplay
             }
         }
 
+        replay.HasDamagedEntry |= recovery.Damage?.Slot > executed;
         replay.Undecided += Math.Max(0, executed - Math.Max(recovery.Commit, recovery.Snapshot));
     }
 
     /// <summary>Whether this part of a journal has a snapshot or a log entry.</summary>
-    public static bool HasLog(IJournalStore log) =>
-        SnapshotJournal.ReadHeader(log) is not null || LogJournal.OpenLog(log).Entries.Any();
+    public static bool HasLog(IJournalStore log)
+    {
+        var recovery = LogJournal.OpenLog(log);
+        return recovery.Snapshot > 0 || recovery.Truncated > 0 || recovery.Entries.Any() || recovery.Damage is not null;
+    }
 
     /// <summary>Restores the snapshot that <see cref="LabelledSnapshots"/> has stored.</summary>
     /// <returns>Its label; null if there is no snapshot.</returns>

@@ -48,6 +48,9 @@ public sealed class JournalReplay
     /// <summary>The number of log entries that were not executed because an entry before them is missing.</summary>
     public long Skipped { get; set; }
 
+    /// <summary>Whether a log was executed only up to an entry that cannot be read.</summary>
+    public bool HasDamagedEntry { get; internal set; }
+
     /// <summary>What else a single replica of this protocol may lack, in full sentences; null for nothing.</summary>
     public string? Limitation { get; set; }
 

@@ -147,6 +147,11 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
                 + "so it may have writes that were never acknowledged.";
         }
 
+        if (replay.HasDamagedEntry)
+        {
+            yield return $"A log entry of {id} is damaged, so its writes and the later ones are missing.";
+        }
+
         if (replay.Skipped > 0)
         {
             yield return $"It leaves out {Entries(replay.Skipped)}, because {id} lacks an earlier entry.";
@@ -171,14 +176,12 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
     {
         public bool IsVolatile => journal.IsVolatile;
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default)
-        {
-            foreach (var record in journal.Read(table, from))
-            {
-                cancellation.ThrowIfCancellationRequested();
-                yield return record;
-            }
-        }
+        public IEnumerable<KeyValuePair<byte[], byte[]>> Read(byte table, ReadOnlyMemory<byte> from = default) =>
+            journal.Read(table, from).Select(UnlessCancelled);
+
+        public IEnumerable<KeyValuePair<byte[], byte[]>> ReadRange(
+            byte table, ReadOnlyMemory<byte> from, ReadOnlyMemory<byte> until, bool waits) =>
+            journal.ReadRange(table, from, until, waits).Select(UnlessCancelled);
 
         public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done) =>
             throw new NotSupportedException("a replay does not write");
@@ -186,6 +189,12 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
         public void Dispose()
         {
             // The journal belongs to its copy.
+        }
+
+        private KeyValuePair<byte[], byte[]> UnlessCancelled(KeyValuePair<byte[], byte[]> record)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return record;
         }
     }
 }

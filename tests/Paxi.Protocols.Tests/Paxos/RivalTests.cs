@@ -186,6 +186,7 @@ public sealed class RivalTests : IDisposable
     [Theory]
     [InlineData(3, "epochs.changes = off", "paxi.epochs.changes")]
     [InlineData(2, "", "too few to give it a vote")]
+    [InlineData(2, "", "Save it with `paxi backup FILE --read any --id ")]
     public void Who_asks_for_a_vote_in_vain_hears_why(int nodes, string settings, string reason)
     {
         var cluster = Make(nodes, settings: settings);
