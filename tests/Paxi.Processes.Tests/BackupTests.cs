@@ -58,7 +58,8 @@ public sealed class BackupTests
         await using var young = new ProcessCluster(1);
         await Task.WhenAll(old.StartAllAsync(), young.StartAllAsync());
         await old.PutAsync(0, "account", "100");
-        await old.UntilEqualAsync();
+        await old.UntilAsync(
+            "the survivor has the write", async () => await old.GetAsync(survivor, "/account?read=any") == "100");
         await old.KillAsync(0);
         await old.KillAsync(3 - survivor);
 

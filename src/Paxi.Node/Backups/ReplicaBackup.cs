@@ -32,6 +32,14 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
                 continue;
             }
 
+            // A lost replica's address may belong to another cluster by now.
+            if (settings.Section.GetString("client.cluster-id") is var wanted and not ("first-seen" or "any")
+                && !wanted.Equals(replay.ClusterId, StringComparison.OrdinalIgnoreCase))
+            {
+                problems.Add($"{id}: cluster ID mismatch: it has {replay.ClusterId ?? "none"}, not {wanted}");
+                continue;
+            }
+
             return await SaveAsync(replay, isStopped: false);
         }
 

@@ -91,6 +91,9 @@ public sealed class ReplicaBackupTests : IDisposable
         await cluster.PutAsync(1, "k", "v");
         Assert.StartsWith("0 saved 1 key from", await RunAsync(options), StringComparison.Ordinal);
         Assert.Equal("v", Keys()["k"]);
+
+        await File.AppendAllTextAsync(cluster.ConfigurationFile, "paxi.client.cluster-id = \"00000000000000aa\"");
+        Assert.Matches(@"^1 .*1\.1: cluster ID mismatch: it has \w{16}, not 0+aa", await RunAsync(options));
     }
 
     /// <summary>The samples were stopped in order, but a replica may lack keys that others have.</summary>
