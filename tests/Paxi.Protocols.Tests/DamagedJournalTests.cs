@@ -145,6 +145,71 @@ public sealed class DamagedJournalTests
         Assert.False(node.Disk.HasCorruptedRecords);
     }
 
+    /// <summary>The snapshot has so many parts that the repair takes longer than a membership change.</summary>
+    [Theory]
+    [InlineData("chain", true)]
+    [InlineData("chain", false)]
+    [InlineData("paxos", true)]
+    [InlineData("paxos", false)]
+    [InlineData("hpaxos", false)]
+    [InlineData("sdpaxos", false)]
+    [Trait("Category", "swarm")]
+    public void The_only_intact_copy_is_not_removed_before_the_repair_is_durable(string algorithm, bool atStart)
+    {
+        // A change of the chain also waits for its leases to expire.
+        var padding = algorithm == "chain" ? 400_000 : 40_000;
+        using var cluster = Filled(algorithm, Snapshots + "\nsnapshot.verify-interval = 2s", null, nodes: 2, padding);
+        var (node, other) = (cluster.Node(s_victim), cluster.Node("1.2"));
+        Run(cluster, 10);
+        Corrupt(node, SnapshotJournal.SnapshotTable, static keys => keys[0]);
+        if (atStart)
+        {
+            node.Restart();
+        }
+        else
+        {
+            RunUntil(cluster, () => !node.Disk.HasCorruptedRecords);
+        }
+
+        var answers = cluster.ChangeMembers(other.Id, [], [other.Id]);
+        RunUntil(cluster, () => answers.Count > 0);
+        Assert.Null(answers[0].Error);
+        other.Crash();
+        node.Restart();
+        AssertServes(cluster);
+    }
+
+    [Fact]
+    public void A_read_error_does_not_delete_an_intact_snapshot()
+    {
+        using var cluster = Filled("paxos", Snapshots + "\nsnapshot.verify-interval = 2s", nodes: 1, padding: 4_000);
+        var node = cluster.Node(s_victim);
+        node.Disk.FailsNextRead = SnapshotJournal.SnapshotTable;
+        RunUntil(cluster, () => node.Disk.FailsNextRead is null);
+        cluster.World.Advance(TimeSpan.FromMilliseconds(10));
+        node.Restart();
+        AssertServes(cluster);
+    }
+
+    /// <summary>The peers are down, so only the own disk can bring the state back.</summary>
+    [Theory]
+    [InlineData(SnapshotJournal.SnapshotTable, Snapshots)]
+    [InlineData(LogJournal.LogTable, LongLog)]
+    public void A_read_error_at_a_start_discards_nothing(byte table, string settings)
+    {
+        using var cluster = Filled("paxos", settings);
+        var node = cluster.Node(s_victim);
+        cluster.World.IsExpected = static _ => true;
+        cluster.Node("1.2").Crash();
+        cluster.Node("1.3").Crash();
+        node.Disk.FailsNextRead = table;
+        node.Restart();
+        Run(cluster, 6);
+        Assert.Null(node.Disk.FailsNextRead);
+        var read = cluster.AddClient([s_victim]).Execute(new Get("k0") { Mode = ReadMode.Any });
+        Assert.Equal("v0"u8.ToArray(), read.Value?.ToArray());
+    }
+
     [Theory]
     [MemberData(nameof(WithLogs))]
     [Trait("Category", "swarm")]
@@ -162,7 +227,8 @@ public sealed class DamagedJournalTests
         Assert.True(corrupted > 0, "no record was corrupted");
     }
 
-    private static SimulatedCluster Filled(string algorithm, string settings, string? without = null, int nodes = 3)
+    private static SimulatedCluster Filled(
+        string algorithm, string settings, string? without = null, int nodes = 3, int padding = 0)
     {
         var cluster = new SimulatedCluster(
             ProtocolList.Find(algorithm), new ClusterOptions { Settings = settings, Nodes = nodes });
@@ -175,6 +241,11 @@ public sealed class DamagedJournalTests
         }
 
         var client = cluster.AddClient([s_victim]);
+        if (padding > 0)
+        {
+            Assert.Equal(Outcome.Done, client.Execute(new Set("padding", new byte[padding])).Outcome);
+        }
+
         for (var key = 0; key < Keys; key++)
         {
             Assert.Equal(Outcome.Done, client.Execute(new Set($"k{key}", Encoding.UTF8.GetBytes($"v{key}"))).Outcome);
@@ -213,6 +284,15 @@ public sealed class DamagedJournalTests
     private static string CatchUp(SimulatedCluster cluster) => string.Join("; ", cluster.StatusOf(s_victim)!.Roles
         .SelectMany(static role => role.Values).Where(static value => value.Key == "catch_up")
         .Select(static value => value.Value));
+
+    private static void RunUntil(SimulatedCluster cluster, Func<bool> condition)
+    {
+        for (var left = 60_000; !condition(); left--)
+        {
+            Assert.True(left > 0, "the condition did not hold within a simulated minute");
+            cluster.World.Advance(TimeSpan.FromMilliseconds(1));
+        }
+    }
 
     private static void Run(SimulatedCluster cluster, int seconds) =>
         cluster.World.Advance(TimeSpan.FromSeconds(seconds));

@@ -80,6 +80,13 @@ public sealed record EpochBeat(ReplicaId From, long Number, bool IsSynced) : IWi
     public ImmutableArray<ReplicaId> Missed { get; init; } = [];
 }
 
+/// <summary>
+/// The sender repairs its journal, so it does not count as a complete copy until one of its beats says that it is
+/// synced. Sent before each <see cref="EpochBeat"/> where there is a <see cref="Lineup"/>. Releases 0.1.0 and 0.2.0
+/// ignore it.
+/// </summary>
+internal sealed record EpochRepairing(ReplicaId From) : IWireMessage;
+
 /// <summary>Who sends this; with each <see cref="EpochBeat"/>. Versions without ids pass it over.</summary>
 /// <param name="Deployment">The id of its deployment; 0 while it knows none.</param>
 /// <param name="Journal">The id of its journal.</param>

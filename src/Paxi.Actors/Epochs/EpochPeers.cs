@@ -8,10 +8,22 @@ internal sealed class EpochPeers
     private readonly SortedDictionary<ReplicaId, (long Number, bool IsSynced)> _known = [];
     private readonly Dictionary<ReplicaId, TimeSpan> _beatAt = [];
     private readonly Dictionary<ReplicaId, (long Number, TimeSpan At)> _told = [];
+    private readonly HashSet<ReplicaId> _repairing = [];
 
     /// <summary>A beat of another replica, or of this one.</summary>
-    public void Note(ReplicaId replica, long number, bool isSynced, TimeSpan now) =>
+    public void Note(ReplicaId replica, long number, bool isSynced, TimeSpan now)
+    {
         (_known[replica], _beatAt[replica]) = ((number, isSynced), now);
+        if (isSynced)
+        {
+            _repairing.Remove(replica);
+        }
+    }
+
+    public void NoteRepairing(ReplicaId replica) => _repairing.Add(replica);
+
+    /// <summary>It has reported a repair of its journal, and has not been synced since.</summary>
+    public bool IsRepairing(ReplicaId replica) => _repairing.Contains(replica);
 
     /// <summary>0 for a replica that knows no epoch; null for one that was not heard.</summary>
     public long? NumberOf(ReplicaId replica) => _known.TryGetValue(replica, out var known) ? known.Number : null;

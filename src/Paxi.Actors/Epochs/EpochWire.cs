@@ -8,7 +8,7 @@ public static class EpochWire
 {
     private const byte FirstTag = 16;
 
-    /// <summary>Registers them with the role <c>epochs</c>, under the tags 16 to 29.</summary>
+    /// <summary>Registers them with the role <c>epochs</c>, under the tags 16 to 30.</summary>
     public static void Register(WireRegistry registry)
     {
         ArgumentNullException.ThrowIfNull(registry);
@@ -56,6 +56,9 @@ public static class EpochWire
             static (ref WireReader reader, ReplicaId from) => new EpochPulse(from, reader.VarInt(), reader.VarInt(), reader.VarInt()));
         registry.Register<JournalSummary>(
             FirstTag + 13, Replicas.KernelRoles.Epochs, JournalSummary.Write, JournalSummary.Read);
+        registry.Register<EpochRepairing>(FirstTag + 14, Replicas.KernelRoles.Epochs,
+            static (_, _) => { },
+            static (ref WireReader _, ReplicaId from) => new EpochRepairing(from));
     }
 
     private static void Write(long number, long round, WireWriter writer)

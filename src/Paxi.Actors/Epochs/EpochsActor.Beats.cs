@@ -52,7 +52,7 @@ public sealed partial class EpochsActor
     /// <param name="identifies">With who this is: one without a vote always says so, since it gets one for the journal that is heard; for the others now and then is enough.</param>
     private void Beat(bool identifies = true)
     {
-        _peers.Note(_self, Reported, _isSynced, Now);
+        _peers.Note(_self, Reported, IsDurablySynced, Now);
         _pulses.Add(Now);
         foreach (var member in _epoch.Members)
         {
@@ -62,7 +62,12 @@ public sealed partial class EpochsActor
 
     private void SendBeat(ReplicaId to, bool identifies, bool asks = false)
     {
-        Send(to, new EpochBeat(_self, Reported, _isSynced) { Missed = Missed() });
+        if (KeepsLineup && _context.UnderRepair.Value)
+        {
+            Send(to, new EpochRepairing(_self));
+        }
+
+        Send(to, new EpochBeat(_self, Reported, IsDurablySynced) { Missed = Missed() });
         if (KeepsLineup)
         {
             Send(to, PulseTo(to));
@@ -102,7 +107,7 @@ public sealed partial class EpochsActor
         }
         else if (number > Number && MayAsk(peer))
         {
-            Send(peer, new EpochBeat(_self, Reported, _isSynced));
+            Send(peer, new EpochBeat(_self, Reported, IsDurablySynced));
         }
     }
 

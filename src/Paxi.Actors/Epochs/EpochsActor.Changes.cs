@@ -177,7 +177,8 @@ public sealed partial class EpochsActor
             return _epoch.ToAborted();
         }
 
-        return IsReadyToEnd() ? _epoch.ToFinal() : null;
+        // Nobody can be left out or rejoin in a joint epoch, so the change waits for a repair outside of it.
+        return !IsReadyToEnd() ? null : LacksIntactCopy(_epoch.Voters) ? _epoch.ToAborted() : _epoch.ToFinal();
     }
 
     private bool MayPropose(Change change)
@@ -199,7 +200,7 @@ public sealed partial class EpochsActor
             change = change with { IsReady = true, Since = Now, Identity = _epoch.Identity is { } identity ? Seated(change.Voters, identity) : null };
         }
 
-        return MayBegin(change) && change.IsReady;
+        return MayBegin(change) && change.IsReady && !LacksIntactCopy(change.Voters);
     }
 
     private void OnReject(EpochReject reject)
@@ -232,6 +233,12 @@ public sealed partial class EpochsActor
 
     private string Missing(Change change)
     {
+        if (LacksIntactCopy(change.Voters))
+        {
+            return $"the journal of {string.Join(", ", change.Voters.Where(IsWhole))} is being repaired, "
+                + "and no other replica that would stay has a complete copy";
+        }
+
         var late = change.Voters.Where(IsLate).ToArray();
         return late.Length == 0 ? "no majority of the members answers" : $"{string.Join(", ", late)} {(late.Length == 1 ? "has" : "have")} not caught up";
     }

@@ -86,7 +86,18 @@ public sealed partial class EpochsActor
 
     private bool HasCaughtUp(ReplicaId voter) => !Lineup.Has(voter) && IsSynced(voter);
 
-    private bool IsSynced(ReplicaId replica) => replica == _self ? _isSynced : _peers.IsSynced(replica, Number);
+    private bool IsSynced(ReplicaId replica) =>
+        replica == _self ? IsDurablySynced : _peers.IsSynced(replica, Number);
+
+    /// <summary>
+    /// Whether all whole members among these voters repair their journals, so that the only intact copy may be on a
+    /// replica that leaves.
+    /// </summary>
+    private bool LacksIntactCopy(ImmutableArray<ReplicaId> voters) =>
+        KeepsLineup && voters.Any(IsWhole) && voters.Where(IsWhole).All(IsRepairing);
+
+    private bool IsRepairing(ReplicaId replica) =>
+        replica == _self ? _context.UnderRepair.Value : _peers.IsRepairing(replica);
 
     /// <summary>Both are alive, and the link between them is cut. Who misses one that has just died may be the first to say so.</summary>
     private bool AreApart(ReplicaId one, ReplicaId other) => IsAlive(one) && IsAlive(other) && (Misses(one, other) || Misses(other, one));

@@ -60,6 +60,9 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
+    /// <summary>During a repair the journal lacks what the roles may have reported as durable.</summary>
+    private bool IsDurablySynced => _isSynced && !_context.UnderRepair.Value;
+
     public static Props Props(ReplicaContext context, EpochOptions options, Func<ImmutableArray<ReplicaId>, QuorumSystem> rules) =>
         Akka.Actor.Props.Create(() => new EpochsActor(context, options, rules));
 
@@ -95,6 +98,9 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
                 break;
             case EpochBeat beat:
                 OnBeat(beat);
+                break;
+            case EpochRepairing repairing:
+                _peers.NoteRepairing(repairing.From);
                 break;
             case EpochPulse pulse:
                 OnPulse(pulse);
@@ -405,7 +411,7 @@ public sealed partial class EpochsActor : UntypedActor, IWithTimers
         new("joint", _epoch.IsJoint ? "yes" : "no"),
         new("voters", string.Join(' ', _epoch.Voters)),
         .. KeepsLineup ? (KeyValuePair<string, string>[])[new("take_part", string.Join(' ', Lineup.Members))] : [],
-        new("synced", _isSynced ? "yes" : "no"),
+        new("synced", IsDurablySynced ? "yes" : "no"),
         new("heard", string.Join(' ', _epoch.Voters.Where(IsHeardLately))),
         new("missed", string.Join(' ', Missed())),
         new("refused", _refused.ToString(CultureInfo.InvariantCulture)),

@@ -69,4 +69,10 @@ public enum JournalWriteKind : byte
 }
 
 /// <summary>The journal cannot keep its promise: damaged, full, failing, or another replica's. The message is one line for people.</summary>
-public sealed class JournalException(string message, Exception? cause = null) : Exception(message, cause);
+public sealed class JournalException(string message, Exception? cause = null) : Exception(message, cause)
+{
+    /// <summary>
+    /// A record is corrupted or missing, so a repair may discard it. False for an I/O error, which may be transient.
+    /// </summary>
+    internal bool IsDamage { get; init; }
+}

@@ -164,8 +164,9 @@ public sealed class RocksDbJournalStore : IJournalStore
     {
         if (!JournalRecord.TryValue(stored, storedValue, out var value))
         {
-            throw new JournalException($"{_directory.Database}: the record of table {stored[0]} with the key "
-                + $"{Convert.ToHexString(stored.AsSpan(1))} is damaged: its checksum does not match");
+            var message = $"{_directory.Database}: the record of table {stored[0]} with the key "
+                + $"{Convert.ToHexString(stored.AsSpan(1))} is damaged: its checksum does not match";
+            throw new JournalException(message) { IsDamage = true };
         }
 
         return new KeyValuePair<byte[], byte[]>(stored[1..], value.ToArray());
@@ -180,8 +181,11 @@ public sealed class RocksDbJournalStore : IJournalStore
         }
         catch (RocksDbSharpException cause)
         {
-            throw new JournalException(
-                $"{_directory.Database}: the journal is damaged: {JournalDirectory.OneLine(cause.Message)}", cause);
+            // The C API of RocksDB gives the status only as text.
+            var isDamage = cause.Message.StartsWith("Corruption", StringComparison.Ordinal);
+            var message = $"{_directory.Database}: the journal {(isDamage ? "is damaged" : "cannot be read")}: "
+                + JournalDirectory.OneLine(cause.Message);
+            throw new JournalException(message, cause) { IsDamage = isDamage };
         }
     }
 

@@ -50,6 +50,9 @@ internal sealed class JournalRepair : IDisposable
         _repairs.Add(0);
         _verifier = new SnapshotVerifier(context, options, store, actor);
         store.Damaged = Report;
+        store.ReadFailed = fault => _log.Warning(
+            "Replica {0} could not read its snapshot, and keeps it. Check its disk and its limit of open files. "
+            + "Cause: {1}", Name, fault.Message);
     }
 
     private string Name => _context.LogName.Length == 0 ? $"{_context.Self}" : $"{_context.Self} ({_context.LogName})";
@@ -124,6 +127,7 @@ internal sealed class JournalRepair : IDisposable
 
     private void Open()
     {
+        _context.UnderRepair.Value = _store.NeedsRepair;
         if (_isStarted && !_isOpen && _store.NeedsRepair)
         {
             _isOpen = true;
@@ -133,7 +137,7 @@ internal sealed class JournalRepair : IDisposable
 
     private void Step()
     {
-        _isOpen = _store.NeedsRepair;
+        _context.UnderRepair.Value = _isOpen = _store.NeedsRepair;
         _step();
         if (_isOpen)
         {

@@ -91,7 +91,7 @@ public static class LogJournal
                         yield break;
                     }
                 }
-                catch (JournalException damage) when (++failures <= MostDamagedInRow)
+                catch (JournalException damage) when (damage.IsDamage && ++failures <= MostDamagedInRow)
                 {
                     var slot = Math.Max(next, recovery.Truncated + 1);
                     rows?.Dispose();

@@ -29,8 +29,7 @@ public sealed partial class LogLearnerActor
             using var target = _state.BeginRestore();
             _snapshots.Keep(header, SnapshotJournal.Restore(_context.Store, header, target));
         }
-        catch (JournalException damage)
-            when (damage.InnerException is not WireFormatException && JournalRepair.HasPeers(_context))
+        catch (JournalException damage) when (damage.IsDamage && JournalRepair.HasPeers(_context))
         {
             // Intact bytes that the state machine cannot read are no damage; those of a peer would be the same.
             _snapshots.KeepDamaged(header, damage);

@@ -264,7 +264,7 @@ public class LogStore
                 stored = LogJournal.ReadEntries(_store, slot).GetEnumerator();
                 if (!stored.MoveNext() || stored.Current.Slot != slot)
                 {
-                    throw new JournalException($"the journal lacks the vote of slot {slot}");
+                    throw new JournalException($"the journal lacks the vote of slot {slot}") { IsDamage = true };
                 }
             }
 
@@ -273,7 +273,7 @@ public class LogStore
         catch (JournalException damage)
         {
             stored.Dispose();
-            if (!DropsDamaged(slot, damage))
+            if (!damage.IsDamage || !DropsDamaged(slot, damage))
             {
                 throw;
             }

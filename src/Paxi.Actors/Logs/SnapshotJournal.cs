@@ -107,7 +107,8 @@ internal static class SnapshotJournal
 
         if (number != header.Chunks || left != 0)
         {
-            throw new JournalException($"the snapshot of slot {header.Slot} has {number} of {header.Chunks} parts in the journal");
+            var message = $"the snapshot of slot {header.Slot} has {number} of {header.Chunks} parts in the journal";
+            throw new JournalException(message) { IsDamage = true };
         }
     }
 

@@ -52,6 +52,9 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     /// <summary>Is told when the newest snapshot turns out to be damaged.</summary>
     public Action<string>? Damaged { get; set; }
 
+    /// <summary>Is told when a part cannot be read for another reason than damage.</summary>
+    public Action<JournalException>? ReadFailed { get; set; }
+
     /// <summary>The newest durable snapshot; null if there is none, or it is damaged.</summary>
     public SnapshotHeader? Intact => _stored is [.., { IsDamaged: false } newest] ? newest.Header : null;
 
@@ -265,9 +268,15 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
             return part;
         }
-        catch (JournalException damage)
+        catch (JournalException damage) when (damage.IsDamage)
         {
             MarkDamaged(stored, damage.Message);
+            return null;
+        }
+        catch (JournalException fault)
+        {
+            // A repair would begin by deleting this snapshot, which may be intact.
+            ReadFailed?.Invoke(fault);
             return null;
         }
     }

@@ -21,6 +21,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private static readonly TimeSpan RestartPause = TimeSpan.FromMilliseconds(500);
 
+    private readonly RepairFlag _underRepair = new();
     private readonly ReplicaStart _start;
     private readonly IActorRef _links;
     private readonly SeededRandom _random;
@@ -343,6 +344,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         StateMachineOf = _start.StateMachineOf!,
         Random = random.Fork,
         Observer = _start.Observer,
+        UnderRepair = _underRepair,
     };
 
     /// <summary>

@@ -117,6 +117,9 @@ public sealed record ReplicaContext
     /// <summary>Of the log that these roles keep, where a replica has several that each have a state of their own; else empty.</summary>
     public string LogName { get; init; } = "";
 
+    /// <summary>Shared by the epochs and by all starts of the roles.</summary>
+    internal RepairFlag UnderRepair { get; init; } = new();
+
     /// <summary>Null with the key-value store.</summary>
     internal MachineWatch? Watch { get; init; }
 
@@ -199,6 +202,7 @@ public sealed record ReplicaContext
         OwnMachine = new StrongBox<IStateMachine?>(),
         Kept = new ConcurrentDictionary<string, object>(StringComparer.Ordinal),
         KeptBefore = null,
+        UnderRepair = new RepairFlag(),
     };
 
     /// <summary>The role of that name is this actor.</summary>

@@ -21,7 +21,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     private const int MaxChanges = 3;
 
     /// <summary>Of fewer replicas two may be left while members leave, and of two none can be replaced.</summary>
-    private const int FewestToLeave = 5;
+    internal const int FewestToLeave = 5;
 
     /// <summary>Of so many runs in a swarm one has long links.</summary>
     private const int FarShare = 16;
@@ -111,9 +111,9 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         settings = With(settings, "snapshot.verify-interval", own.Next(2) == 0 ? "300ms" : "5s");
         settings = own.Next(2) == 0 ? With(settings, "snapshot.retain-bytes", "200") : settings;
 
-        // In a small cluster the only intact copy could leave, or lose its disk.
+        // In a small cluster the only intact copy could lose its disk.
         var others = replicas.Length >= FewestToLeave ? plan.Events
-            : plan.Events.RemoveAll(static fault => fault is MembersEvent or LostDiskEvent);
+            : plan.Events.RemoveAll(static fault => fault is LostDiskEvent);
         return With(plan with { Events = others, Settings = settings }, events);
     }
 

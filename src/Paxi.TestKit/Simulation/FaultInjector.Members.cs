@@ -78,7 +78,7 @@ public sealed partial class FaultInjector
         var voters = _cluster.Epochs.Newest.Voters
             .Where(voter => remove.Contains(voter) == driverLeaves)
             .Where(voter => _cluster.Node(voter) is { IsUp: true, System.IsPaused: false }).ToArray();
-        if (voters.Length == 0)
+        if (voters.Length == 0 || !Corruptor.TryAllowChange(add, remove))
         {
             Again(add, remove, until);
             return;

@@ -71,6 +71,7 @@ public sealed partial class FaultInjector
     {
         foreach (var fault in events)
         {
+            Corruptor.NeedsAllCopies |= fault is MembersEvent && _cluster.Replicas.Length < FaultDraw.FewestToLeave;
             World.ScheduleOnce(fault.At, () => Meet(fault));
         }
     }

@@ -57,6 +57,9 @@ public sealed class SimulatedDisk
     public bool HasCorruptedRecords => _corrupted.Count > 0
         && _tables.Keys.Any(table => Records(table).Any(record => _corrupted.Contains(record.Value)));
 
+    /// <summary>The next read of this table fails with an I/O error, although its records are intact.</summary>
+    public byte? FailsNextRead { get; set; }
+
     /// <summary>Whether a record was ever damaged by its key.</summary>
     internal bool WasCorrupted => _corrupted.Count > 0;
 
@@ -146,7 +149,13 @@ public sealed class SimulatedDisk
     {
         if (_damage is not null)
         {
-            throw new JournalException(_damage);
+            throw new JournalException(_damage) { IsDamage = true };
+        }
+
+        if (FailsNextRead == table)
+        {
+            FailsNextRead = null;
+            throw new JournalException($"the journal on disk {Name} cannot be read: too many open files");
         }
 
         var all = Records(table, from);
@@ -160,7 +169,10 @@ public sealed class SimulatedDisk
         foreach (var record in records)
         {
             yield return !_corrupted.Contains(record.Value) ? record
-                : throw new JournalException($"a record of table {table} on disk {Name} does not match its checksum");
+                : throw new JournalException($"a record of table {table} on disk {Name} does not match its checksum")
+                {
+                    IsDamage = true,
+                };
         }
     }
 

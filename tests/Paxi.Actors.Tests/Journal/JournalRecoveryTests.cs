@@ -90,7 +90,7 @@ public sealed class JournalRecoveryTests : IDisposable
         Put(files);
 
         using var damaged = Open();
-        Assert.Throws<JournalException>(() => damaged.Read(2).Count());
+        Assert.True(Assert.Throws<JournalException>(() => damaged.Read(2).Count()).IsDamage);
         Assert.Single(damaged.Read(1));
         Assert.Single(damaged.Read(2, JournalKey.Of(2)));
         Assert.Empty(damaged.ReadRange(2, default, JournalKey.Of(1), waits: false));
@@ -101,6 +101,19 @@ public sealed class JournalRecoveryTests : IDisposable
     private static bool IsLog(string name) => Path.GetExtension(name) == ".log";
 
     private static bool IsData(string name) => Path.GetExtension(name) is ".log" or ".sst" or ".blob";
+
+    [Fact]
+    public void A_file_that_cannot_be_opened_for_a_while_is_not_damage()
+    {
+        Append();
+        Append(commits: 0);
+        using var store = Open();
+        var blob = Directory.GetFiles(_directory.File("db"), "*.blob").Single();
+        File.Move(blob, _directory.File("aside"));
+        Assert.False(Assert.Throws<JournalException>(() => store.Read(1).Count()).IsDamage);
+        File.Move(_directory.File("aside"), blob);
+        Assert.Equal(3, store.Read(1).Count());
+    }
 
     private RocksDbJournalStore Open() => new(_directory.Path, Identity);
 
