@@ -132,7 +132,11 @@ public sealed record EpochChanged(Epoch Epoch, QuorumSystem Quorums) : INoSerial
 
 /// <summary>Epochs → replica: it has no vote with the journal that it has, and must answer nothing.</summary>
 /// <param name="Reason">One line: why, and what may be done.</param>
-public sealed record VoteDenied(string Reason) : INoSerializationVerificationNeeded;
+public sealed record VoteDenied(string Reason) : INoSerializationVerificationNeeded
+{
+    /// <summary>The cluster in which the replica voted with a journal that is lost; 0 for none.</summary>
+    internal ulong FormerCluster { get; init; }
+}
 
 /// <summary>A role → epochs: everything that the joint epoch asks for is here, durably.</summary>
 public sealed record Synced(long Number) : INoSerializationVerificationNeeded;

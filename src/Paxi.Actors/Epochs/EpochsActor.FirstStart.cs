@@ -133,7 +133,7 @@ public sealed partial class EpochsActor
         {
             _denied = reason;
             _log.Warning("{0}", reason);
-            Context.Parent.Tell(new VoteDenied(reason), Self);
+            Context.Parent.Tell(new VoteDenied(reason) { FormerCluster = _past?.Identity?.Id ?? 0 }, Self);
         }
     }
 }

@@ -70,6 +70,10 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         ReplicaId self, AgreedSettings settings, ImmutableArray<ReplicaId> members, ITransport transport, WireRegistry registry, Random random) =>
         Akka.Actor.Props.Create(() => new LinksActor(self, settings, members, transport, registry, random));
 
+    /// <summary>Lets the system's client use the cluster in which its replica has lost its journal.</summary>
+    internal static void SetFormerCluster(ActorSystem system, ulong cluster) =>
+        Remoting.ClusterIds.Find(system)?.SetFormer(cluster);
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -95,8 +99,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 break;
             case StartRoles start:
                 (_start, _epoch, _fingerprint) = (start.Number, start.Epoch, start.Fingerprint);
-                _cluster = start.Cluster;
-                Remoting.ClusterIds.Find(Context.System)?.SetOwn(_cluster);
+                SetCluster(start.Cluster);
                 SetMembers(start.Members);
                 break;
             case AttachRoles attach:
@@ -135,6 +138,14 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 Unhandled(message);
                 break;
         }
+    }
+
+    /// <summary>A node that joins knows its cluster ID before it has an epoch.</summary>
+    private void SetCluster(ulong cluster)
+    {
+        var ids = Remoting.ClusterIds.Find(Context.System);
+        ids?.SetOwn(cluster);
+        _cluster = ids is { IsNode: true } ? ids.Own : cluster;
     }
 
     /// <summary>Members are sent what is for all; peers that are none keep their links.</summary>

@@ -1,3 +1,4 @@
+using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
@@ -14,22 +15,30 @@ public static class NodeIdentity
     /// knows the cluster ID from the start, because Akka.Cluster contacts the seed nodes before the replica runs.
     /// </summary>
     /// <param name="journal">Open, and not in use by a replica. If it is damaged, the replica reports that.</param>
-    public static Config Of(IJournalStore journal)
+    /// <param name="joins">The ID of the cluster that the node joins, or 0. Used only if the journal is empty.</param>
+    public static Config Of(IJournalStore journal, ulong joins = 0)
     {
         ArgumentNullException.ThrowIfNull(journal);
+        var cluster = ClusterOf(journal) ?? joins;
         return ConfigurationFactory.ParseString(
-            FormattableString.Invariant($"{TransportCheck.Section}.{ClusterIds.NodeKey} = {ClusterOf(journal)}"));
+            FormattableString.Invariant($"{TransportCheck.Section}.{ClusterIds.NodeKey} = {cluster}"));
     }
 
-    private static ulong ClusterOf(IJournalStore journal)
+    /// <summary>The cluster ID that a connected replica has reported in its handshake; 0 if it reported none.</summary>
+    /// <param name="system">Has just received an answer from the replica.</param>
+    /// <param name="replica">The address of the replica's actor system.</param>
+    public static ulong ReportedBy(ActorSystem system, Address replica) =>
+        ClusterIds.Find(system)?.ReportedBy(replica) ?? 0;
+
+    private static ulong? ClusterOf(IJournalStore journal)
     {
         try
         {
-            return EpochJournal.Find(journal)?.Identity?.Id ?? 0;
+            return EpochJournal.Find(journal) is { } epoch ? epoch.Identity?.Id ?? 0 : null;
         }
         catch (JournalException)
         {
-            return 0;
+            return null;
         }
     }
 }

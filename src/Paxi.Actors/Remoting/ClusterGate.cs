@@ -36,6 +36,7 @@ internal sealed class ClusterGate(
     private volatile State _state = new(0, 0, Requests.Pass);
     private volatile bool _isOpen;
     private volatile ForeignPeer? _foreign;
+    private volatile string? _dropReason;
     private ulong _uid;
 
     /// <summary>What each end said last; null before its handshake, and for a peer that says nothing.</summary>
@@ -63,6 +64,9 @@ internal sealed class ClusterGate(
     /// <summary>Whether the system has no application's traffic, so that the whole connection is Paxi's.</summary>
     private bool IsExclusive => _ids.IsNode || _access.IsClientAlone;
 
+    /// <summary>The peer's cluster ID; 0 if it reports none, or if the connection leads to another address.</summary>
+    public ulong ReportedBy(Address peer) => PeerInfo.NameOf(peer) == PeerInfo.NameOf(remote) ? _state.Peer : 0;
+
     public void Attach(SocketConnection connection) => _connection = connection;
 
     public IHandleEventListener Before(IHandleEventListener akka)
@@ -76,10 +80,18 @@ internal sealed class ClusterGate(
     {
         if (AkkaMessage.IsOne(frame.Span))
         {
-            var requests = _state.Requests;
-            return requests == Requests.Pass || !IsRequest(AkkaMessage.Find(frame.Memory))
-                ? _connection.WriteUnchecked(frame)
-                : requests == Requests.Drop;
+            var state = _state;
+            if (state.Requests == Requests.Pass || !IsRequest(AkkaMessage.Find(frame.Memory)))
+            {
+                return _connection.WriteUnchecked(frame);
+            }
+
+            if (state is { Requests: Requests.Drop, Own: 0 } && _ids.FindPin(remote) is null)
+            {
+                ReportDrop(state.Peer);
+            }
+
+            return state.Requests == Requests.Drop;
         }
 
         if (AkkaHandshake.Find(frame.Memory) is null)
@@ -140,6 +152,11 @@ internal sealed class ClusterGate(
 
             var state = _state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
             _isOpen = _sent is not null && state.Requests == Requests.Pass && (own.IsClient || !state.IsUnverified);
+            if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.Obstacle == reason)
+            {
+                _access.Obstacle = null;
+            }
+
             if (state.IsForeign != _foreign is not null)
             {
                 _foreign = state.IsForeign ? new ForeignPeer(PeerInfo.NameOf(remote), _uid) : null;
@@ -171,8 +188,9 @@ internal sealed class ClusterGate(
             return peer is { Cluster: not 0 } && peer.Cluster != own.Cluster ? Requests.Drop : Requests.Pass;
         }
 
-        // A replica without an ID has no way to recognize its cluster but by the configured addresses.
+        // A replica without an ID recognizes its cluster by the configured addresses, or by the vote that it had there.
         return pin is not null ? _choice
+            : peer.Cluster == _ids.Former ? Requests.Pass
             : peer.Cluster != 0 && own.Addresses != 0 && own.Addresses != peer.Addresses ? Requests.Drop
             : Requests.Pass;
     }
@@ -260,6 +278,16 @@ internal sealed class ClusterGate(
             : $"{place} has a cluster ID mismatch: it is in cluster {theirs}, and this client uses cluster {ours}. "
                 + "If the address was reassigned, correct paxi.address. If the cluster was bootstrapped again or "
                 + $"restored, {(pin.IsConfigured ? "update paxi.client.cluster-id and " : "")}restart this client";
+    }
+
+    /// <summary>The connection stays open, because the peer's cluster may be about to admit this replica.</summary>
+    private void ReportDrop(ulong peer)
+    {
+        var reason = Refused.Line(FormattableString.Invariant($"{remote.Host}:{remote.Port}"))
+            + $" is in cluster {DeploymentIdentity.Show(peer)} and lists other addresses than this replica, which has "
+            + "no cluster ID yet. Requests are not sent there. Use another replica, or start this one with --join";
+        warnings.Warn(reason);
+        _access.Obstacle = _dropReason = reason;
     }
 
     private void Report(string line, bool isObstacle)

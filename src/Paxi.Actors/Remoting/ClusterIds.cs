@@ -12,12 +12,13 @@ namespace Paxi.Actors.Remoting;
 /// </summary>
 internal sealed class ClusterIds : IExtension
 {
-    /// <summary>In the transport's section, only on a node: the cluster ID in its journal at the start, or 0.</summary>
+    /// <summary>In the transport's section, only on a node: the cluster ID that it starts with, or 0.</summary>
     public const string NodeKey = "paxi-node-cluster";
 
     private readonly ConcurrentDictionary<ClusterGate, byte> _gates = new();
     private readonly ConcurrentDictionary<string, ClusterPin> _pins = new(StringComparer.Ordinal);
     private ulong _own;
+    private ulong _former;
     private ulong _ownAddresses;
 
     /// <summary>Whether the system is a node of the program <c>paxi</c>, and so has no application's traffic.</summary>
@@ -25,6 +26,13 @@ internal sealed class ClusterIds : IExtension
 
     /// <summary>The cluster ID of the system's replica; 0 while it has none.</summary>
     public ulong Own => Volatile.Read(ref _own);
+
+    /// <summary>
+    /// The cluster in which the system's replica voted before it lost its journal; 0 for none. The system's client may
+    /// use that cluster. The ID is not announced: a new replica at a reassigned address is also told that it has lost a
+    /// journal, and its own cluster must still admit it.
+    /// </summary>
+    public ulong Former => Volatile.Read(ref _former);
 
     /// <summary>What the system says about itself where it is not a client.</summary>
     public PeerInfo OwnInfo => new(Own, Volatile.Read(ref _ownAddresses), IsClient: false);
@@ -50,6 +58,14 @@ internal sealed class ClusterIds : IExtension
         }
     }
 
+    public void SetFormer(ulong cluster)
+    {
+        if (Interlocked.Exchange(ref _former, cluster) != cluster)
+        {
+            Refresh();
+        }
+    }
+
     /// <param name="addresses">Of all replicas in the configuration of the system's replica.</param>
     public void SetOwnAddresses(IEnumerable<Address> addresses)
     {
@@ -66,6 +82,10 @@ internal sealed class ClusterIds : IExtension
 
     /// <summary>Returns null if the system is not a client of that address.</summary>
     public ClusterPin? FindPin(Address peer) => _pins.GetValueOrDefault(PeerInfo.NameOf(peer));
+
+    /// <summary>The ID that the process at that address reports on an open connection; 0 for none.</summary>
+    public ulong ReportedBy(Address peer) =>
+        _gates.Keys.Select(gate => gate.ReportedBy(peer)).FirstOrDefault(static cluster => cluster != 0);
 
     /// <summary>Whether an open connection shows that the process at that address is of another cluster.</summary>
     /// <param name="uid">Of the actor system that is meant; null for any.</param>

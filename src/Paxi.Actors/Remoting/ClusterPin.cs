@@ -5,8 +5,12 @@ using Paxi.Actors.Epochs;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>Asks the process at an address for its cluster ID. It never throws.</summary>
-/// <returns>0 for a replica that does not report IDs; null for no answer, or a replica that has no ID yet.</returns>
-internal delegate Task<ulong?> ClusterProbe(Address replica, CancellationToken cancellation);
+/// <returns>The default value for no answer.</returns>
+internal delegate Task<ProbeAnswer> ClusterProbe(Address replica, CancellationToken cancellation);
+
+/// <param name="Cluster">0 for a replica that does not report IDs; null for one that has no ID yet.</param>
+/// <param name="Addresses">As <see cref="PeerInfo.Addresses"/>.</param>
+internal readonly record struct ProbeAnswer(ulong? Cluster, ulong Addresses);
 
 /// <summary>
 /// The cluster ID that a client expects of its replicas: configured, or chosen once at first contact. The first contact
@@ -35,13 +39,17 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     /// <param name="contact">The replica that has answered.</param>
     /// <param name="info">What it said.</param>
     /// <param name="probe">Asks another replica.</param>
-    /// <returns>The error if two clusters have equally many of the addresses; otherwise null.</returns>
+    /// <returns>The error if the answers do not show which cluster is the right one; otherwise null.</returns>
     public async Task<string?> ChooseAsync(Address contact, PeerInfo info, ClusterProbe probe)
     {
         List<ulong> answers = info.Cluster == 0 ? [] : [info.Cluster];
-        if (info.Addresses != _addresses)
+        var isBootstrapping = info.Addresses != _addresses
+            && await SurveyAsync(PeerInfo.NameOf(contact), answers, probe).ConfigureAwait(false);
+        if (isBootstrapping && IsOpen && answers.Exists(static id => id != 0) && !HasMajority(answers))
         {
-            await SurveyAsync(PeerInfo.NameOf(contact), answers, probe).ConfigureAwait(false);
+            return "possible cluster ID mismatch: the replicas that list the same addresses as this client have no "
+                + "cluster ID yet, so this client waits for them. To use the cluster at the other addresses, set "
+                + "paxi.client.cluster-id";
         }
 
         // Replicas that report no ID count as one cluster, so that a single foreign one does not outvote them.
@@ -59,22 +67,41 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
                 + "Set paxi.client.cluster-id to the right ID, or remove the wrong addresses";
     }
 
-    private async Task SurveyAsync(string contact, List<ulong> answers, ClusterProbe probe)
+    private bool HasMajority(List<ulong> answers) =>
+        answers.CountBy(static id => id).Any(votes => 2 * votes.Value > replicas.Length);
+
+    /// <returns>Whether a replica lists the same addresses as the client, but has no ID yet.</returns>
+    private async Task<bool> SurveyAsync(string contact, List<ulong> answers, ClusterProbe probe)
     {
         using var timeout = new CancellationTokenSource(SurveyTimeout);
         var others = replicas.Where(replica => PeerInfo.NameOf(replica) != contact);
         var pending = others.Select(replica => probe(replica, timeout.Token)).ToList();
-        while (pending.Count > 0 && IsOpen && !answers.CountBy(static id => id).Any(IsMajority))
+        var isBootstrapping = false;
+        while (pending.Count > 0 && IsOpen && !HasMajority(answers))
         {
-            var done = await Task.WhenAny([_pinned.Task, .. pending]).ConfigureAwait(false);
-            if (pending.Remove(done) && await done.ConfigureAwait(false) is { } id)
+            var next = await Task.WhenAny([(Task)_pinned.Task, .. pending]).ConfigureAwait(false);
+            if (next is not Task<ProbeAnswer> done)
+            {
+                break;
+            }
+
+            pending.Remove(done);
+            var answer = await done.ConfigureAwait(false);
+            if (answer.Cluster is not { } id)
+            {
+                isBootstrapping |= answer.Addresses == _addresses;
+            }
+            else if (answer.Addresses == _addresses)
+            {
+                _pinned.TrySetResult(id);
+            }
+            else
             {
                 answers.Add(id);
             }
         }
 
         await timeout.CancelAsync().ConfigureAwait(false);
-
-        bool IsMajority(KeyValuePair<ulong, int> votes) => 2 * votes.Value > replicas.Length;
+        return isBootstrapping;
     }
 }

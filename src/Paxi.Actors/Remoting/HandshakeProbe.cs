@@ -22,7 +22,7 @@ internal sealed class HandshakeProbe(Address origin, Address replica) : IHandleE
 
     /// <returns>As <see cref="ClusterProbe"/> does.</returns>
     /// <exception cref="OperationCanceledException">No answer came before the cancellation.</exception>
-    public async Task<ulong?> AskAsync(CancellationToken cancellation)
+    public async Task<ProbeAnswer> AskAsync(CancellationToken cancellation)
     {
         try
         {
@@ -35,10 +35,12 @@ internal sealed class HandshakeProbe(Address origin, Address replica) : IHandleE
             if (frame is null || AkkaHandshake.Find(frame.Memory) is not { Cookie: "", Origin: var name }
                 || PeerInfo.NameOf(name) != PeerInfo.NameOf(replica))
             {
-                return null;
+                return default;
             }
 
-            return PeerInfo.Find(frame.Memory) is not { } answer ? 0 : answer.Cluster == 0 ? null : answer.Cluster;
+            return PeerInfo.Find(frame.Memory) is { } answer
+                ? new ProbeAnswer(answer.Cluster == 0 ? null : answer.Cluster, answer.Addresses)
+                : new ProbeAnswer(0, 0);
         }
         finally
         {

@@ -95,7 +95,7 @@ public sealed partial class SocketTransport
 
     /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
     /// <inheritdoc cref="ClusterProbe"/>
-    private async Task<ulong?> ProbeAsync(Address replica, CancellationToken cancellation)
+    private async Task<ProbeAnswer> ProbeAsync(Address replica, CancellationToken cancellation)
     {
         try
         {
@@ -111,7 +111,7 @@ public sealed partial class SocketTransport
         catch (Exception fault) when (fault is SocketException or OperationCanceledException or ObjectDisposedException
             or InvalidAssociationException)
         {
-            return null;
+            return default;
         }
     }
 

@@ -80,6 +80,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Change(changed);
                 break;
             case VoteDenied denied:
+                LinksActor.SetFormerCluster(Context.System, denied.FormerCluster);
                 Deny(denied.Reason);
                 break;
             case Persisted { Token: EpochChanged } when _next is not null:

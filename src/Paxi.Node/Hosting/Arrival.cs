@@ -12,6 +12,9 @@ namespace Paxi.Node.Hosting;
 /// <param name="Newcomers">For whom it asks for votes when it has none; itself among them.</param>
 internal sealed record Arrival(Epoch Epoch, ImmutableArray<Address> Seeds, ImmutableArray<ReplicaId> Newcomers)
 {
+    /// <summary>The cluster ID that it was told, which <see cref="Epoch"/> does not carry; 0 for none.</summary>
+    public ulong Cluster { get; init; }
+
     /// <summary>What a node without a file runs with; null for one that has a file.</summary>
     public Handout? Told { get; init; }
 

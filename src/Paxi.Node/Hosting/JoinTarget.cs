@@ -43,8 +43,8 @@ internal sealed class JoinTarget
             var seed = _address
                 ?? AddressOf((await Newcomer.AskAsync(_contacts, MachineSettings.Of(settings), cancellation)).Handout);
             CheckProtocol(seed, self);
-            var told = await Joining.AskEpochAsync(settings, self, seed, cancellation);
-            return new Arrival(told, [seed], Newcomers(settings, self, told));
+            var (told, cluster) = await Joining.AskEpochAsync(settings, self, seed, cancellation);
+            return new Arrival(told, [seed], Newcomers(settings, self, told)) { Cluster = cluster };
         }
 
         // A change that is under way may yet be taken back, and a new voter must then ask again.

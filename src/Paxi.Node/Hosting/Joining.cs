@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
@@ -21,9 +22,10 @@ internal static class Joining
     private static readonly TimeSpan AskPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>The epoch that a running replica knows.</summary>
+    /// <summary>The epoch that a running replica knows, and its cluster ID or 0.</summary>
     /// <exception cref="ConfigurationException">Nothing answers there.</exception>
-    public static async Task<Epoch> AskEpochAsync(PaxiSettings settings, ReplicaAddress self, Address join, CancellationToken cancellation)
+    public static async Task<(Epoch Epoch, ulong Cluster)> AskEpochAsync(
+        PaxiSettings settings, ReplicaAddress self, Address join, CancellationToken cancellation)
     {
         var config = AkkaLog.Off.WithFallback(SystemConfiguration.Client(settings, self.Remote.Host.Trim('[', ']')));
         using var system = ActorSystem.Create("paxi-join", SystemConfiguration.Setup(settings, config));
@@ -33,7 +35,7 @@ internal static class Joining
             {
                 if (await AskAsync<EpochView>(system, join, EpochRequest.Instance, AskPatience, cancellation) is { } view)
                 {
-                    return view.ToEpoch();
+                    return (view.ToEpoch(), NodeIdentity.ReportedBy(system, join));
                 }
 
                 if (SocketTransport.FindObstacle(system) is { } obstacle)

@@ -96,7 +96,8 @@ internal sealed class Newcomer(ReplicaAddress self, ImmutableArray<ReplicaId> wi
         // Somebody must found the cluster after a power cut, also when those with a file have all been removed.
         var founds = isRestart && self.Id == (told.HasVote(told.Founder) ? told.Founder : epoch.Voters[0]);
         ImmutableArray<Address> seeds = [.. others.Select(static replica => replica.Remote)];
-        return (deployment, new Arrival(epoch, founds ? [self.Remote, .. seeds] : seeds, newcomers) { Told = told });
+        var arrival = new Arrival(epoch, founds ? [self.Remote, .. seeds] : seeds, newcomers);
+        return (deployment, arrival with { Told = told, Cluster = told.Deployment });
     }
 
     /// <summary>

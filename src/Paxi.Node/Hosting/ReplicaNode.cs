@@ -272,7 +272,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         }
 
         akka.AddHocon(SystemConfiguration.Node(settings), HoconAddMode.Prepend)
-            .AddHocon(NodeIdentity.Of(_store), HoconAddMode.Prepend)
+            .AddHocon(NodeIdentity.Of(_store, _arrival?.Cluster ?? 0), HoconAddMode.Prepend)
             .AddHocon(_founds ? EntryActor.Founder : Config.Empty, HoconAddMode.Prepend)
             .AddHocon(ConfigurationFactory.ParseString($"akka.remote.dot-netty.tcp.dns-use-ipv6 = {SystemConfiguration.UsesIpv6(host)}"), HoconAddMode.Prepend)
             .AddHocon(AkkaLog.Own, HoconAddMode.Prepend)

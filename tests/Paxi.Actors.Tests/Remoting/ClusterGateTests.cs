@@ -57,6 +57,23 @@ public sealed class ClusterGateTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public void A_replica_without_an_id_reports_dropped_requests_and_may_use_its_former_cluster()
+    {
+        ClusterIds.Of(Sys).SetOwn(7);
+        ClusterIds.Of(Sys).SetOwnAddresses([AddressOf(Sys)]);
+        ClusterIds.Of(_other).SetOwnAddresses([AddressOf(Sys), AddressOf(_other)]);
+        ClusterIds.Of(_other).SetFormer(9);
+
+        AssertReceived(passes: false, mark: 0);
+        Assert.Contains("no cluster ID yet", SocketTransport.FindObstacle(_other), StringComparison.Ordinal);
+
+        ClusterIds.Of(_other).SetFormer(7);
+
+        AssertReceived(passes: true, mark: 0);
+        Assert.Null(SocketTransport.FindObstacle(_other));
+    }
+
+    [Fact]
     public async Task A_member_that_turns_out_to_be_foreign_is_taken_out_of_the_address_book()
     {
         var (listed, other) = (new Address("akka.tcp", "test", "127.0.0.1", 1), AddressOf(_other));

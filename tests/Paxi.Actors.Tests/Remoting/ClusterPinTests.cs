@@ -50,10 +50,10 @@ public sealed class ClusterPinTests
     [Fact]
     public async Task A_majority_does_not_wait_for_a_silent_replica()
     {
-        var silent = new TaskCompletionSource<ulong?>();
+        var silent = new TaskCompletionSource<ProbeAnswer>();
 
         await _pin.ChooseAsync(s_replicas[0], new PeerInfo(7, 1, IsClient: false),
-            (replica, _) => replica.Port == 2 ? silent.Task : Task.FromResult<ulong?>(7));
+            (replica, _) => replica.Port == 2 ? silent.Task : Task.FromResult(new ProbeAnswer(7, 1)));
 
         Assert.Equal(7UL, _pin.Id);
     }
@@ -67,7 +67,30 @@ public sealed class ClusterPinTests
         Assert.Equal(7UL, _pin.Id);
     }
 
-    private Task<string?> ChooseAsync(ulong first, ulong? second, ulong? third) => _pin.ChooseAsync(
+    [Fact]
+    public async Task Nothing_is_pinned_until_the_replicas_with_the_same_addresses_have_an_id()
+    {
+        var bootstrapping = new ProbeAnswer(null, ClusterIds.HashOf(s_replicas));
+
+        var error = await ChooseAsync(9, bootstrapping, bootstrapping);
+
+        Assert.Contains("no cluster ID yet", error, StringComparison.Ordinal);
+        Assert.True(_pin.IsOpen);
+        Assert.Null(await ChooseAsync(9, bootstrapping, bootstrapping with { Cluster = 7 }));
+        Assert.Equal(7UL, _pin.Id);
+    }
+
+    [Fact]
+    public async Task A_majority_does_not_wait_for_a_replica_that_has_lost_its_journal()
+    {
+        Assert.Null(await ChooseAsync(7, new ProbeAnswer(null, ClusterIds.HashOf(s_replicas)), new ProbeAnswer(7, 1)));
+        Assert.Equal(7UL, _pin.Id);
+    }
+
+    private Task<string?> ChooseAsync(ulong first, ulong? second, ulong? third) =>
+        ChooseAsync(first, new ProbeAnswer(second, 1), new ProbeAnswer(third, 1));
+
+    private Task<string?> ChooseAsync(ulong first, ProbeAnswer second, ProbeAnswer third) => _pin.ChooseAsync(
         s_replicas[0], new PeerInfo(first, 1, IsClient: false),
         (replica, _) => Task.FromResult(replica.Port == 2 ? second : third));
 }

@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
@@ -83,6 +84,57 @@ public sealed class ForeignClusterTests
         await UntilDoneAsync(cluster, right);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_joining_node_stays_with_the_cluster_that_it_asked(bool hasFile)
+    {
+        await using var ours = new TestCluster(2);
+        await ours.StartAsync(Without(ours, 2), 1);
+        await ours.UntilLedAsync();
+        var (seed, self) = (ours.Settings.Replicas[0].Remote, ours.Settings.Replicas[1]);
+        var deployment = Deployment.Of(ours.Settings);
+        var arrival = hasFile
+            ? await new JoinTarget(seed).ArriveAsync(deployment, self, ours.Console, CancellationToken.None)
+            : new Newcomer(self, [], MachineSettings.Of(ours.Settings))
+                .Plan(await HandoutAsync(ours[1]), "the test", isRestart: false).Arrival;
+        Assert.Equal(ours[1].Epoch.Identity!.Id, arrival.Cluster);
+        await ours.StopAsync(1);
+        await using var theirs = new TestCluster(1, lastPort: seed.Port);
+        await theirs.StartAsync(1);
+        await theirs.UntilLedAsync();
+
+        using var end = new CancellationTokenSource();
+        var store = NodeStores.Open(deployment, [self])[0];
+        await using var node = new ReplicaNode(deployment, self, store, arrival, ours.Console);
+        await node.StartAsync(CancellationToken.None);
+        var asking = Joining.AskForVotesAsync(
+            node.System, ours.Settings, self, arrival, () => node.Epoch, ours.Console, end.Token);
+        await UntilLoggedAsync(ours, $"1.2 warning: 127.0.0.1:{seed.Port} has a {Mismatch}");
+        await end.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => asking);
+
+        Assert.Equal(TestCluster.Id(1), Assert.Single(theirs[1].Epoch.Members));
+        Assert.DoesNotContain("1.2", await theirs.MembersAsync(1), StringComparison.Ordinal);
+        await node.StopAsync();
+    }
+
+    [Fact]
+    public async Task A_replica_that_lost_its_journal_and_lists_other_addresses_passes_requests_on()
+    {
+        await using var cluster = new TestCluster(4, "client.timeout = 60s");
+        await cluster.StartAsync(Without(cluster, 4), 1, 2, 3);
+        await cluster.UntilAsync("1.3 votes", () => Task.FromResult(cluster[3].Epoch.Identity is not null));
+        await cluster.PutAsync(1, "who", "ours");
+        await cluster.StopAsync(3);
+        Directory.Delete(NodeStores.DirectoryOf(cluster.Settings, cluster.Settings.Replicas[2]), recursive: true);
+
+        await cluster.StartAsync(3);
+        await UntilLoggedAsync(cluster, "1.3 warning: has lost the journal");
+
+        Assert.Equal("ours", await cluster.GetAsync(3, "who"));
+    }
+
     /// <summary>The transport does not stop an older release or a node that has no ID yet.</summary>
     [Theory]
     [InlineData(7, true)]
@@ -103,6 +155,20 @@ public sealed class ForeignClusterTests
 
         Assert.Equal(leaves, outside.Task.IsCompleted);
     }
+
+    private static PaxiSettings Without(TestCluster cluster, int node)
+    {
+        var file = Path.Combine(cluster.Directory, "smaller.hocon");
+        File.WriteAllLines(file, File.ReadLines(cluster.ConfigurationFile)
+            .Where(line => !line.Contains($"\"1.{node}\"", StringComparison.Ordinal)));
+        return PaxiSettings.Load(file, new SettingsOverrides { Data = cluster.Data });
+    }
+
+    private static async Task<Handout> HandoutAsync(ReplicaNode node) => Handout.Parse(await node.System
+        .ActorSelection($"/user/{RosterActor.Name}").Ask<string>(RosterActor.Question, TimeSpan.FromSeconds(30)))!;
+
+    private static Task UntilLoggedAsync(TestCluster cluster, string text) => cluster.UntilAsync(
+        text, () => Task.FromResult(cluster.Console.ToString().Contains(text, StringComparison.Ordinal)));
 
     private static PaxiClient Connect(TestCluster cluster, string? id) => new PaxiConnectionOptions
     {
