@@ -101,7 +101,8 @@ internal sealed class SortedPairs
     }
 
     /// <summary>Copies of what is there now, from a key on.</summary>
-    public List<KeyValuePair<byte[], byte[]>> From(ReadOnlySpan<byte> key)
+    /// <remarks>Stored arrays never change, so each is copied only when the caller reaches it.</remarks>
+    public IEnumerable<KeyValuePair<byte[], byte[]>> From(ReadOnlySpan<byte> key)
     {
         var found = new List<KeyValuePair<byte[], byte[]>>();
         var head = HeadOf(key);
@@ -111,11 +112,11 @@ internal sealed class SortedPairs
             for (var index = block.CountBelow(head, key); index < block.Count; index++)
             {
                 ref var pair = ref block.Pairs[index];
-                found.Add(new KeyValuePair<byte[], byte[]>((byte[])pair.Key.Clone(), (byte[])pair.Value.Clone()));
+                found.Add(new KeyValuePair<byte[], byte[]>(pair.Key, pair.Value));
             }
         }
 
-        return found;
+        return found.Select(static pair => KeyValuePair.Create((byte[])pair.Key.Clone(), (byte[])pair.Value.Clone()));
     }
 
     private void Remove(int number, int index, int count)

@@ -32,6 +32,12 @@ internal sealed class JournalEndpoint(
             return;
         }
 
+        if (HttpMethods.IsHead(context.Request.Method))
+        {
+            // Kestrel discards the body, so nothing would pace the read of the whole journal.
+            return;
+        }
+
         if (Interlocked.Exchange(ref _isSending, 1) == 1)
         {
             await Answers.TextAsync(
@@ -47,7 +53,7 @@ internal sealed class JournalEndpoint(
             context.Response.Headers[IdentityHeader] =
                 $"{JournalIdentity.Format} {identity.Algorithm} {identity.Settings}";
             JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context));
-            await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
+            await FlushAsync(context);
         }
         finally
         {
@@ -71,13 +77,21 @@ internal sealed class JournalEndpoint(
                 }
 
                 page.Records.ForEach(record => JournalStream.Write(context.Response.BodyWriter, record));
-                await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
+                await FlushAsync(context);
             }
         }
         catch (AskTimeoutException)
         {
             return "the replica did not answer in time; try again";
         }
+    }
+
+    /// <summary>Closes the connection of a caller that has stopped reading, since it blocks other backups.</summary>
+    private static async Task FlushAsync(HttpContext context)
+    {
+        using var timeout = new CancellationTokenSource(KeysEndpoint.Patience);
+        await using var abort = timeout.Token.Register(context.Abort);
+        await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 
     private static async Task<T> AskAsync<T>(IActorRef actor, object message, HttpContext context) =>

@@ -105,7 +105,8 @@ internal sealed class RestHandler(
 
     private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys)
     {
-        var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers ? guard.RefuseChange(context.Request)
+        var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.Journal
+            ? guard.RefuseChange(context.Request)
             : HttpMethods.IsPost(context.Request.Method) ? BrowserGuard.RefuseWrite(context.Request)
             : null;
         return refusal is not null ? Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal) : route switch

@@ -41,6 +41,7 @@ internal static class ZoneReplay
         replay.Limitation = rules.HasCopies
             ? "A key whose token is in another zone has the last value that this zone received from there."
             : FormattableString.Invariant($"Only the keys of zone {replay.Identity.Replica.Zone} are saved; ")
-                + FormattableString.Invariant($"other zones have {elsewhere}. Back up a replica of each zone.");
+                + FormattableString.Invariant($"other zones have {elsewhere}. Back up a replica of each zone. ")
+                + "A key that was moving may be saved in two zones, and the copy in the zone that it left may be older.";
     }
 }

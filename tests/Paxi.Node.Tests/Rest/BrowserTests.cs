@@ -14,6 +14,7 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
 
     [Theory]
     [MemberData(nameof(Changes))]
+    [InlineData("/_paxi/keys?from=journal")]
     public async Task A_browsers_GET_changes_nothing(string target)
     {
         server.Replica.Take();
