@@ -20,7 +20,7 @@ internal static class PaperPage
     /// <exception cref="IOException">The folder cannot be written.</exception>
     public static void Write(string folder, IReadOnlyList<PaperResult> results, PaperScale scale, IReadOnlyList<string> arguments)
     {
-        var title = $"The papers, again, in virtual time{(scale.IsQuick ? ", at reduced length" : "")}, seed {scale.Seed}";
+        var title = $"Comparison with papers and models{(scale.IsQuick ? ", at reduced length" : "")}, seed {scale.Seed}";
         var page = new Page(folder, title);
         page.Element("h1", title);
         var all = results.SelectMany(static result => result.Rows).ToArray();

@@ -55,7 +55,7 @@ public static class SDPaxosLatencies
                 RoundTrip(s_even, 1) + Local, results[4].Samples.Percentile(50, 1), Tolerance),
 
             // The paper gives a range of 300 to 400 ms.
-            new(PaperSources.SDPaxos, "the sequencer dies: longest write in OR", "ms",
+            new(PaperSources.SDPaxos, "the sequencer dies: longest write in OR, 300 to 400", "ms",
                 350, failOver.Percentile(100, 1), 50)
             {
                 Kind = PaperKind.Published,

@@ -58,6 +58,11 @@ internal static class InitVerb
     /// <exception cref="UsageException">The file exists, or cannot be written.</exception>
     private static void WriteNew(string path, string text)
     {
+        if (path.Length == 0 || Directory.Exists(path))
+        {
+            throw new UsageException($"{Inputs.Quote(path)} is not a file; name the file to write with --config FILE");
+        }
+
         if (Path.Exists(path))
         {
             throw new UsageException(
