@@ -184,7 +184,7 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// </summary>
     public bool TurnsBack(SnapshotChunk chunk)
     {
-        if (Download is not { Taken: >= WorthGoingOn } download || chunk.Slot == download.Slot || chunk.From != Peer
+        if (Download is not { Taken: >= WorthGoingOn } download || download.Includes(chunk) || chunk.From != Peer
             || _sender is not { } sender || sender == chunk.From)
         {
             return false;
@@ -205,8 +205,15 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
             return null;
         }
 
-        if (chunk.Slot != Download?.Slot)
+        if (Download?.Includes(chunk) != true)
         {
+            if (chunk.From == Peer && chunk.Slot == Download?.Slot && chunk.Offset == Download.Taken)
+            {
+                // A request names only the slot, so the peer cannot tell that its snapshot differs. Its first part
+                // restarts the download, and is asked for once per window.
+                context.Links.Send(Peer, new SnapshotRequest(context.Self, chunk.Slot, 0));
+            }
+
             if (chunk.Offset != 0 || (Download is not null && chunk.From != Peer))
             {
                 return null;

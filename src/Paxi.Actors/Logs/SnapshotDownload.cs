@@ -51,6 +51,9 @@ internal sealed class SnapshotDownload(SnapshotChunk first)
     /// <summary>What was asked for and has not come is asked for again.</summary>
     public void AskAgain() => _asked = Taken;
 
+    /// <summary>Whether the part is of this snapshot. Replicas may have different snapshots of one slot.</summary>
+    public bool Includes(SnapshotChunk chunk) => chunk.Slot == Slot && chunk.Hash.Span.SequenceEqual(Hash.Span);
+
     /// <summary>Whether the part belongs here, and is what no correct peer would have sent otherwise.</summary>
     public bool IsSane(SnapshotChunk chunk) =>
         chunk.Length == Length && chunk.Hash.Span.SequenceEqual(Hash.Span) && chunk.Offset % ChunkBytes == 0 && chunk.Offset < Length
