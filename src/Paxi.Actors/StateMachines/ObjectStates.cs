@@ -68,6 +68,9 @@ public abstract class ObjectStates
     /// <summary>The same for a state that <see cref="WriteObject"/> wrote; 0 if it cannot be read.</summary>
     public virtual int ResultBytes(byte[] state) => 0;
 
+    /// <summary>Whether <see cref="ExpireResults(ObjectKey, ResultMark)"/> would drop a result now.</summary>
+    public virtual bool HasExpiredResults(ObjectKey key, ResultMark mark) => false;
+
     /// <summary>
     /// Drops the object's results that the mark covers, and moves the mark to those that remain. The sessions still
     /// know that the commands were executed: a late copy ends as <see cref="CommandStatus.ResultDropped"/>, or as

@@ -201,19 +201,21 @@ public sealed class ReplicatedObjects : ObjectStates
         }
     }
 
+    public override bool HasExpiredResults(ObjectKey key, ResultMark mark)
+    {
+        var trial = new ResultMark { CoversAll = mark.CoversAll, Covered = mark.Covered };
+        WriteUnexpired(key, trial);
+        return trial.DroppedBytes > 0;
+    }
+
     public override void ExpireResults(ObjectKey key, ResultMark mark)
     {
-        var large = _objects.GetValueOrDefault(key) as ObjectSessions;
-        _writer.Clear();
-        large?.Write(_writer.Buffer);
-        var reader = new WireReader(large is null ? PackedOf(key) : _writer.ToArray());
-        _writer.Clear();
-        ObjectResults.Expire(ref reader, mark, _writer);
+        WriteUnexpired(key, mark);
 
         // The buffers of large sessions may still have results that were acknowledged, so they are always replaced.
-        if (mark.DroppedBytes > 0 || large is not null)
+        if (mark.DroppedBytes > 0 || _objects.GetValueOrDefault(key) is ObjectSessions)
         {
-            reader = new WireReader(_writer.WrittenMemory);
+            var reader = new WireReader(_writer.WrittenMemory);
             Replace(key, _writer.Length <= PackedSessions.MaxBytes
                 ? _writer.ToArray()
                 : ObjectSessions.Read(ref reader, _maxSessions));
@@ -253,6 +255,17 @@ public sealed class ReplicatedObjects : ObjectStates
         ObjectSessions large => key.Length + large.Bytes,
         _ => 0,
     };
+
+    /// <summary>Fills the writer with the object's sessions, without the results that the mark covers.</summary>
+    private void WriteUnexpired(ObjectKey key, ResultMark mark)
+    {
+        var large = _objects.GetValueOrDefault(key) as ObjectSessions;
+        _writer.Clear();
+        large?.Write(_writer.Buffer);
+        var reader = new WireReader(large is null ? PackedOf(key) : _writer.ToArray());
+        _writer.Clear();
+        ObjectResults.Expire(ref reader, mark, _writer);
+    }
 
     private void Replace(ObjectKey key, object? sessions)
     {

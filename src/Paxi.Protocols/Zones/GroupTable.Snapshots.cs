@@ -8,8 +8,8 @@ namespace Paxi.Protocols.Zones;
 /// <content>Snapshots: <c>(length u32, key and row)*</c>, in the order in which the rows came to be.</content>
 internal sealed partial class GroupTable
 {
-    /// <summary>While a snapshot is being written: told of each entry before it changes.</summary>
-    private Action<Entry>? _save;
+    /// <summary>While a snapshot is being written: saves an entry before it changes. Returns the bytes copied.</summary>
+    private Func<Entry, int>? _save;
 
     public ISnapshotParts BeginSnapshot()
     {
@@ -53,12 +53,16 @@ internal sealed partial class GroupTable
         private readonly Dictionary<int, byte[]> _saved = [];
         private int _next;
 
-        public void Save(Entry entry)
+        public int Save(Entry entry)
         {
-            if (entry.Index >= _next && entry.Index < _count && !_saved.ContainsKey(entry.Index))
+            if (entry.Index < _next || entry.Index >= _count || _saved.ContainsKey(entry.Index))
             {
-                _saved.Add(entry.Index, table.Encode(entry));
+                return 0;
             }
+
+            var item = table.Encode(entry);
+            _saved.Add(entry.Index, item);
+            return item.Length;
         }
 
         public bool Write(IBufferWriter<byte> part, int bytes)

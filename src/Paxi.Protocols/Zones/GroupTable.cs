@@ -188,20 +188,22 @@ internal sealed partial class GroupTable : IPartedStateMachine
     private int Expire(ObjectKey key, ResultMark mark)
     {
         // The row may be gone if a snapshot has replaced the table.
-        if (_byKey.TryGetValue(key, out var entry))
-        {
-            _save?.Invoke(entry);
-        }
-
+        var (entry, saved) = (_byKey.GetValueOrDefault(key), 0);
         if (entry?.Encoded is not { } before)
         {
+            if (entry is not null && _save is not null && _objects.HasExpiredResults(key, mark))
+            {
+                saved = _save(entry);
+            }
+
             _objects.ExpireResults(key, mark);
-            return 0;
+            return saved;
         }
 
         var state = _objects.ExpireResults(before, mark);
         if (mark.DroppedBytes > 0)
         {
+            saved = _save?.Invoke(entry) ?? 0;
             Unload(entry);
             entry.Take(entry.Row with { State = state });
             Count(entry);
@@ -210,7 +212,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
             _changed.Add((entry.Key, entry.Row));
         }
 
-        return before.Length;
+        return before.Length + saved;
     }
 
     private void NoteResults(Entry entry) => _expiry?.Note(

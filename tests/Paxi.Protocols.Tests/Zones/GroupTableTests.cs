@@ -10,6 +10,8 @@ namespace Paxi.Protocols.Tests.Zones;
 
 public sealed class GroupTableTests
 {
+    private const int LargeBytes = 250_000;
+
     private static readonly string[] Verbs = [WanKeeperRules.Take, WanKeeperRules.GiveUp, WanKeeperRules.Forget];
 
     private readonly Random _random = new(1);
@@ -88,6 +90,63 @@ public sealed class GroupTableTests
         Assert.Equal([key], table.Keys);
         parts.Write(frozen, int.MaxValue);
         Assert.Equal(before, frozen.ToArray());
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Expiry_copies_nothing_for_a_snapshot_unless_it_drops_a_result(bool isRestored)
+    {
+        var table = WithLargeObjects(isRestored);
+        using var parts = table.BeginSnapshot();
+        Assert.InRange(AllocatedByExpiry(table), 0, LargeBytes - 1);
+    }
+
+    [Fact]
+    public void What_expiry_copies_for_a_snapshot_counts_toward_the_work_of_a_slot()
+    {
+        var (table, frozen) = (WithLargeObjects(isRestored: false), new WireWriter());
+        AllocatedByExpiry(table);
+        var before = Bytes(table);
+        using var parts = table.BeginSnapshot();
+        AllocatedByExpiry(table);
+
+        // Each object loses a result of a little over 100 bytes, and 17 objects reach the limit of 4 MiB.
+        Assert.Equal(17, (before.Length - Bytes(table).Length) / 100);
+        parts.Write(frozen, int.MaxValue);
+        Assert.True(before.AsSpan().SequenceEqual(frozen.WrittenSpan));
+    }
+
+    private long AllocatedByExpiry(GroupTable table)
+    {
+        _now += TimeSpan.FromSeconds(1);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        table.ExpireResults();
+        return GC.GetAllocatedBytesForCurrentThread() - before;
+    }
+
+    /// <summary>Each object has a large value and a small result.</summary>
+    private GroupTable WithLargeObjects(bool isRestored)
+    {
+        var (table, sequence) = (NewTable(), 0);
+        var state = new GroupState(table, new KeyValueStore(), new SessionLimits(), static _ => { });
+        foreach (var key in Enumerable.Range(0, 30).Select(static number => $"k{number}"))
+        {
+            state.Execute(ZoneWire.Block([new Step(WanKeeperRules.Take, new ObjectKey(key), 1)]), wantsResults: false);
+            foreach (var bytes in new[] { 100, LargeBytes })
+            {
+                var body = new WireWriter();
+                KeyValueCodec.Write(new Set(key, new byte[bytes]), body);
+                state.Execute(BatchWriter.Block(1, ++sequence, [(sequence, body.ToArray())]), wantsResults: false);
+            }
+        }
+
+        if (isRestored)
+        {
+            table.ReadSnapshot(Bytes(table));
+        }
+
+        return table;
     }
 
     private GroupTable NewTable() => new(
