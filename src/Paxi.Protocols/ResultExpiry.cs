@@ -20,7 +20,7 @@ namespace Paxi.Protocols;
 /// <param name="expire">Expires the results of one object. Returns how many bytes it copied besides them.</param>
 internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<ObjectKey, ResultMark, int> expire)
 {
-    /// <summary>Above this many bytes of results, the objects that are next in line lose theirs early.</summary>
+    /// <summary>Above this many bytes of results, some objects lose theirs early.</summary>
     public const long MaxBytes = 64 << 20;
 
     /// <summary>Limits one call of <see cref="Run"/>, during which the replica executes nothing.</summary>
@@ -29,12 +29,20 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     /// <summary>What a visit counts toward that limit, besides the bytes that it handles.</summary>
     private const int BytesPerVisit = 1 << 10;
 
+    /// <summary>An object with more bytes of results than this is large.</summary>
+    private const int MaxSmallBytes = 1 << 10;
+
     private readonly Queue<(ObjectKey Key, TimeSpan Due, ResultMark? Mark)> _visits = new();
 
     /// <summary>The bytes of results of each object in the queue.</summary>
     private readonly Dictionary<ObjectKey, int> _held = [];
 
+    /// <summary>The large objects, in the order in which they became large or were last visited.</summary>
+    private readonly LinkedList<ObjectKey> _large = [];
+    private readonly Dictionary<ObjectKey, LinkedListNode<ObjectKey>> _largeByKey = [];
+
     private long _bytes;
+    private long _largeBytes;
 
     public bool IsFull => _bytes > MaxBytes;
 
@@ -55,7 +63,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
         ref var held = ref CollectionsMarshal.GetValueRefOrNullRef(_held, key);
         if (!Unsafe.IsNullRef(ref held))
         {
-            _bytes += bytes - held;
+            Count(key, held, bytes);
             held = bytes;
         }
         else if (bytes > 0)
@@ -70,10 +78,21 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
         var dropped = 0L;
         for (var work = 0; work < MaxBytesPerRun && IsDue;)
         {
+            // Large objects free the most. They may keep half of the limit, or a flood of small results would evict
+            // every large one as soon as it is made.
+            if (IsFull && _largeBytes > MaxBytes / 2)
+            {
+                var (large, all) = (_large.First!.Value, new ResultMark { CoversAll = true });
+                work += BytesPerVisit + _held[large] + expire(large, all);
+                dropped += all.DroppedBytes;
+                Note(large, 0);
+                continue;
+            }
+
             var (key, _, last) = _visits.Dequeue();
             var mark = IsFull ? new ResultMark { CoversAll = true } : last ?? new ResultMark();
             _held.Remove(key, out var held);
-            _bytes -= held;
+            Count(key, held, 0);
             work += BytesPerVisit + held + expire(key, mark);
             dropped += mark.DroppedBytes;
             if (mark.KeptBytes > 0)
@@ -93,7 +112,22 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     private void Schedule(ObjectKey key, int bytes, ResultMark? mark)
     {
         _held.Add(key, bytes);
-        _bytes += bytes;
+        Count(key, 0, bytes);
         _visits.Enqueue((key, now() + retention, mark));
+    }
+
+    private void Count(ObjectKey key, int before, int after)
+    {
+        var (wasLarge, isLarge) = (before > MaxSmallBytes, after > MaxSmallBytes);
+        _bytes += after - before;
+        _largeBytes += (isLarge ? after : 0) - (wasLarge ? before : 0);
+        if (isLarge && !wasLarge)
+        {
+            _largeByKey.Add(key, _large.AddLast(key));
+        }
+        else if (wasLarge && !isLarge && _largeByKey.Remove(key, out var node))
+        {
+            _large.Remove(node);
+        }
     }
 }
