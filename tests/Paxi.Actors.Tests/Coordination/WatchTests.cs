@@ -62,6 +62,7 @@ public sealed class WatchTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public async Task Thousands_of_watches_share_a_few_commands()
     {
         var watches = await Task.WhenAll(Enumerable.Range(0, 2500).Select(number => BeginAsync(KeyRange.Of($"k{number}"))));

@@ -36,6 +36,7 @@ public sealed class JournalActorCrashTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Ends_that_come_on_another_thread_keep_the_order()
     {
         using var system = ActorSystem.Create("threads");

@@ -28,6 +28,7 @@ public sealed class BacklogTests() : Akka.TestKit.Xunit2.TestKit(s_settings)
 
     /// <summary>The rest waits with who sends it, and comes in time.</summary>
     [Fact]
+    [Trait("Category", "processes")]
     public async Task No_more_is_read_from_sockets_than_the_roles_bear()
     {
         var backlog = RoleBacklog.Of(Sys);

@@ -37,6 +37,7 @@ public sealed class SnapshotDamageTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Every_flipped_bit_is_refused()
     {
         for (var bit = 0; bit < _snapshot.Length * 8; bit++)

@@ -154,6 +154,7 @@ public sealed class PaxiSerializerTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Category", "swarm")]
     public void A_frame_with_flipped_bits_is_refused_or_another_message(int seed)
     {
         var random = new Random(seed);

@@ -52,6 +52,7 @@ public sealed class MicroTests
     [Theory]
     [InlineData("none")]
     [InlineData("swarm")]
+    [Trait("Category", "swarm")]
     public void Simulated_runs_pass_and_repeat(string faults)
     {
         var benchmark = new SimulatorBenchmark { Faults = faults };

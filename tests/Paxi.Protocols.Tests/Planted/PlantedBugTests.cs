@@ -43,6 +43,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     }
 
     [TableFact]
+    [Trait("Category", "swarm")]
     public void The_table_is_what_is_found()
     {
         // A world on each core.

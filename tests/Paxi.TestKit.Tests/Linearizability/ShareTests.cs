@@ -35,6 +35,7 @@ public class ShareTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Several_hard_partitions_share_memory_and_each_is_told()
     {
         List<Operation> operations = [.. Hard("a"), .. Hard("c"), .. Hard("e")];

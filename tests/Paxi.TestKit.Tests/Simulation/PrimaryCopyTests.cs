@@ -10,6 +10,7 @@ public sealed class PrimaryCopyTests
     [InlineData("none", 3)]
     [InlineData("swarm", 40)]
     [InlineData("crash,diskfail,slowdisk", 10)]
+    [Trait("Category", "swarm")]
     public void The_correct_one_passes(string faults, ulong seeds)
     {
         for (var seed = 1UL; seed <= seeds; seed++)

@@ -43,6 +43,7 @@ public sealed class StoreRunTests
     [InlineData(StoreBug.IgnoredCondition, Answers)]
     [InlineData(StoreBug.PutTwice, Answers)]
     [InlineData(StoreBug.RevisionLostInSnapshot, Answers)]
+    [Trait("Category", "swarm")]
     public void A_planted_bug_is_found(StoreBug bug, string check) => Assert.Equal(check, FirstFailure(bug).Violation!.Check);
 
     [Fact]
