@@ -73,6 +73,7 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task Lock_runs_a_command_with_its_fence_and_returns_its_status()
     {
         var ran = await RunAsync(
@@ -88,6 +89,7 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     }
 
     [Fact]
+    [Trait("Category", "processes")]
     public async Task The_command_and_its_children_are_ended_when_the_lock_is_lost()
     {
         var running = RunAsync(
