@@ -118,11 +118,11 @@ public sealed partial class SocketTransport
     /// <param name="socket">Connected.</param>
     /// <param name="remote">The address that was dialled.</param>
     /// <param name="probe">Gets the connection in place of Akka; null for Akka.</param>
-    /// <param name="patience">Ends the TLS handshake.</param>
+    /// <param name="deadline">Ends the TLS handshake.</param>
     /// <exception cref="InvalidAssociationException">The peer is refused, or refuses; the socket is closed then.</exception>
     [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
     private async Task<AssociationHandle> GreetAsync(
-        Socket socket, Address remote, HandshakeProbe? probe, CancellationToken patience)
+        Socket socket, Address remote, HandshakeProbe? probe, CancellationToken deadline)
     {
         var peer = FormattableString.Invariant($"{remote.Host}:{remote.Port}");
         SslStream? tls = null;
@@ -134,7 +134,7 @@ public sealed partial class SocketTransport
                 var raw = new StrangerStream(socket);
                 tls = new SslStream(raw);
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                await tls.AuthenticateAsClientAsync(files.ClientOptions(remote.Host, reason => objection = reason), patience).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(files.ClientOptions(remote.Host, reason => objection = reason), deadline).ConfigureAwait(false);
                 raw.Admit();
             }
 
