@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
@@ -60,76 +59,5 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
         return State == ReplicaState.Running && (leader != "none" || !needsLeader)
             ? null
             : $"{State.ToString().ToLowerInvariant()}, leader {leader}{(string.IsNullOrEmpty(Reason) ? "" : "; ")}{Reason}";
-    }
-}
-
-/// <summary>Gathers the status of every role, or of those that answer in time, and sends it on.</summary>
-internal sealed class StatusCollector : UntypedActor
-{
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
-
-    private readonly ReplicaId _id;
-    private readonly ReplicaState _state;
-    private readonly string _reason;
-    private readonly IReadOnlyList<IActorRef> _asked;
-    private readonly RoleStatus?[] _answers;
-    private readonly IActorRef _asker;
-    private int _missing;
-
-    public StatusCollector(ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker)
-    {
-        (_id, _state, _reason, _asked, _asker) = (id, state, reason, asked, asker);
-        _answers = new RoleStatus?[asked.Count];
-        _missing = asked.Count;
-    }
-
-    public static Props Props(
-        ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker) =>
-        Akka.Actor.Props.Create(() => new StatusCollector(id, state, reason, asked, asker));
-
-    protected override void PreStart()
-    {
-        foreach (var role in _asked)
-        {
-            role.Tell(StatusQuery.Instance);
-        }
-
-        SetReceiveTimeout(Patience);
-    }
-
-    protected override void OnReceive(object message)
-    {
-        switch (message)
-        {
-            case RoleStatus status:
-                for (var index = 0; index < _asked.Count; index++)
-                {
-                    if (_answers[index] is null && _asked[index].Equals(Sender))
-                    {
-                        _answers[index] = status;
-                        _missing--;
-                        break;
-                    }
-                }
-
-                if (_missing == 0)
-                {
-                    Finish();
-                }
-
-                break;
-            case ReceiveTimeout:
-                Finish();
-                break;
-            default:
-                Unhandled(message);
-                break;
-        }
-    }
-
-    private void Finish()
-    {
-        _asker.Tell(new ReplicaStatus(_id, _state, _reason, [.. _answers.OfType<RoleStatus>()]));
-        Context.Stop(Self);
     }
 }

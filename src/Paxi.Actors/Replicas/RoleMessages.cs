@@ -57,9 +57,6 @@ public sealed record ReadsRefused(Batch Batch, Clients.RefusalReason Reason, Rep
 public sealed record Executed(long Slot, Ballot Ballot, long ExecutedTo, IReadOnlyList<ResultBlock> Blocks)
     : INoSerializationVerificationNeeded;
 
-/// <summary>The results of one block, encoded as in <see cref="Clients.ClientReplies"/>.</summary>
-public sealed record ResultBlock(ulong Session, int Count, ReadOnlyMemory<byte> Results);
-
 /// <summary>To the replica, and on to the gateway or, where every replica proposes, to the proposer: who proposes for this object? Answered to the sender with <see cref="OwnerAnswer"/>.</summary>
 public sealed record OwnerQuery(ObjectKey Object) : INoSerializationVerificationNeeded;
 
@@ -67,14 +64,3 @@ public sealed record OwnerQuery(ObjectKey Object) : INoSerializationVerification
 /// <param name="Owner">Null while nobody is known to propose.</param>
 /// <param name="Ballot">In which it became the owner; zero where no ballot decides that.</param>
 public sealed record OwnerAnswer(ReplicaId? Owner, Ballot Ballot) : INoSerializationVerificationNeeded;
-
-/// <summary>Asks a role for what <c>status</c> and a transcript's <c>state</c> show; answered to the sender with <see cref="RoleStatus"/>.</summary>
-public sealed record StatusQuery : INoSerializationVerificationNeeded
-{
-    public static readonly StatusQuery Instance = new();
-}
-
-/// <summary>How a role is.</summary>
-/// <param name="Role">The role's name.</param>
-/// <param name="Values">Name and value, in the order to show them. Short names: <c>ballot</c>, <c>executed</c>.</param>
-public sealed record RoleStatus(string Role, IReadOnlyList<KeyValuePair<string, string>> Values) : INoSerializationVerificationNeeded;
