@@ -10,7 +10,7 @@ namespace Paxi.Actors.Clients;
 /// <summary>The ends that a client gives to a command.</summary>
 internal static class Replies
 {
-    public const string Overloaded = "overloaded, retry";
+    public const string Overloaded = SiblingsCodec.NoRoom;
     public const string Stopped = "the client stopped";
     public const string CancelledUnsent = "cancelled before it was sent";
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
@@ -98,11 +97,6 @@ public sealed record Epoch
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"epoch {Number}: {(IsJoint ? $"{Show(Before)} and {Show(Voters)} jointly" : Show(Voters))}{(Lineup is null ? "" : $"; {Lineup} take part")}");
-
-    /// <summary>The newest epoch that a journal holds; null if it has never been part of a cluster.</summary>
-    /// <exception cref="JournalException">The record cannot be read.</exception>
-    public static Epoch? StoredIn(IJournalStore store) =>
-        EpochJournal.Find(store ?? throw new ArgumentNullException(nameof(store)));
 
     /// <summary>Whether both epochs can be of one cluster. Epochs of release 0.1.0 have no cluster ID.</summary>
     internal bool CanFollow(Epoch earlier) =>

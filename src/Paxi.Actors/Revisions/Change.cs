@@ -12,7 +12,7 @@ namespace Paxi.Actors.Revisions;
 internal readonly ref struct Change
 {
     /// <summary>A key, two values and their numbers.</summary>
-    public const int MaxBytes = KeyValueStore.MaxKeyBytes + (2 * KeyValueStore.MaxValueBytes) + 128;
+    public const int MaxBytes = KeyValueLimits.MaxKeyBytes + (2 * KeyValueLimits.MaxValueBytes) + 128;
 
     private readonly int _after;
 
@@ -21,7 +21,7 @@ internal readonly ref struct Change
     {
         Bytes = bytes;
         Revision = Number(bytes, ref _after);
-        Key = Take(bytes, ref _after, KeyValueStore.MaxKeyBytes);
+        Key = Take(bytes, ref _after, KeyValueLimits.MaxKeyBytes);
     }
 
     public ReadOnlySpan<byte> Bytes { get; }
@@ -104,7 +104,7 @@ internal readonly ref struct Change
         var facts = new KeyFacts(
             Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position));
         return kind == 1 && facts.Version > 0
-            ? new KeyState(facts, Take(bytes, ref position, KeyValueStore.MaxValueBytes))
+            ? new KeyState(facts, Take(bytes, ref position, KeyValueLimits.MaxValueBytes))
             : throw Damaged();
     }
 }

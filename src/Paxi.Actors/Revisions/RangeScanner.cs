@@ -13,10 +13,6 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     /// </summary>
     private readonly Dictionary<(long Revision, KeyRange Range), long> _counts = [];
 
-    /// <summary>Whether it leaves keys out by their revisions.</summary>
-    public static bool Filters(Scan scan) =>
-        (scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision) != 0;
-
     public void Execute(Scan scan)
     {
         var revision = RevisionOf(scan);

@@ -14,7 +14,7 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
     private readonly VersionsReader _versions = new(maxVersions);
 
     /// <summary>Read with its numbers, and its versions not yet; else empty.</summary>
-    private readonly WireWriter _key = new(KeyValueStore.MaxKeyBytes);
+    private readonly WireWriter _key = new(KeyValueLimits.MaxKeyBytes);
     private KeyFacts _facts;
     private RevisedKeys? _store;
 
@@ -122,7 +122,7 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
 
     private bool TryKey(PartReader reader)
     {
-        if (!(reader.TryBytes(KeyValueStore.MaxKeyBytes, out var key) && reader.TryVarInt(out var create)
+        if (!(reader.TryBytes(KeyValueLimits.MaxKeyBytes, out var key) && reader.TryVarInt(out var create)
             && reader.TryVarInt(out var mod) && reader.TryVarInt(out var version) && reader.TryVarUInt(out var lease)))
         {
             return false;

@@ -40,11 +40,14 @@ internal static class SingleKeys
     {
         Put { Lease: 0 } put => Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
         DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
-        Scan { Range.IsSingle: true, Revision: 0 } scan => !RangeScanner.Filters(scan) && Add(scan.Range.Start.Span, false, keys),
+        Scan { Range.IsSingle: true, Revision: 0 } scan => !FiltersByRevision(scan) && Add(scan.Range.Start.Span, false, keys),
         Conditional conditional => conditional.When.All(condition => Add(condition, keys))
             && conditional.Then.Concat(conditional.Else).All(part => Add(part, keys)),
         _ => false,
     };
+
+    private static bool FiltersByRevision(Scan scan) =>
+        (scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision) != 0;
 
     private static bool Add(Condition condition, SortedDictionary<ObjectKey, bool> keys) =>
         condition is { Range.IsSingle: true } and ({ Field: EntryField.Value } or { Field: EntryField.Version, Number: 0 })
@@ -52,7 +55,7 @@ internal static class SingleKeys
 
     private static bool Add(ReadOnlySpan<byte> key, bool writes, SortedDictionary<ObjectKey, bool> keys)
     {
-        if (key.Length is 0 or > KeyValueStore.MaxKeyBytes || !Utf8.IsValid(key))
+        if (key.Length is 0 or > KeyValueLimits.MaxKeyBytes || !Utf8.IsValid(key))
         {
             return false;
         }

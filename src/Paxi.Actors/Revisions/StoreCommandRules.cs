@@ -113,7 +113,7 @@ internal static class StoreCommandRules
             throw new InvalidCommandException("a key is Unicode text; this one has half a surrogate pair");
         }
 
-        if (bytes is 0 or > KeyValueStore.MaxKeyBytes)
+        if (bytes is 0 or > KeyValueLimits.MaxKeyBytes)
         {
             throw bytes == 0
                 ? new InvalidCommandException(KeyValueLimits.Key(0))
@@ -136,7 +136,7 @@ internal static class StoreCommandRules
 
     private static void Check(ReadOnlyMemory<byte> value)
     {
-        if (value.Length > KeyValueStore.MaxValueBytes)
+        if (value.Length > KeyValueLimits.MaxValueBytes)
         {
             throw StoreRefusals.Of(StoreFault.TooLarge, KeyValueLimits.Value(value.Length));
         }

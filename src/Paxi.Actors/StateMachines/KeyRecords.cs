@@ -126,7 +126,7 @@ internal sealed class KeyRecords
     private static int Add(KeyVersions ring, ReadOnlySpan<byte> value, int mostVersions)
     {
         var before = ring.PackedBytes;
-        ring.Add(value.ToArray(), mostVersions, KeyValueStore.MaxHistoryBytes);
+        ring.Add(value.ToArray(), mostVersions, KeyValueLimits.MaxHistoryBytes);
         return ring.PackedBytes - before;
     }
 

@@ -108,14 +108,14 @@ public static class KeyValueCodec
             throw new InvalidCommandException("a key is Unicode text; this one has half a surrogate pair");
         }
 
-        if (bytes is 0 or > KeyValueStore.MaxKeyBytes)
+        if (bytes is 0 or > KeyValueLimits.MaxKeyBytes)
         {
             throw new InvalidCommandException(KeyValueLimits.Key(bytes));
         }
 
         var (value, expected) = Operands(command);
         var longest = Math.Max(value.Length, expected.GetValueOrDefault().Length);
-        if (longest > KeyValueStore.MaxValueBytes)
+        if (longest > KeyValueLimits.MaxValueBytes)
         {
             throw new InvalidCommandException(KeyValueLimits.Value(longest));
         }
@@ -124,7 +124,7 @@ public static class KeyValueCodec
     private static void WriteTransaction(Transact transaction, WireWriter writer)
     {
         var commands = transaction.Commands;
-        if (commands.Count is 0 or > KeyValueStore.MaxTransactionCommands)
+        if (commands.Count is 0 or > KeyValueLimits.MaxTransactionCommands)
         {
             throw new InvalidCommandException(KeyValueLimits.CommandCount(commands.Count));
         }
@@ -141,7 +141,7 @@ public static class KeyValueCodec
             size += Size(command);
         }
 
-        if (size > KeyValueStore.MaxTransactionBytes)
+        if (size > KeyValueLimits.MaxTransactionBytes)
         {
             throw new InvalidCommandException(KeyValueLimits.TransactionBytes(size));
         }

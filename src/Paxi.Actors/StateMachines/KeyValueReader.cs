@@ -48,9 +48,9 @@ internal ref struct KeyValueReader
         }
 
         _position = 1;
-        _left = Length(KeyValueStore.MaxTransactionCommands);
+        _left = Length(KeyValueLimits.MaxTransactionCommands);
         Count = _left;
-        if (Count == 0 || input.Length > KeyValueStore.MaxTransactionBytes)
+        if (Count == 0 || input.Length > KeyValueLimits.MaxTransactionBytes)
         {
             throw new InvalidCommandException(
                 Count == 0 ? KeyValueLimits.CommandCount(Count) : KeyValueLimits.TransactionBytes(input.Length));
@@ -123,7 +123,7 @@ internal ref struct KeyValueReader
 
     private ReadOnlySpan<byte> ReadKey()
     {
-        var length = Length(KeyValueStore.MaxKeyBytes);
+        var length = Length(KeyValueLimits.MaxKeyBytes);
         var key = Take(length);
         if (length == 0 || !Utf8.IsValid(key))
         {
@@ -133,7 +133,7 @@ internal ref struct KeyValueReader
         return key;
     }
 
-    private ReadOnlySpan<byte> ReadValue() => Take(Length(KeyValueStore.MaxValueBytes));
+    private ReadOnlySpan<byte> ReadValue() => Take(Length(KeyValueLimits.MaxValueBytes));
 
     private byte Byte() => Take(1)[0];
 
@@ -166,8 +166,8 @@ internal ref struct KeyValueReader
 
     private static InvalidCommandException Over(ulong value, int limit) => new(limit switch
     {
-        KeyValueStore.MaxKeyBytes => KeyValueLimits.Key((long)value),
-        KeyValueStore.MaxValueBytes => KeyValueLimits.Value((long)value),
+        KeyValueLimits.MaxKeyBytes => KeyValueLimits.Key((long)value),
+        KeyValueLimits.MaxValueBytes => KeyValueLimits.Value((long)value),
         _ => KeyValueLimits.CommandCount((long)value),
     });
 

@@ -27,22 +27,22 @@ namespace Paxi.Actors.StateMachines;
 public sealed partial class KeyValueStore
 {
     /// <summary>The most bytes of a key, in UTF-8.</summary>
-    public const int MaxKeyBytes = 1024;
+    public const int MaxKeyBytes = KeyValueLimits.MaxKeyBytes;
 
     /// <summary>The most bytes of a value.</summary>
-    public const int MaxValueBytes = 1 << 20;
+    public const int MaxValueBytes = KeyValueLimits.MaxValueBytes;
 
     /// <summary>Versions of a key that are kept where nothing else is said.</summary>
     public const int DefaultMaxVersions = 16;
 
     /// <summary>The most commands of a transaction.</summary>
-    public const int MaxTransactionCommands = 256;
+    public const int MaxTransactionCommands = KeyValueLimits.MaxTransactionCommands;
 
     /// <summary>The most bytes of a transaction, and of its results: each must fit a frame of the network.</summary>
-    public const int MaxTransactionBytes = 2 << 20;
+    public const int MaxTransactionBytes = KeyValueLimits.MaxTransactionBytes;
 
     /// <summary>The most bytes of one key's versions together: a history must fit a frame of the network.</summary>
-    public const int MaxHistoryBytes = 2 << 20;
+    public const int MaxHistoryBytes = KeyValueLimits.MaxHistoryBytes;
 
     /// <summary>The most bytes of all keys and versions where nothing else is said.</summary>
     public const long DefaultMaxContentBytes = 8L << 30;

@@ -19,7 +19,7 @@ public static class SiblingsCodec
     public const int MaxContextLength = 8_000;
 
     /// <summary>The refusal of a write that is right, and may be sent anew later.</summary>
-    public const string NoRoom = Replies.Overloaded;
+    public const string NoRoom = "overloaded, retry";
 
     private static ReadOnlySpan<byte> Mark => [0xD1, 0x7A, 0x0C, 0xE5, 0x93, 0x48, 0xB6, 0x2F];
 

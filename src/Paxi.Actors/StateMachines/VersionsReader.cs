@@ -24,7 +24,7 @@ internal sealed class VersionsReader(int maxVersions)
 
         for (; _left > 0; _left--)
         {
-            if (!reader.TryBytes(KeyValueStore.MaxValueBytes, out var value))
+            if (!reader.TryBytes(KeyValueLimits.MaxValueBytes, out var value))
             {
                 return false;
             }
@@ -50,7 +50,7 @@ internal sealed class VersionsReader(int maxVersions)
     /// <summary>The newest come first; behind one that is left out, all are.</summary>
     private void Keep(ReadOnlySpan<byte> value)
     {
-        if (_keptCount < maxVersions && value.Length <= KeyValueStore.MaxHistoryBytes - _keptBytes)
+        if (_keptCount < maxVersions && value.Length <= KeyValueLimits.MaxHistoryBytes - _keptBytes)
         {
             _kept.Bytes(value);
             _keptCount++;
