@@ -23,7 +23,7 @@ namespace Paxi.Actors.Clients;
 public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposable
 {
     /// <summary>What <c>Connect</c> calls its actor system.</summary>
-    public const string SystemName = "paxi-client";
+    public const string SystemName = ActorNames.ClientSystem;
 
     private const string ToLoggers = """
         akka.loggers = ["Akka.Hosting.Logging.LoggerFactoryLogger, Akka.Hosting"]

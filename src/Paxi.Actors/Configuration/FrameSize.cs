@@ -9,13 +9,17 @@ namespace Paxi.Actors.Configuration;
 /// </summary>
 internal static class FrameSize
 {
+    /// <summary>The size in bytes above which the links start another envelope.</summary>
+    public const int EnvelopeBytes = 1 << 20;
+
+    /// <summary>The smallest frame size in bytes that holds every message.</summary>
+    public const int Least = 4 * EnvelopeBytes;
+
     private const string Transports = "akka.remote.enabled-transports";
     private const string UsualTransport = "akka.remote.dot-netty.tcp";
 
     private static readonly string Bound = string.Create(CultureInfo.InvariantCulture,
         $"it must be at least {Least >> 20}m ({Least} bytes), or messages of Paxi are lost");
-
-    private static int Least => SystemConfiguration.MaxFrameBytes;
 
     /// <param name="config">Of an actor system that runs or is to be started. One without remoting has no frames, and
     /// passes.</param>

@@ -154,7 +154,7 @@ internal static class ReplicaAddresses
     /// <summary>What is null is not there: so a file drops what it has from one that it includes.</summary>
     private static IEnumerable<(ReplicaId Id, string Text)> Section(HoconFile file, string name)
     {
-        if (!file.Content.HasPath($"paxi.{name}") || SettingKind.IsNull(file.Content.GetValue($"paxi.{name}")))
+        if (!file.Content.HasPath($"paxi.{name}") || HoconValues.IsNull(file.Content.GetValue($"paxi.{name}")))
         {
             yield break;
         }
@@ -167,7 +167,7 @@ internal static class ReplicaAddresses
                 throw new ConfigurationException($"paxi.{name}.{key.ReplaceLineEndings(" ")}: {advice} ({file.Locate(key)})");
             }
 
-            if (SettingKind.IsNull(value))
+            if (HoconValues.IsNull(value))
             {
                 continue;
             }

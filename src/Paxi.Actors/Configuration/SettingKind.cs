@@ -27,9 +27,6 @@ internal sealed partial class SettingKind
     /// <summary>A text that it accepts, as every version of Paxi does: <c>2s</c> for <c>2 seconds</c>.</summary>
     public string Shortest(string text) => _shortest?.Invoke(text) ?? text;
 
-    /// <summary>Whether a key was given HOCON's null.</summary>
-    public static bool IsNull(HoconValue value) => value.IsString() && value.GetString() is null;
-
     /// <param name="name">The key's last segment: one that ends in <c>bytes</c> is a size.</param>
     /// <param name="path">The key behind <c>paxi.</c></param>
     /// <param name="standard">The default's text.</param>

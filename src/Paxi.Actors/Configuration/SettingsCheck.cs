@@ -74,7 +74,7 @@ internal static class SettingsCheck
                 return Unknown($"paxi.{prefix}", key, reference.Items.Keys);
             }
 
-            if (ReplicaSections.Contains(path) && SettingKind.IsNull(value))
+            if (ReplicaSections.Contains(path) && HoconValues.IsNull(value))
             {
                 continue;
             }

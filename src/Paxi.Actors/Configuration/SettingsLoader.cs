@@ -94,7 +94,7 @@ internal static class SettingsLoader
     {
         foreach (var (key, value) in section?.Items.ToArray() ?? [])
         {
-            if (SettingKind.IsNull(value))
+            if (HoconValues.IsNull(value))
             {
                 section!.Items.Remove(key);
             }
@@ -219,6 +219,5 @@ internal static class SettingsLoader
         return text.ToString();
     }
 
-    public static string Quote(string value) =>
-        $"\"{value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).ReplaceLineEndings(" ")}\"";
+    public static string Quote(string value) => HoconValues.Quote(value);
 }

@@ -21,7 +21,7 @@ public static class SystemConfiguration
     /// command of <see cref="BatchReader.MaxCommandBytes"/>, 3 MiB. What is left, half a MiB, is for the heads of the
     /// commands in it and for what Akka writes around it.
     /// </summary>
-    public const int MaxFrameBytes = 4 * LinksActor.MaxEnvelopeBytes;
+    public const int MaxFrameBytes = FrameSize.Least;
 
     /// <summary>
     /// For systems in which there is nobody but Paxi: what is on no list is refused, in and out. Akka finds the

@@ -27,7 +27,7 @@ internal static class TransportCheck
     public static void Check(PaxiSettings settings, bool isReplica)
     {
         RequireScheme(settings, settings.Tls is not null || ReplicaAddresses.HasAkkasTls(settings.Akka));
-        RequireBothSides(settings.Tls, settings.Source);
+        TlsFiles.RequireBothSides(settings.Tls, settings.Source);
         if (IsOnAkkas(settings))
         {
             RequireNoRules(settings, isReplica);
@@ -80,17 +80,6 @@ internal static class TransportCheck
             system.Log.Warning(
                 "{0}.ssl checks no certificate of who dials (suppress-validation, require-mutual-authentication): everybody may do everything",
                 Section);
-        }
-    }
-
-    /// <exception cref="ConfigurationException">TLS is on, and one of the two files is not named.</exception>
-    public static void RequireBothSides(TlsFiles? tls, string source)
-    {
-        if (tls is { HasCertificate: false } or { HasAuthority: false })
-        {
-            throw new ConfigurationException($"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
-                + "on Akka.Remote both sides show a certificate, and check the other's against the authority"
-                + $"; on a command line name {(tls.HasCertificate ? "--authority" : "--certificate and --key")} ({source})");
         }
     }
 

@@ -22,14 +22,14 @@ internal sealed class GuestActors(ActorSystem system)
         : system.ActorOf(props, topName);
 
     /// <summary>For replicas and clients that look at <c>/user/links</c> and <c>/user/replica</c>, where those are free.</summary>
-    public void Forward(ReplicaHandle replica)
+    public void Forward(params IActorRef[] targets)
     {
         if (_parent.Value is null)
         {
             return;
         }
 
-        foreach (var target in (IActorRef[])[replica.Links, replica.Replica])
+        foreach (var target in targets)
         {
             TryStart(system, Props.Create(() => new Forwarder(target)).WithDispatcher(Dispatchers.Roles), target.Path.Name);
         }
@@ -40,7 +40,7 @@ internal sealed class GuestActors(ActorSystem system)
 
     /// <summary>Whether Paxi is a guest in that system, whose application has <c>/user/links</c> for itself.</summary>
     public static bool HasTakenLinks(ExtendedActorSystem system) =>
-        HasParent(system) && TypeOf(system, ReplicaHandle.LinksName) is { } type && type != typeof(Forwarder);
+        HasParent(system) && TypeOf(system, ActorNames.Links) is { } type && type != typeof(Forwarder);
 
     private static Type? TypeOf(ExtendedActorSystem system, string name) =>
         (system.Guardian.GetChild([name]) as ActorRefWithCell)?.Underlying?.Props?.Type;

@@ -98,7 +98,7 @@ public sealed partial class PaxiExtension : IExtension
         return replica;
     }
 
-    internal void Forward(ReplicaHandle replica) => _actors.Forward(replica);
+    internal void Forward(ReplicaHandle replica) => _actors.Forward(replica.Links, replica.Replica);
 
     internal ReplicaHandle StartWithoutForwards(PaxiOptions options)
     {

@@ -3,6 +3,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
@@ -17,7 +18,7 @@ namespace Paxi.Actors.Links;
 public sealed partial class LinksActor : UntypedActor, IWithTimers
 {
     /// <summary>An envelope is cut when it would grow past this; a frame of Akka.Remote holds four times as much.</summary>
-    public const int MaxEnvelopeBytes = 1 << 20;
+    public const int MaxEnvelopeBytes = FrameSize.EnvelopeBytes;
 
     private const int MaxPeers = 1024;
 

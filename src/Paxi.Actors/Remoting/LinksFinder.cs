@@ -17,8 +17,8 @@ internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
 
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
 
-    private readonly string _plainPath = $"{address}/user/{ReplicaHandle.LinksName}";
-    private readonly string _guestPath = $"{address}/user/{GuestActors.Name}/{ReplicaHandle.LinksName}";
+    private readonly string _plainPath = $"{address}/user/{ActorNames.Links}";
+    private readonly string _guestPath = $"{address}/user/{GuestActors.Name}/{ActorNames.Links}";
     private readonly bool _isOwn = address.Equals(system.Provider.DefaultAddress);
     private volatile IActorRef? _links;
     private long _askAt;

@@ -5,6 +5,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Remoting;
@@ -31,7 +32,7 @@ internal sealed class Trust
         Rules = section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source);
         Token = transport.GetString(TokenKey) is { Length: > 0 } token ? Encoding.ASCII.GetString(Convert.FromBase64String(token)) : Rules.OwnToken;
         AnswersWhereAsked = config.GetBoolean("akka.remote.use-passive-connections", true);
-        TransportCheck.RequireBothSides(Tls, source);
+        TlsFiles.RequireBothSides(Tls, source);
         if (Rules.IsOn && !AnswersWhereAsked)
         {
             throw new Configuration.ConfigurationException(
@@ -55,14 +56,14 @@ internal sealed class Trust
 
     private bool AnswersWhereAsked { get; }
 
-    private bool IsClient => _ownName == PaxiClient.SystemName;
+    private bool IsClient => _ownName == ActorNames.ClientSystem;
 
     /// <summary>
     /// Whether a peer that has dialled is held to what clients send. Paxi's own client is wherever there is a credential, whatever
     /// its rights: it is not dialled then, so its certificate need not be a server's, and it need take no connections.
     /// </summary>
     public bool IsCaller(Caller caller, AkkaHandshake handshake) => !caller.May(Rights.Replicate)
-        || (handshake.Origin.System == PaxiClient.SystemName && AnswersWhereAsked && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
+        || (handshake.Origin.System == ActorNames.ClientSystem && AnswersWhereAsked && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
 
     /// <summary>
     /// Whether a connection may be taken at all. A client need not know the rules, and would send its commands to whoever claims a

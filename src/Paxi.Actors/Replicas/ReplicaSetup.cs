@@ -7,9 +7,9 @@ namespace Paxi.Actors.Replicas;
 /// Tells an actor system of the replica that it will host. Peers send as soon as the system listens, and the services
 /// of a host may ask for their client, both before the replica starts.
 /// </summary>
-internal sealed class ReplicaSetup(ReplicaId self, WireRegistry registry) : Setup
+internal sealed class ReplicaSetup(ReplicaId self, IEnvelopeCodec codec) : Setup
 {
     public ReplicaId Self => self;
 
-    public WireRegistry Registry => registry;
+    public IEnvelopeCodec Codec => codec;
 }

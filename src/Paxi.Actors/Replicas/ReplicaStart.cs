@@ -106,7 +106,7 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
     public const string ReplicaName = "replica";
 
     /// <summary>Its links are at <c>/user/links</c>; those of a guest at <c>/user/paxi/links</c>.</summary>
-    public const string LinksName = "links";
+    public const string LinksName = ActorNames.Links;
 
     /// <summary>Starts the replica in <paramref name="system"/>; it takes requests at <c>/user/links</c> as soon as its journal is read.</summary>
     public static ReplicaHandle Start(ActorSystem system, ReplicaStart start) => Start(system, start, system.ActorOf);

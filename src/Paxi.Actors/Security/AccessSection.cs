@@ -152,7 +152,7 @@ internal sealed partial class AccessSection(Config section, string source)
     /// <param name="known">Null where any key may be.</param>
     private Dictionary<string, HoconValue> Entries(string path, HoconValue? value, string[]? known)
     {
-        if (value is null || value.Values.Count == 0 || SettingKind.IsNull(value))
+        if (value is null || value.Values.Count == 0 || HoconValues.IsNull(value))
         {
             return [];
         }
@@ -165,7 +165,7 @@ internal sealed partial class AccessSection(Config section, string source)
                 : $"{path} has a key that is not known; it may have {string.Join(", ", known)}");
         }
 
-        return items.Where(static item => !SettingKind.IsNull(item.Value)).ToDictionary(StringComparer.Ordinal);
+        return items.Where(static item => !HoconValues.IsNull(item.Value)).ToDictionary(StringComparer.Ordinal);
     }
 
     /// <summary>Null when it is missing or empty.</summary>

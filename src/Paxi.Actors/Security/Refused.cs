@@ -13,6 +13,9 @@ public sealed class Refused(string port, Action<string> say)
     /// <summary>How many are named; later ones are counted only.</summary>
     public const int MaxNames = 256;
 
+    /// <summary>The value of the tag <c>port</c> for Akka.Remote.</summary>
+    internal const string RemotePort = "remote";
+
     private const int MaxLength = 300;
 
     private static readonly Meter Meter = new("Paxi");

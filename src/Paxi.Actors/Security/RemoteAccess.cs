@@ -11,7 +11,7 @@ namespace Paxi.Actors.Security;
 internal sealed class RemoteAccess(ActorSystem system) : IExtension
 {
     /// <summary>The tag of this port among refusals.</summary>
-    public const string Port = "remote";
+    public const string Port = Refused.RemotePort;
 
     private static readonly TimeSpan Recent = TimeSpan.FromSeconds(10);
 
@@ -92,7 +92,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         {
             // One protocol takes this wrapper off, and the others give it to the machine; the store does nothing with it.
             return SiblingsCodec.TrySplit(command, out var context, out var wrapped)
-                ? context is null && !wrapped.IsEmpty && _machine!.IsReadOnly(wrapped.Span) && (_machine is KeyValueStore || _machine.IsReadOnly(command.Span))
+                ? context is null && !wrapped.IsEmpty && _machine!.IsReadOnly(wrapped.Span) && (_machine is IBuiltInStore || _machine.IsReadOnly(command.Span))
                 : _machine!.IsReadOnly(command.Span);
         }
     }

@@ -32,10 +32,10 @@ internal sealed class TlsPaths
     /// <summary>As <c>paxi.tls { … }</c>.</summary>
     public static Config ToConfig(string? certificate, string? key, string? password, string? authority) => ConfigurationFactory.ParseString($$"""
         paxi.tls {
-          certificate = {{SettingsLoader.Quote(certificate ?? "")}}
-          key = {{SettingsLoader.Quote(key ?? "")}}
-          password = {{SettingsLoader.Quote(password ?? "")}}
-          authority = {{SettingsLoader.Quote(authority ?? "")}}
+          certificate = {{HoconValues.Quote(certificate ?? "")}}
+          key = {{HoconValues.Quote(key ?? "")}}
+          password = {{HoconValues.Quote(password ?? "")}}
+          authority = {{HoconValues.Quote(authority ?? "")}}
         }
         """);
 

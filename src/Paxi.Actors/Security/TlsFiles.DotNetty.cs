@@ -22,7 +22,7 @@ public sealed partial class TlsFiles
     /// <exception cref="ConfigurationException">The certificate or the authority is not named.</exception>
     public DotNettySslSetup ForAkkasTransport()
     {
-        TransportCheck.RequireBothSides(this, "paxi.tls");
+        RequireBothSides(this, "paxi.tls");
         Refused? refused = null;
         return new DotNettySslSetup(Current().Own!.TargetCertificate, suppressValidation: false, requireMutualAuthentication: true, IsValid);
 
@@ -35,9 +35,20 @@ public sealed partial class TlsFiles
                 return true;
             }
 
-            LazyInitializer.EnsureInitialized(ref refused, () => new Refused(RemoteAccess.Port, line => log.Warning("{0}", line)))
+            LazyInitializer.EnsureInitialized(ref refused, () => new Refused(Refused.RemotePort, line => log.Warning("{0}", line)))
                 .Report(host ?? HostOf(peer), objection);
             return false;
+        }
+    }
+
+    /// <exception cref="ConfigurationException">TLS is on, and one of the two files is not named.</exception>
+    internal static void RequireBothSides(TlsFiles? tls, string source)
+    {
+        if (tls is { HasCertificate: false } or { HasAuthority: false })
+        {
+            throw new ConfigurationException($"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
+                + "on Akka.Remote both sides show a certificate, and check the other's against the authority"
+                + $"; on a command line name {(tls.HasCertificate ? "--authority" : "--certificate and --key")} ({source})");
         }
     }
 

@@ -24,7 +24,7 @@ namespace Paxi.Actors.StateMachines;
 /// </code>
 /// Commands are as in <see cref="KeyValueReader"/>; those of <see cref="Store.StoreCommand"/> are in docs/store.md.
 /// </summary>
-public sealed partial class KeyValueStore
+public sealed partial class KeyValueStore : IBuiltInStore
 {
     /// <summary>The most bytes of a key, in UTF-8.</summary>
     public const int MaxKeyBytes = KeyValueLimits.MaxKeyBytes;

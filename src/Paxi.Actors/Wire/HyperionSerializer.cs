@@ -17,11 +17,11 @@ public sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerW
     private static readonly Lazy<HyperionCodec> Codec = new(static () => new HyperionCodec(KernelMessages.Cold));
 
     private readonly bool _admin = system.Settings.Config.GetBoolean("paxi.admin", false);
-    private WireExtension? _wire;
+    private WireState? _wire;
 
     public override int Identifier => FixedIdentifier;
 
-    private WireExtension Wire => _wire ??= WireExtension.Get(system);
+    private WireState Wire => _wire ??= WireState.Of(system);
 
     public override string Manifest(object o) => "";
 

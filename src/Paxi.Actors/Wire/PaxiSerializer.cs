@@ -42,14 +42,14 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
     [ThreadStatic]
     private static WireWriter? s_writer;
 
-    private WireExtension? _wire;
+    private WireState? _wire;
 
     public override int Identifier => FixedIdentifier;
 
     // Not in the constructor: serializers are made before extensions.
-    private WireExtension Wire => _wire ??= WireExtension.Get(system);
+    private WireState Wire => _wire ??= WireState.Of(system);
 
-    private WireRegistry Registry => Wire.Registry ?? throw new WireFormatException(NoReplica);
+    private IEnvelopeCodec Envelopes => Wire.Envelopes ?? throw new WireFormatException(NoReplica);
 
     public override string Manifest(object o) => o switch
     {
@@ -86,7 +86,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
             return Read(bytes, manifest);
         }
         catch (WireFormatException)
-            when (manifest is EnvelopeManifest or MarkedEnvelopeManifest && Wire.Registry is null)
+            when (manifest is EnvelopeManifest or MarkedEnvelopeManifest && Wire.Envelopes is null)
         {
             // Peers send as soon as the system listens, and its replica starts a moment later.
             Wire.Refusals.ReportQuietly($"a message '{manifest}'", NoReplica);
@@ -109,7 +109,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         switch (message)
         {
             case Envelope envelope:
-                EnvelopeCodec.Write(envelope, Registry, writer);
+                Envelopes.Write(envelope, writer);
                 break;
             case ClientRequests requests:
                 ClientWire.Write(requests, writer);
@@ -134,7 +134,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
     private Envelope ReadMarked(ref WireReader reader)
     {
         var cluster = reader.UInt64();
-        return EnvelopeCodec.Read(ref reader, Registry, Wire.Refusals) with { Cluster = cluster };
+        return Envelopes.Read(ref reader, Wire.Refusals) with { Cluster = cluster };
     }
 
     private object Read(byte[] bytes, string manifest)
@@ -142,7 +142,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         var reader = new WireReader(bytes);
         object message = manifest switch
         {
-            EnvelopeManifest => EnvelopeCodec.Read(ref reader, Registry, Wire.Refusals),
+            EnvelopeManifest => Envelopes.Read(ref reader, Wire.Refusals),
             MarkedEnvelopeManifest => ReadMarked(ref reader),
             RequestsManifest => ClientWire.ReadRequests(ref reader),
             RepliesManifest => ClientWire.ReadReplies(ref reader),

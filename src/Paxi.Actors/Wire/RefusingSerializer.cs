@@ -11,9 +11,9 @@ namespace Paxi.Actors.Wire;
 /// </summary>
 public abstract class RefusingSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    private WireExtension? _wire;
+    private WireState? _wire;
 
-    private WireExtension Wire => _wire ??= WireExtension.Get(system);
+    private WireState Wire => _wire ??= WireState.Of(system);
 
     public override string Manifest(object o) => "";
 

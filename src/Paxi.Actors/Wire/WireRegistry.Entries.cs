@@ -1,6 +1,8 @@
+using Paxi.Actors.Links;
+
 namespace Paxi.Actors.Wire;
 
-public sealed partial class WireRegistry
+public sealed partial class WireRegistry : IEnvelopeCodec
 {
     private readonly Dictionary<Type, Entry> _byType = [];
     private readonly Entry?[] _byTag = new Entry?[256];
@@ -47,6 +49,11 @@ public sealed partial class WireRegistry
         var tag = reader.Byte();
         return Find(tag) is { Decode: { } decode } ? decode(ref reader, from) : throw new WireFormatException($"tag {tag} of a carried message is unknown");
     }
+
+    void IEnvelopeCodec.Write(Envelope envelope, WireWriter writer) => EnvelopeCodec.Write(envelope, this, writer);
+
+    Envelope IEnvelopeCodec.Read(ref WireReader reader, Refusals refusals) =>
+        EnvelopeCodec.Read(ref reader, this, refusals);
 
     internal Entry? Find(Type type) => _byType.GetValueOrDefault(type);
 

@@ -1,0 +1,11 @@
+namespace Paxi.Actors.Replicas;
+
+/// <summary>The names by which processes find and recognize each other. They are part of the wire format.</summary>
+internal static class ActorNames
+{
+    /// <summary>The actor that receives everything that peers and clients send to a replica.</summary>
+    public const string Links = "links";
+
+    /// <summary>The actor system of a standalone client.</summary>
+    public const string ClientSystem = "paxi-client";
+}
