@@ -1,10 +1,11 @@
 using Akka.Actor;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
 
 /// <content>Whether the replica of this system takes requests.</content>
-public sealed partial class PaxiExtension
+public sealed partial class PaxiExtension : IEmbeddedPaxi
 {
     private static readonly TimeSpan StatusPatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(50);
@@ -62,5 +63,11 @@ public sealed partial class PaxiExtension
         {
             return null;
         }
+    }
+
+    async Task<HealthCheckResult> IEmbeddedPaxi.CheckReplicaAsync(HealthStatus failure, CancellationToken cancellation)
+    {
+        var status = await StatusAsync(cancellation).ConfigureAwait(false);
+        return ReplicaHealthCheck.Result(status, WhyNotReady(status), failure);
     }
 }

@@ -3,8 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.OwnMachines;
-using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
 
@@ -61,26 +59,9 @@ public static class PaxiHealthChecks
 
     private sealed class ReplicaCheck(ActorSystem system) : IHealthCheck
     {
-        public async Task<HealthCheckResult> CheckHealthAsync(
-            HealthCheckContext context, CancellationToken cancellationToken = default)
-        {
-            var paxi = PaxiExtension.Get(system);
-            var status = await paxi.StatusAsync(cancellationToken).ConfigureAwait(false);
-            var fault = paxi.WhyNotReady(status);
-            if (fault is null && status?.Find(KernelRoles.Machine, MachineActor.Astray) is { } astray and not "no")
-            {
-                // It passes commands on to the others meanwhile.
-                return HealthCheckResult.Degraded($"the state machine is astray: {astray}");
-            }
-
-            if (fault is not null || status?.Find(KernelRoles.Machine, MachineActor.Differs) is not ({ } peers and not "none"))
-            {
-                return Result(context, fault);
-            }
-
-            // One replica that went astray must not take those that agree out of service.
-            var line = $"the state machine differs from that of {peers}";
-            return status.Find(KernelRoles.Machine, MachineActor.Outvoted) == "yes" ? Result(context, line) : HealthCheckResult.Degraded(line);
-        }
+        public Task<HealthCheckResult> CheckHealthAsync(
+            HealthCheckContext context, CancellationToken cancellationToken = default) =>
+            IEmbeddedPaxi.Of(system, "AddPaxiReplica")
+                .CheckReplicaAsync(context.Registration.FailureStatus, cancellationToken);
     }
 }

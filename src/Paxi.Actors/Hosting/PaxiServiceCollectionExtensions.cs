@@ -46,8 +46,9 @@ public static class PaxiServiceCollectionExtensions
     /// </summary>
     public static IServiceCollection AddPaxiClient(this IServiceCollection services)
     {
-        services.TryAddSingleton<IPaxiClient>(static provider => PaxiExtension.Get(
-            provider.Needed<ActorSystem>("AddPaxiClient without options", "AddAkka with WithPaxi or WithPaxiClient")).Client);
+        const string call = "AddPaxiClient without options";
+        services.TryAddSingleton<IPaxiClient>(static provider => IEmbeddedPaxi.Of(
+            provider.Needed<ActorSystem>(call, "AddAkka with WithPaxi or WithPaxiClient"), call).Client);
         return services;
     }
 
