@@ -1,17 +1,6 @@
-using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Logs;
-
-/// <summary>A command that an acceptor has voted for in a slot, and the ballot of that vote.</summary>
-public readonly record struct LogEntry(long Slot, Ballot Ballot, Batch Batch)
-{
-    /// <summary>About how many bytes it takes on the wire beside its commands.</summary>
-    public const int Overhead = 24;
-
-    /// <summary>About how many bytes it takes on the wire.</summary>
-    public int Size => Overhead + Batch.Payload.Length;
-}
 
 /// <summary>Learner → acceptor of another replica: send me what was decided from this slot on.</summary>
 public sealed record CatchUp(ReplicaId From, long FirstSlot) : IWireMessage

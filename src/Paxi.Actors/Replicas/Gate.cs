@@ -5,9 +5,6 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>A message to the gateway that is for its <see cref="Gate"/>.</summary>
-internal interface IGateMessage;
-
 /// <summary>
 /// The part of the gateway that looks at single commands: it lets them in, refuses them, or has them wait a moment until it
 /// knows which. A replica has one: <see cref="StoreGates.StoreGate"/> with the key-value store, else

@@ -16,7 +16,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
     private long? _left;
 
     /// <summary>Read, and its versions not yet; else empty.</summary>
-    private readonly WireWriter _key = new(KeyValueStore.MaxKeyBytes);
+    private readonly WireWriter _key = new(KeyValueLimits.MaxKeyBytes);
     private int _last = -1;
 
     /// <summary>Reads all behind the mark of a store with revisions.</summary>
@@ -74,7 +74,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
 
     private bool TryKey(PartReader reader)
     {
-        if (!reader.TryBytes(KeyValueStore.MaxKeyBytes, out var key))
+        if (!reader.TryBytes(KeyValueLimits.MaxKeyBytes, out var key))
         {
             return false;
         }

@@ -1,0 +1,23 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Actors.Wire;
+
+/// <content>Names the messages of every part of a replica, so it is in a folder above all of them.</content>
+public sealed partial class WireRegistry
+{
+    /// <summary>The kernel's messages and the protocol's.</summary>
+    public static WireRegistry Of(IProtocol protocol)
+    {
+        var registry = new WireRegistry();
+        GatewayWire.Register(registry);
+        EpochWire.Register(registry);
+        MachineBeat.Register(registry);
+        RefusalWire.Register(registry);
+        ConsentNote.Register(registry);
+        protocol.RegisterMessages(registry);
+        return registry;
+    }
+}
