@@ -11,10 +11,10 @@ namespace Paxi.TestKit.Film;
 public sealed class FilmPage
 {
     /// <summary>A film has the last steps of its run, at most so many. A message is two: it is sent, and arrives or is lost.</summary>
-    public const int MaxSteps = 500_000;
+    public const int MaxSteps = FilmReel.MaxSteps;
 
     /// <summary>And no more of them than have so many characters of text together.</summary>
-    public const int MaxCharacters = 32_000_000;
+    public const int MaxCharacters = FilmReel.MaxCharacters;
 
     private FilmPage(FilmReel reel, FilmHeading heading, string? failure)
     {

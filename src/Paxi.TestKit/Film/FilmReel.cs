@@ -12,8 +12,11 @@ namespace Paxi.TestKit.Film;
 internal sealed record FilmHeading(string Title, string Note, string Verdict, IEnumerable<string> Hidden);
 
 /// <summary>The last steps of a run, as many as the bounds allow: a violation is at the end.</summary>
-internal sealed class FilmReel(int mostSteps = FilmPage.MaxSteps, int mostCharacters = FilmPage.MaxCharacters)
+internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharacters = FilmReel.MaxCharacters)
 {
+    public const int MaxSteps = 500_000;
+    public const int MaxCharacters = 32_000_000;
+
     private const int MostLeads = 4_096;
 
     private readonly Queue<FilmStep> _steps = new();
