@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
 const web = fileURLToPath(new URL(".", import.meta.url));
-const pages = { film: "../src/Paxi.TestKit/Film", live: "../src/Paxi.Node/Pages" };
+const pages = { film: "../src/Paxi.Simulation/Film", live: "../src/Paxi.Node/Pages" };
 const compare = process.argv.includes("--compare");
 
 // The licences of these libraries ask that a copy names them.

@@ -63,7 +63,7 @@ public sealed class InMemoryReplica : IAsyncDisposable
                 paxi { journal = memory, address."{{Id}}" = "akka.tcp://{{PaxiSettings.SystemName}}@127.0.0.1:{{port}}" }
                 akka { loglevel = ERROR, stdout-loglevel = OFF, actor.provider = remote }
                 akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}} }
-                akka.remote.dot-netty.tcp.transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"
+                akka.remote.dot-netty.tcp.transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"
                 """))
             .WithFallback(Reference.Under("paxi", ConfigurationFactory.ParseString(settings)))
             .WithFallback(Reference.Whole);

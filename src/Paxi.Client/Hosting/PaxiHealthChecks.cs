@@ -30,7 +30,7 @@ public static class PaxiHealthChecks
     }
 
     /// <summary>
-    /// Healthy while the replica of this process is ready, as <see cref="PaxiExtension.WhyNotReadyAsync"/> says. Where its
+    /// Healthy while the replica of this process is ready, as <c>PaxiExtension.WhyNotReadyAsync</c> says. Where its
     /// state machine differs from that of another voter it is degraded, and fails where it differs from most of them.
     /// </summary>
     /// <param name="checks">From <c>AddHealthChecks</c>.</param>

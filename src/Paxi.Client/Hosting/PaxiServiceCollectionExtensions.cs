@@ -42,7 +42,7 @@ public static class PaxiServiceCollectionExtensions
 
     /// <summary>
     /// The client of the application's own actor system, which <c>AddAkka</c> sets up with
-    /// <see cref="PaxiHostingExtensions.WithPaxi"/> or <see cref="PaxiHostingExtensions.WithPaxiClient"/>.
+    /// <c>PaxiHostingExtensions.WithPaxi</c> or <c>PaxiHostingExtensions.WithPaxiClient</c>.
     /// </summary>
     public static IServiceCollection AddPaxiClient(this IServiceCollection services)
     {

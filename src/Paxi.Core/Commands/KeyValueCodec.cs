@@ -9,7 +9,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The key-value store's commands and results as bytes; what a client writes and <see cref="KeyValueStore"/> reads, and back.
+/// The key-value store's commands and results as bytes; what a client writes and <c>KeyValueStore</c> reads, and back.
 /// </summary>
 public static class KeyValueCodec
 {

@@ -3,7 +3,7 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// A command for protocols that keep concurrent writes side by side (<see cref="Replicas.ProtocolPromises.Siblings"/>;
+/// A command for protocols that keep concurrent writes side by side (<c>ProtocolPromises.Siblings</c>;
 /// Dynamo, SOSP 2007, section 4.4). With any other protocol, and in a transaction, it fails without effect.
 /// </summary>
 public abstract record SiblingCommand(string Key) : KeyCommand(Key);

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// What a client puts before a <see cref="Store.StoreCommand"/>, and only <see cref="StoreGate"/> takes off. Where a replica of
+/// What a client puts before a <see cref="Store.StoreCommand"/>, and only <c>StoreGate</c> takes off. Where a replica of
 /// an earlier version lets it into the log as it is, all versions refuse it alike, down to what their sessions keep. It also
 /// tells such a command from one of a user's state machine.
 /// <code>

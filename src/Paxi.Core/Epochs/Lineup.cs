@@ -5,7 +5,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Which voters take part in the protocol, in their order, where a protocol decides only with all of them (<see cref="Replicas.IProtocol.LeavesOutAfter"/>): the others vote on epochs alone. Immutable, compared
+/// Which voters take part in the protocol, in their order, where a protocol decides only with all of them (<c>IProtocol.LeavesOutAfter</c>): the others vote on epochs alone. Immutable, compared
 /// by content.
 /// </summary>
 public sealed record Lineup

@@ -2,7 +2,7 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>
 /// Ids for new sessions: the hour in the high bits, chance in the others. Two clients that start at once do not meet, and ids grow with
-/// time, as the floor of <see cref="SessionTable"/> wants it.
+/// time, as the floor of <c>SessionTable</c> wants it.
 /// </summary>
 public static class SessionIds
 {

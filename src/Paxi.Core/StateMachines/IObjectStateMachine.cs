@@ -20,7 +20,7 @@ public interface IObjectStateMachine : IStateMachine
     /// </summary>
     bool TouchesAll(ReadOnlySpan<byte> command) => false;
 
-    /// <summary>Writes the state of one object; nothing when it is absent. Equal states write equal bytes. At most <see cref="ObjectStates.MaxObjectBytes"/>.</summary>
+    /// <summary>Writes the state of one object; nothing when it is absent. Equal states write equal bytes. At most <c>ObjectStates.MaxObjectBytes</c>.</summary>
     void WriteObject(ObjectKey key, IBufferWriter<byte> state);
 
     /// <summary>Replaces the state of one object by what <see cref="WriteObject"/> wrote; by nothing when it is empty.</summary>

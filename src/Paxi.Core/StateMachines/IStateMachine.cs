@@ -14,7 +14,7 @@ public interface IStateMachine
     /// </summary>
     /// <param name="command">
     /// The command's body, in the state machine's own encoding; valid only during the call. Never empty: an empty body opens a session
-    /// (<see cref="ReplicatedState"/>).
+    /// (<c>ReplicatedState</c>).
     /// </param>
     /// <param name="result">Takes the result, in the state machine's own encoding.</param>
     void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result);
@@ -31,10 +31,10 @@ public interface IStateMachine
 
     /// <summary>Writes the whole state; equal states write equal bytes.</summary>
     /// <remarks>
-    /// At most 1 GiB (<see cref="ReplicatedState.MaxWholeSnapshotBytes"/>); a larger state needs
+    /// At most 1 GiB (<c>ReplicatedState.MaxWholeSnapshotBytes</c>); a larger state needs
     /// <see cref="IPartedStateMachine"/>. Beyond that the writer throws <see cref="SnapshotTooLargeException"/>: the
     /// replica logs it and goes on without cutting its log, which takes no commands beyond
-    /// <see cref="Logs.LogStore.LargestWindow"/> slots. To stay below the bound, let <see cref="Execute"/> refuse what
+    /// <c>LogStore.LargestWindow</c> slots. To stay below the bound, let <see cref="Execute"/> refuse what
     /// would pass it, by <see cref="InvalidCommandException"/>.
     /// </remarks>
     void WriteSnapshot(IBufferWriter<byte> snapshot);

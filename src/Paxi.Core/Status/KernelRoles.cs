@@ -3,10 +3,10 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Names of the kernel's own roles.</summary>
 public static class KernelRoles
 {
-    /// <summary>Group commit: <see cref="JournalActor"/>.</summary>
+    /// <summary>Group commit: <c>JournalActor</c>.</summary>
     public const string Journal = "journal";
 
-    /// <summary>Client requests in, replies out: <see cref="GatewayActor"/>.</summary>
+    /// <summary>Client requests in, replies out: <c>GatewayActor</c>.</summary>
     public const string Gateway = "gateway";
 
     /// <summary>Who votes, and how that changes.</summary>

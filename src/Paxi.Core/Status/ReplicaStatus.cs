@@ -52,7 +52,7 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
     }
 
     /// <summary>Null when the replica takes requests; else what is missing, in one line.</summary>
-    /// <param name="needsLeader"><see cref="IProtocol.NeedsLeader"/>: then one that knows no leader serves nobody.</param>
+    /// <param name="needsLeader"><c>IProtocol.NeedsLeader</c>: then one that knows no leader serves nobody.</param>
     public string? WhyNotReady(bool needsLeader)
     {
         var leader = Find(KernelRoles.Gateway, "leader") ?? "none";

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// A message that may travel between replicas, or between a client and a replica. Immutable. Its type is registered once with
-/// <see cref="WireRegistry"/>; what is not registered is refused on receipt.
+/// <c>WireRegistry</c>; what is not registered is refused on receipt.
 /// </summary>
 /// <remarks>
 /// Between actors of one process it needs no check that it can be serialized (<c>akka.actor.serialize-messages</c>): its binary form leaves out the sender,

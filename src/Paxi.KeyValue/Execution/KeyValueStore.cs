@@ -87,7 +87,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     /// </summary>
     public long HeldBytes => ContentBytes + ObjectBytes;
 
-    /// <summary>The part of <see cref="HeldBytes"/> that <see cref="ReplicatedObjects"/> counts.</summary>
+    /// <summary>The part of <see cref="HeldBytes"/> that <c>ReplicatedObjects</c> counts.</summary>
     internal long ObjectBytes { get; set; }
 
     /// <summary>How many keys have a value.</summary>

@@ -31,8 +31,8 @@ public static class SystemConfiguration
     /// </summary>
     public static Config ListedMessagesOnly { get; } = ConfigurationFactory.ParseString("""
         akka.actor.serializers {
-          json = "Paxi.Actors.Wire.JsonRefusal, Paxi.Actors"
-          daemon-create = "Paxi.Actors.Wire.DeploymentRefusal, Paxi.Actors"
+          json = "Paxi.Actors.Wire.JsonRefusal, Paxi.Remoting"
+          daemon-create = "Paxi.Actors.Wire.DeploymentRefusal, Paxi.Remoting"
         }
         """);
 
@@ -120,7 +120,7 @@ public static class SystemConfiguration
         {
             // The pool, as that says; in a system of Paxi's own it may share turns with the remoting and the roles.
             parts.Add(ConfigurationFactory.ParseString(
-                "paxi.client.dispatcher.type = \"Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Actors\""));
+                "paxi.client.dispatcher.type = \"Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting\""));
         }
 
         if (!isReplica && isSecured)
@@ -153,7 +153,7 @@ public static class SystemConfiguration
           stdout-loglevel = WARNING
           log-dead-letters = off
           log-dead-letters-during-shutdown = off
-          scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Actors"
+          scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Remoting"
           coordinated-shutdown { exit-clr = off, run-by-clr-shutdown-hook = off, default-phase-timeout = 2s }
           remote {
             log-remote-lifecycle-events = off
@@ -161,11 +161,11 @@ public static class SystemConfiguration
             system-message-ack-piggyback-timeout = 1s
             transport-failure-detector { heartbeat-interval = 2s, acceptable-heartbeat-pause = 14s }
             default-remote-dispatcher {
-              type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Actors"
+              type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Remoting"
               throughput = 100
             }
             dot-netty.tcp {
-              transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"
+              transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"
               maximum-frame-size = {{MaxFrameBytes}}b
               send-buffer-size = {{MaxFrameBytes}}b
               receive-buffer-size = {{MaxFrameBytes}}b
@@ -178,7 +178,7 @@ public static class SystemConfiguration
 
     /// <summary>
     /// The cluster tells who is where; it decides nothing. Being downed ends no process, and cuts no connection, or a partition would
-    /// cost replicas whose quorums are intact; <see cref="Membership.EntryActor"/> alone downs, so that who returns gets in. No number of members is waited for: that setting holds for
+    /// cost replicas whose quorums are intact; <c>EntryActor</c> alone downs, so that who returns gets in. No number of members is waited for: that setting holds for
     /// ever, not only at the start. Suspicion between replicas is the protocol's business, so the cluster's own heartbeats can be slow.
     /// </summary>
     private const string Cluster = """

@@ -38,7 +38,7 @@ public sealed record PaxiSettings
     /// <summary>How a read is answered that does not say.</summary>
     public required ReadMode ReadMode { get; init; }
 
-    /// <summary>The section <c>paxi</c> with its defaults; for the protocol, the kernel and <see cref="Clients.ClientSettings.Create"/>.</summary>
+    /// <summary>The section <c>paxi</c> with its defaults; for the protocol, the kernel and <c>ClientSettings.Create</c>.</summary>
     public required Config Section { get; init; }
 
     /// <summary>The file's own section <c>akka</c>, as <c>akka { … }</c>; goes in front of what a node or client sets. Empty when there is none.</summary>

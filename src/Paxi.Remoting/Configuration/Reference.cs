@@ -7,7 +7,7 @@ namespace Paxi.Actors.Configuration;
 public static class Reference
 {
     private static readonly Lazy<Config> Parsed = new(static () =>
-        ConfigurationFactory.FromResource("Paxi.Actors.reference.conf", typeof(Reference).Assembly));
+        ConfigurationFactory.FromResource("Paxi.Remoting.reference.conf", typeof(Reference).Assembly));
 
     /// <summary>
     /// The whole file: the section <c>paxi</c> and what Akka needs to know of it. Behind an application's own

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Links;
 
 /// <summary>What one replica had queued for another, as one message on the wire; taken in by the peer's links actor.</summary>
 /// <param name="From">Who sends.</param>
-/// <param name="Settings">The fingerprint of the sender's <see cref="Replicas.AgreedSettings"/>; a replica with another takes nothing from it.</param>
+/// <param name="Settings">The fingerprint of the sender's <c>AgreedSettings</c>; a replica with another takes nothing from it.</param>
 /// <param name="Messages">In the order in which the roles sent them; registered types only.</param>
 public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWireMessage> Messages) : IWireMessage
 {

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Scheduling;
 /// <summary>
 /// For client actors, which never wait. What belongs to a turn (<see cref="ThreadTurn"/>) is done on its thread, so the thread
 /// that reads an answer ends the command. Anything else begins a turn on the thread pool, so the thread that takes a command
-/// writes it to the socket. Of their callers' code they run only what awaits <see cref="Clients.PaxiClient.SendInlineAsync"/>.
+/// writes it to the socket. Of their callers' code they run only what awaits <c>PaxiClient.SendInlineAsync</c>.
 /// </summary>
 internal sealed class ClientDispatcher : MessageDispatcher
 {
@@ -33,7 +33,7 @@ internal sealed class ClientDispatcher : MessageDispatcher
 }
 
 /// <summary>
-/// For <c>type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Actors"</c>; its one setting is <c>throughput</c>.
+/// For <c>type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is <c>throughput</c>.
 /// Where an <c>executor</c> is chosen, it gives Akka's own dispatcher with that.
 /// </summary>
 public sealed class ClientDispatcherConfigurator : MessageDispatcherConfigurator

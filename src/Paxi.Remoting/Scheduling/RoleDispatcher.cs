@@ -167,7 +167,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     }
 }
 
-/// <summary>For <c>type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Actors"</c>; its one setting is <c>throughput</c>.</summary>
+/// <summary>For <c>type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is <c>throughput</c>.</summary>
 public sealed class RoleDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RoleDispatcher _dispatcher;

@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;

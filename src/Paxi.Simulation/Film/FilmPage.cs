@@ -111,7 +111,7 @@ public sealed class FilmPage
 
     private static string Resource(string name)
     {
-        using var reader = new StreamReader(typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.TestKit.Film.{name}")!);
+        using var reader = new StreamReader(typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.Simulation.Film.{name}")!);
         return reader.ReadToEnd();
     }
 }

@@ -34,7 +34,7 @@ internal static class WorldConfiguration
               loggers = []
               log-dead-letters = off
               log-dead-letters-during-shutdown = off
-              scheduler.implementation = "{{typeof(SimulatedScheduler).FullName}}, Paxi.TestKit"
+              scheduler.implementation = "{{typeof(SimulatedScheduler).FullName}}, Paxi.Simulation"
               coordinated-shutdown.run-by-actor-system-terminate = off
               coordinated-shutdown.run-by-clr-shutdown-hook = off
               actor.provider = "Akka.Actor.LocalActorRefProvider"
@@ -45,7 +45,7 @@ internal static class WorldConfiguration
             text.AppendLine(
                 $$"""
                 {{dispatcher}} {
-                  type = "{{typeof(SimulatedDispatcherConfigurator).FullName}}, Paxi.TestKit"
+                  type = "{{typeof(SimulatedDispatcherConfigurator).FullName}}, Paxi.Simulation"
                   throughput = 1
                   shutdown-timeout = 0s
                 }

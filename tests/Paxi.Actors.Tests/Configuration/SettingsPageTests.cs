@@ -22,7 +22,7 @@ public sealed class SettingsPageTests
         var path = Path.Combine(root.FullName, "docs", "configure.md");
         var page = TextFile.Read(path);
         var made = page[..page.IndexOf(Heading, StringComparison.Ordinal)]
-            + Table(File.ReadAllLines(Path.Combine(root.FullName, "src", "Paxi.Actors", "reference.conf")));
+            + Table(File.ReadAllLines(Path.Combine(root.FullName, "src", "Paxi.Remoting", "reference.conf")));
         if (Environment.GetEnvironmentVariable("PAXI_SETTINGS") == "write")
         {
             File.WriteAllText(path, page = made);
