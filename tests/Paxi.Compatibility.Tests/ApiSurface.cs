@@ -25,7 +25,7 @@ internal static class ApiSurface
         var main = assembly.EntryPoint?.DeclaringType;
         var hidden = WireFormat(assembly);
         foreach (var type in assembly.GetExportedTypes().Concat(assembly.GetForwardedTypes())
-            .Where(type => !hidden.Contains(type) && type != main))
+            .Where(type => type.IsVisible && !hidden.Contains(type) && type != main))
         {
             surface[Heading(type)] = new SortedSet<string>(Members(type, inherited), StringComparer.Ordinal);
         }

@@ -15,7 +15,7 @@ public sealed class PlantedBreakTests
     private static readonly MetadataReference[] References =
         [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(static file => Path.GetFileName(file) is var name
-                && (name.StartsWith("System.", StringComparison.Ordinal) || name is "Akka.dll" or "Paxi.Actors.dll"))
+                && (name.StartsWith("System.", StringComparison.Ordinal) || name is "Akka.dll" or "Paxi.Core.dll"))
             .Select(static file => MetadataReference.CreateFromFile(file))];
 
     [Theory]

@@ -35,15 +35,15 @@ public sealed class SettingsTests
     [Fact]
     public void Settings_and_their_defaults_remain()
     {
-        using var stream = typeof(PaxiSettings).Assembly.GetManifestResourceStream("Paxi.Actors.reference.conf")
-            ?? throw new InvalidOperationException("Paxi.Actors holds no reference.conf");
+        using var stream = typeof(PaxiSettings).Assembly.GetManifestResourceStream("Paxi.Remoting.reference.conf")
+            ?? throw new InvalidOperationException("Paxi.Remoting holds no reference.conf");
         using var reader = new StreamReader(stream);
         var present = Flatten("paxi", ConfigurationFactory.ParseString(reader.ReadToEnd()).GetValue("paxi"))
             .Concat(ProtocolList.All.Select(static protocol => (protocol.Name, Own: protocol.Settings.In(Config.Empty)))
                 .Where(static protocol => !protocol.Own.IsEmpty)
                 .SelectMany(static protocol => Flatten($"paxi.protocol.{protocol.Name}", protocol.Own.Root)))
             .Order(StringComparer.Ordinal).ToList();
-        Released.AssertKept("settings.txt", () => present, released => released.Except(present).Select(line =>
+        Released.AssertKept("settings.txt", () => present, old => old.Select(Forwarded).Except(present).Select(line =>
         {
             var key = line[..(line.IndexOf('=', StringComparison.Ordinal) + 1)];
             return present.Find(one => one.StartsWith(key, StringComparison.Ordinal)) is { } now
@@ -68,6 +68,13 @@ public sealed class SettingsTests
             Directory.Delete(folder, recursive: true);
         }
     }
+
+    /// <summary>A default that names a type stays the same if the released name still loads that type.</summary>
+    private static string Forwarded(string line) =>
+        line.Split(" = ", 2) is [var key, var name] && name.Contains(", Paxi.", StringComparison.Ordinal)
+        && Type.GetType(name) is { } type
+            ? $"{key} = {type.FullName}, {type.Assembly.GetName().Name}"
+            : line;
 
     /// <returns>Null when a file with that line in its section <c>paxi</c> is accepted.</returns>
     private static string? Rejection(string folder, string line)

@@ -128,6 +128,7 @@ public static class SystemConfiguration
             parts.Add(Reference.Under("paxi", settings.Section));
         }
 
+        parts.Add(MovedTypes.Overrides(settings.Akka));
         parts.AddRange(settings.Akka, TransportCheck.IsOnAkkas(settings) ? AkkasTransport : Config.Empty);
         return parts.Aggregate(static (front, next) => next.IsEmpty ? front : front.WithFallback(next));
     }

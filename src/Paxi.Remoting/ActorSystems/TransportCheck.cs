@@ -15,7 +15,7 @@ internal static class TransportCheck
 {
     public const string Section = "akka.remote.dot-netty.tcp";
 
-    private const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting\"";
+    private const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Actors\"";
 
     /// <summary>Whether a program of Paxi's with these settings runs on Akka's transport: its file says so, or has Akka's TLS alone.</summary>
     public static bool IsOnAkkas(PaxiSettings settings) => !settings.Akka.IsEmpty && settings.Akka.HasPath($"{Section}.transport-class")

@@ -34,8 +34,9 @@ internal sealed class ColdScanner
         _lists = lists;
     }
 
+    /// <returns>The type names in the bytes, in their order.</returns>
     /// <exception cref="WireFormatException">The bytes are no object of the list.</exception>
-    public void Check(ReadOnlyMemory<byte> bytes)
+    public List<ListName> Check(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Length > HyperionCodec.MaxBytes)
         {
@@ -43,15 +44,17 @@ internal sealed class ColdScanner
         }
 
         var reader = new WireReader(bytes);
-        List<Type> named = [];
+        List<ListName> named = [];
         Value(ref reader, typeof(object), named, 0);
         if (!reader.End)
         {
             throw new WireFormatException($"{reader.Remaining} bytes too many after a cold message");
         }
+
+        return named;
     }
 
-    private void Value(ref WireReader reader, Type declared, List<Type> named, int depth)
+    private void Value(ref WireReader reader, Type declared, List<ListName> named, int depth)
     {
         if (depth > MaxDepth)
         {
@@ -73,8 +76,9 @@ internal sealed class ColdScanner
                 Numbered(ref reader, declared, named, depth);
                 break;
             case NameManifest:
+                var before = reader.Remaining;
                 var list = ByName(ref reader);
-                named.Add(list);
+                named.Add(new ListName(list, ^before..^reader.Remaining));
                 List(ref reader, list, declared, named, depth);
                 break;
             case var manifest when ColdPrimitive.TryFind(manifest, out var type, out var size):
@@ -86,7 +90,7 @@ internal sealed class ColdScanner
         }
     }
 
-    private void Numbered(ref WireReader reader, Type declared, List<Type> named, int depth)
+    private void Numbered(ref WireReader reader, Type declared, List<ListName> named, int depth)
     {
         var number = reader.Byte() | (reader.Byte() << 8);
         if (number < _objects.Length)
@@ -95,7 +99,7 @@ internal sealed class ColdScanner
         }
         else if (number - _objects.Length < named.Count)
         {
-            List(ref reader, named[number - _objects.Length], declared, named, depth);
+            List(ref reader, named[number - _objects.Length].Type, declared, named, depth);
         }
         else
         {
@@ -103,7 +107,7 @@ internal sealed class ColdScanner
         }
     }
 
-    private void Object(ref WireReader reader, Shape shape, Type declared, List<Type> named, int depth)
+    private void Object(ref WireReader reader, Shape shape, Type declared, List<ListName> named, int depth)
     {
         Require(declared, shape.Type);
         foreach (var field in shape.Fields)
@@ -119,7 +123,7 @@ internal sealed class ColdScanner
         }
     }
 
-    private void List(ref WireReader reader, Type list, Type declared, List<Type> named, int depth)
+    private void List(ref WireReader reader, Type list, Type declared, List<ListName> named, int depth)
     {
         Require(declared, list);
         var element = ColdTypes.ElementOf(list)!;
@@ -189,6 +193,9 @@ internal sealed class ColdScanner
     }
 
     private static string Cut(string name) => name.Length <= 80 ? name : name[..80];
+
+    /// <param name="Place">The bytes of the name, including its length.</param>
+    public readonly record struct ListName(Type Type, Range Place);
 
     private sealed record Shape(Type Type, Type[] Fields);
 }

@@ -4,6 +4,7 @@ using System.Text;
 using Hyperion;
 using Hyperion.SerializerFactories;
 using Hyperion.ValueSerializers;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Wire;
 
@@ -18,6 +19,8 @@ internal sealed class HyperionCodec
 
     private readonly Serializer _serializer;
     private readonly ColdScanner _scanner;
+    private readonly Dictionary<Type, string> _localNames;
+    private readonly Dictionary<Type, string> _wireNames;
 
     public HyperionCodec(ColdTypes types)
     {
@@ -34,6 +37,13 @@ internal sealed class HyperionCodec
             typeFilter: filter));
         var lists = types.Lists.ToDictionary(NameOf, StringComparer.Ordinal);
         filter.Allow(types.Objects.Select(type => type.AssemblyQualifiedName!).Concat(lists.Keys));
+        _localNames = lists.ToDictionary(static list => list.Value, static list => list.Key);
+        _wireNames = lists.ToDictionary(static list => list.Value, static list => MovedTypes.ReleasedName(list.Key));
+        foreach (var (type, name) in _wireNames)
+        {
+            lists[name] = type;
+        }
+
         _scanner = new ColdScanner(types.Objects, lists);
     }
 
@@ -51,14 +61,14 @@ internal sealed class HyperionCodec
         }
 
         return stream.Length <= MaxBytes
-            ? stream.ToArray()
+            ? WithNames(stream.ToArray(), _wireNames).ToArray()
             : throw new WireFormatException($"a {message.GetType().Name} of {stream.Length} bytes; at most {MaxBytes} travel");
     }
 
     /// <exception cref="WireFormatException">The bytes are no message of the list.</exception>
     public object Read(ReadOnlyMemory<byte> bytes)
     {
-        _scanner.Check(bytes);
+        bytes = WithNames(bytes, _localNames);
         try
         {
             var segment = MemoryMarshal.TryGetArray(bytes, out var array) ? array : new ArraySegment<byte>(bytes.ToArray());
@@ -69,6 +79,33 @@ internal sealed class HyperionCodec
         {
             throw new WireFormatException($"bytes that Hyperion does not read: {fault.Message}");
         }
+    }
+
+    /// <summary>
+    /// Checks a message and replaces the type names in it. Hyperion names the assembly of a list's element type. On the
+    /// wire that is always the assembly of releases 0.1.0 and 0.2.0, which accept no other and which a client may lack.
+    /// </summary>
+    private ReadOnlyMemory<byte> WithNames(ReadOnlyMemory<byte> message, Dictionary<Type, string> names)
+    {
+        var found = _scanner.Check(message);
+        if (found.Count == 0)
+        {
+            return message;
+        }
+
+        var writer = new WireWriter(message.Length);
+        Index copied = 0;
+        foreach (var (type, place) in found)
+        {
+            var name = Encoding.UTF8.GetBytes(names[type]);
+            writer.Raw(message.Span[copied..place.Start]);
+            writer.UInt32((uint)name.Length);
+            writer.Raw(name);
+            copied = place.End;
+        }
+
+        writer.Raw(message.Span[copied..]);
+        return writer.ToArray();
     }
 
     /// <summary>How Hyperion spells this type on the wire; asked of it, since it does not tell how it shortens names.</summary>
