@@ -95,8 +95,8 @@ samples() { # samples package|reference
   mkdir -p "$1"
   {
     echo "<Solution>"
-    sample "$1" Client Microsoft.NET.Sdk Paxi.Actors
-    sample "$1" Web Microsoft.NET.Sdk.Web Paxi.Actors
+    sample "$1" Client Microsoft.NET.Sdk Paxi.Client
+    sample "$1" Web Microsoft.NET.Sdk.Web Paxi.Client
     sample "$1" Bank Microsoft.NET.Sdk Paxi.Protocols Paxi.TestKit
     sample "$1" Replica Microsoft.NET.Sdk Paxi.Protocols \
       Akka.Remote.Hosting "$(pinned AkkaVersion)" Microsoft.Extensions.Hosting "$(pinned Microsoft.Extensions.Hosting)"
