@@ -32,7 +32,7 @@ public sealed class HPaxosProtocol : IProtocol
     public IReadOnlyList<RoleDefinition> Roles { get; } =
     [
         new(KernelRoles.Detector, static context => DetectorActor.Props(context,
-            PaxosProtocol.Detector(HPaxosOptions.ReadClassic(context.Settings)) with { Listener = Role, Responder = Role })),
+            HPaxosOptions.ReadClassic(context.Settings).Detector with { Listener = Role, Responder = Role })),
         new(Role, static context => VoterActor.Props(context, HPaxosOptions.Create(context))),
         Log.DefineLearner(),
         new(PaxosRoles.Reader, static context => ReaderActor.Props(context, HPaxosOptions.ReadClassic(context.Settings))),

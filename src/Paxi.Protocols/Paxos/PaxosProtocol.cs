@@ -21,7 +21,8 @@ public sealed class PaxosProtocol : IProtocol
 
     public IReadOnlyList<RoleDefinition> Roles { get; } =
     [
-        new(KernelRoles.Detector, static context => DetectorActor.Props(context, Detector(PaxosOptions.Create(context.Settings)))),
+        new(KernelRoles.Detector, static context =>
+            DetectorActor.Props(context, PaxosOptions.Create(context.Settings).Detector)),
         new(PaxosRoles.Leader, static context => LeaderActor.Props(context, PaxosOptions.Create(context.Settings))),
         new(PaxosRoles.Acceptor, static context => AcceptorActor.Props(context, PaxosOptions.Create(context.Settings))),
         new(PaxosRoles.Learner, static context => LogLearnerActor.Props(context, PaxosOptions.Create(context.Settings).Log)),
@@ -61,14 +62,4 @@ public sealed class PaxosProtocol : IProtocol
 
         return size == 0 ? majority : size;
     }
-
-    internal static DetectorOptions Detector(PaxosOptions options) => new()
-    {
-        Listener = PaxosRoles.Leader,
-        Responder = PaxosRoles.Acceptor,
-        LeaseHolder = options.HasLeases ? PaxosRoles.Reader : null,
-        HeartbeatInterval = options.HeartbeatInterval,
-        ElectionTimeout = options.ElectionTimeout,
-        LeaseTerm = options.LeaseTerm,
-    };
 }

@@ -73,7 +73,7 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
         }
 
         _roles.Add(KernelRoles.Gateway, Self);
-        var detector = PaxosProtocol.Detector(_options) with { Place = _replicas.IndexOf(_outer.Self), Deference = _deference };
+        var detector = _options.Detector with { Place = _replicas.IndexOf(_outer.Self), Deference = _deference };
         Start(KernelRoles.Detector, DetectorActor.Props(_roles, detector));
         Start(PaxosRoles.Leader, LeaderActor.Props(_roles, _options));
         Start(PaxosRoles.Acceptor, AcceptorActor.Props(_roles, _options));

@@ -62,5 +62,5 @@ public sealed class SDPaxosProtocol : IProtocol
         PaxosOptions.Create(context.Settings) with { IsEphemeralLeader = false };
 
     private static DetectorOptions Detector(PaxosOptions options) =>
-        PaxosProtocol.Detector(options) with { Listener = Role, Responder = Role, LeaseHolder = options.HasLeases ? Role : null };
+        options.Detector with { Listener = Role, Responder = Role, LeaseHolder = options.HasLeases ? Role : null };
 }

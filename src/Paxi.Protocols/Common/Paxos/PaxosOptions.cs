@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Configuration;
+using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
 using static Paxi.Actors.Configuration.OptionReader;
 
@@ -72,6 +73,17 @@ public sealed record PaxosOptions : ProtocolOptions
         RetransmitInterval = RetransmitInterval,
         LearnerPatience = 2 * ElectionTimeout,
         Sessions = Sessions with { IsProposedOnce = !IsEphemeralLeader },
+    };
+
+    /// <summary>The failure detector's settings, with the role names of Multi-Paxos.</summary>
+    internal DetectorOptions Detector => new()
+    {
+        Listener = PaxosRoles.Leader,
+        Responder = PaxosRoles.Acceptor,
+        LeaseHolder = HasLeases ? PaxosRoles.Reader : null,
+        HeartbeatInterval = HeartbeatInterval,
+        ElectionTimeout = ElectionTimeout,
+        LeaseTerm = LeaseTerm,
     };
 
     /// <summary>Leases need a leader that stays.</summary>

@@ -1,8 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
+using Paxi.Protocols.Paxos;
 
-namespace Paxi.Protocols.Paxos;
+namespace Paxi.Protocols;
 
 /// <summary>What became of a promise.</summary>
 internal enum PromiseOutcome

@@ -3,7 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Protocols.Paxos;
+namespace Paxi.Protocols;
 
 /// <summary>The slots that a leader has proposed and that are not yet decided, with their votes.</summary>
 internal sealed class Phase2

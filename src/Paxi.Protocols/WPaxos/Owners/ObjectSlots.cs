@@ -1,7 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.WPaxos;
 

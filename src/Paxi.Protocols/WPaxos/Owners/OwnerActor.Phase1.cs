@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
-using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.WPaxos;
 

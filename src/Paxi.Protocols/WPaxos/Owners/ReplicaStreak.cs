@@ -1,6 +1,6 @@
 using Paxi.Actors;
 
-namespace Paxi.Protocols.WPaxos.Policies;
+namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Whether all requests for an object have come through the same replica for a while. Clients of a zone whose replica died or was slow ask another one from then on, and objects stay behind: then each
