@@ -32,8 +32,6 @@ internal sealed partial class RegistersActor
         Refresh,
     }
 
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
     private void OnPropose(Batch batch)
     {
         var latest = Now - _options.MaxWait;

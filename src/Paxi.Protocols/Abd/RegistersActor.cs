@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
@@ -10,7 +9,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Abd;
 
 /// <summary>Holds the registers of its replica, answers the others by them, and asks all replicas for its clients.</summary>
-internal sealed partial class RegistersActor : UntypedActor, IWithTimers
+internal sealed partial class RegistersActor : RoleActor
 {
     /// <summary>Names in a message to a new voter, at most.</summary>
     private const int MaxNames = 1_000;
@@ -36,8 +35,6 @@ internal sealed partial class RegistersActor : UntypedActor, IWithTimers
         (_asking, _storing) = (options.CreateAskingQueue<Item>(), options.CreateStoringQueue<Item>());
         (_random, _pause) = (context.Random(AbdProtocol.Registers), options.ForgetInterval);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(ReplicaContext context, AbdOptions options) => Akka.Actor.Props.Create(() => new RegistersActor(context, options));
 
@@ -101,10 +98,7 @@ internal sealed partial class RegistersActor : UntypedActor, IWithTimers
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(null, Ballot.Zero));
                 break;
-            case StatusQuery:
-                Sender.Tell(Status());
-                break;
-            case RolesStarted or Admit or QueueDue:
+            case Admit or QueueDue:
                 break;
             default:
                 Unhandled(message);
@@ -258,13 +252,11 @@ internal sealed partial class RegistersActor : UntypedActor, IWithTimers
 
     private string NameOf(in Register register) => _context.Observer.LogOf(register.Object);
 
-    private RoleStatus Status() => new(AbdProtocol.Registers,
-    [
-        new("objects", (_table.Count - _table.DeletedCount).ToString(CultureInfo.InvariantCulture)),
-        new("deleted", _table.DeletedCount.ToString(CultureInfo.InvariantCulture)),
-        new("generation", _table.Generation.ToString(CultureInfo.InvariantCulture)),
-        new("requests", _desk.Open.ToString(CultureInfo.InvariantCulture)),
-    ]);
+    protected override RoleStatus Status() => StatusOf(AbdProtocol.Registers,
+        ("objects", _table.Count - _table.DeletedCount),
+        ("deleted", _table.DeletedCount),
+        ("generation", _table.Generation),
+        ("requests", _desk.Open));
 
     /// <summary>What a <see cref="Store"/> has brought.</summary>
     internal sealed record Storing(Store Store, IReadOnlyList<Register> Kept, long Generation);

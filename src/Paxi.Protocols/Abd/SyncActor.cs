@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
@@ -13,7 +12,7 @@ namespace Paxi.Protocols.Abd;
 /// Has every object read that a phase-1 quorum holds, once after each start: so a replica that was away, or that is new, comes to hold what the others do. While the members change the quorum is one of the voters before, and the epochs
 /// are told when that is done; <see cref="AbdMessage"/>'s file has the protocol, and why that is enough. A new voter begins in the generation of the first of them that has one.
 /// </summary>
-internal sealed class SyncActor : UntypedActor, IWithTimers
+internal sealed class SyncActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly AbdOptions _options;
@@ -33,8 +32,6 @@ internal sealed class SyncActor : UntypedActor, IWithTimers
         _rounds = new RoundTable(context, this, AbdProtocol.Sync, options.RetransmitInterval, options.Patience);
         _hasBegun = RegisterTable.FindGeneration(context.Store) > 0;
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     /// <summary>It votes, or will after the joint epoch; at the very first start there is nothing.</summary>
     private bool IsNeeded => _context.Epoch.Voters.Contains(_context.Self) && (_hasBegun || _context.Epoch.Number > 1);
@@ -68,16 +65,16 @@ internal sealed class SyncActor : UntypedActor, IWithTimers
                 }
 
                 break;
-            case StatusQuery:
-                Sender.Tell(new RoleStatus(AbdProtocol.Sync, [new("synced", _isSynced ? "yes" : "no"), new("read", _objects.ToString(CultureInfo.InvariantCulture))]));
-                break;
-            case RolesStarted or Listed:
+            case Listed:
                 break;
             default:
                 Unhandled(message);
                 break;
         }
     }
+
+    protected override RoleStatus Status() =>
+        StatusOf(AbdProtocol.Sync, ("synced", _isSynced ? "yes" : "no"), ("read", _objects));
 
     /// <summary>All voters before, for those behind the last one.</summary>
     private void AskForObjects()

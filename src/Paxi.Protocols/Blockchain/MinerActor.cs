@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -11,7 +10,7 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>Has the pool, the blocks and the log of a replica. After each message it does what has become due.</summary>
-internal sealed partial class MinerActor : UntypedActor, IWithTimers
+internal sealed partial class MinerActor : RoleActor
 {
     /// <summary>A chain with so many bytes that are not final, or so many overdue blocks, takes no more requests.</summary>
     private const int MostOpenBytes = 8 << 20;
@@ -50,8 +49,6 @@ internal sealed partial class MinerActor : UntypedActor, IWithTimers
         _finality = new Finality(_tree, context.Quorums, BlockchainJournal.ReadVotes(context.Store));
         _tip = _tree.Root;
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
 
@@ -196,32 +193,22 @@ internal sealed partial class MinerActor : UntypedActor, IWithTimers
         Mine();
     }
 
-    private RoleStatus Status() => new(BlockchainProtocol.Role,
-    [
-        new("tip", _tip.ToString()),
-        new("final", _tree.Root.ToString()),
-        Number("work", _tip.Work),
-        Number("round", _options.HasVotes ? _finality.Own.Round : 0),
-        Number("mined", _mined),
-        Number("forks", _forks),
-        Number("reorganizations", _reorganizations),
-        new("deep_reorganizations", _deepReorganizations.ToString()),
-        Number("invalid", _invalid),
-        Number("pool_bytes", _pool.Bytes),
-        Number("block_bytes", _tree.Bytes),
-        Number("orphan_bytes", _tree.OrphanBytes),
-    ]);
-
-    private static KeyValuePair<string, string> Number(string name, long value) =>
-        new(name, value.ToString(CultureInfo.InvariantCulture));
+    protected override RoleStatus Status() => StatusOf(BlockchainProtocol.Role,
+        ("tip", _tip),
+        ("final", _tree.Root),
+        ("work", _tip.Work),
+        ("round", _options.HasVotes ? _finality.Own.Round : 0),
+        ("mined", _mined),
+        ("forks", _forks),
+        ("reorganizations", _reorganizations),
+        ("deep_reorganizations", _deepReorganizations),
+        ("invalid", _invalid),
+        ("pool_bytes", _pool.Bytes),
+        ("block_bytes", _tree.Bytes),
+        ("orphan_bytes", _tree.OrphanBytes));
 
     private sealed record Found : INoSerializationVerificationNeeded
     {
         public static readonly Found Instance = new();
-    }
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
     }
 }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -12,7 +11,7 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.Chain;
 
 /// <summary>A replica's place in the chain: it keeps the log, hands on what it has, and knows where reads and writes are served. One that was left out follows.</summary>
-internal sealed partial class ChainActor : UntypedActor, IWithTimers
+internal sealed partial class ChainActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly ChainOptions _options;
@@ -47,10 +46,6 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
         _gathering = IsHead && context.Epoch.Lineup is { Whole: 0 } ? new Gathering(_chain.Skip(1)) : null;
         _round = context.Random(ChainProtocol.Role).NextInt64(1L << 48);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private ReplicaId Head => _chain[0];
 
@@ -122,9 +117,6 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
                 break;
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(Head, _ballot));
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             case RolesStarted:
                 Start();
@@ -253,32 +245,23 @@ internal sealed partial class ChainActor : UntypedActor, IWithTimers
         _context.Role(KernelRoles.Epochs).Tell(new Synced(_context.Epoch.Number), Self);
     }
 
-    private RoleStatus Status() => new(ChainProtocol.Role,
-    [
-        new("place", _place < 0 ? "left out" : IsHead ? "head" : IsTail ? "tail" : "middle"),
-        new("chain", string.Join(' ', _chain)),
-        new("ballot", _ballot.ToString()),
-        new("held", Show(_held)),
-        new("decided", Show(_log.Decided)),
-        new("last", Show(_log.Last)),
-        new("truncated", Show(_log.Truncated)),
-        new("begins", Show(_begins)),
-        new("waiting", Show(_waiting.Commands)),
-        new("lease", Now < _leaseUntil ? "held" : "none"),
-        new("reads", Show(_reads)),
-        new("asked_tail", Show(_asked)),
-        new("resent", Show(_resent)),
-    ]);
-
-    private static string Show(long number) => number.ToString(CultureInfo.InvariantCulture);
+    protected override RoleStatus Status() => StatusOf(ChainProtocol.Role,
+        ("place", _place < 0 ? "left out" : IsHead ? "head" : IsTail ? "tail" : "middle"),
+        ("chain", string.Join(' ', _chain)),
+        ("ballot", _ballot),
+        ("held", _held),
+        ("decided", _log.Decided),
+        ("last", _log.Last),
+        ("truncated", _log.Truncated),
+        ("begins", _begins),
+        ("waiting", _waiting.Commands),
+        ("lease", Now < _leaseUntil ? "held" : "none"),
+        ("reads", _reads),
+        ("asked_tail", _asked),
+        ("resent", _resent));
 
     private sealed record Flush : INoSerializationVerificationNeeded
     {
         public static readonly Flush Instance = new();
-    }
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
     }
 }

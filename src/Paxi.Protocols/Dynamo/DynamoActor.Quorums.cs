@@ -25,8 +25,6 @@ internal sealed partial class DynamoActor
     private long _repaired;
     private long _repairBytes;
 
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
     private bool IsFull => _heldBytes > MaxHeldBytes;
 
     private void BeginRead(Request request)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Journal;
@@ -10,7 +9,7 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Protocols.Dynamo;
 
 /// <summary>The role of a replica. This part answers the others by what is on its disk, and stores for them.</summary>
-internal sealed partial class DynamoActor : UntypedActor, IWithTimers
+internal sealed partial class DynamoActor : RoleActor
 {
     /// <summary>In the answers to one <see cref="Fetch"/>; the rest is asked for again.</summary>
     private const long MaxFetchedBytes = 8 << 20;
@@ -44,8 +43,6 @@ internal sealed partial class DynamoActor : UntypedActor, IWithTimers
         (_lastRequest, _lastWriter) = (random.NextInt64(1L << 48), (uint)random.NextInt64(1L << 32));
         _turn = Math.Max(0, _placement.Self);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(ReplicaContext context, DynamoOptions options) =>
         Akka.Actor.Props.Create(() => new DynamoActor(context, options));
@@ -87,7 +84,7 @@ internal sealed partial class DynamoActor : UntypedActor, IWithTimers
                 RepeatPushes();
                 break;
             case RolesStarted:
-                Timers.StartPeriodicTimer(nameof(Tick), new Tick(), _options.SuspectAfter / Peers.TicksToSuspect);
+                Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.SuspectAfter / Peers.TicksToSuspect);
                 Timers.StartPeriodicTimer(nameof(RepairDue), new RepairDue(), _options.RepairInterval);
                 FollowChange();
                 break;
@@ -100,9 +97,6 @@ internal sealed partial class DynamoActor : UntypedActor, IWithTimers
             case OwnerQuery query:
                 var first = _placement.New(Ring.PartitionOf(query.Object)).Members[0];
                 Sender.Tell(new OwnerAnswer(_context.Members[first], Ballot.Zero));
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             default:
                 Unhandled(message);
@@ -223,22 +217,12 @@ internal sealed partial class DynamoActor : UntypedActor, IWithTimers
         return [.. _context.Members.Where((_, member) => owners.Contains(member))];
     }
 
-    private RoleStatus Status()
-    {
-        static KeyValuePair<string, string> Of(string name, long number) =>
-            new(name, number.ToString(CultureInfo.InvariantCulture));
-
-        return new(DynamoProtocol.Registers,
-        [
-            Of("objects", _table.Objects), Of("deleted", _table.Deleted), Of("conflicts", _table.Conflicts),
-            Of("hints", _table.Hints), Of("repaired", _repaired), Of("transferred", _transferred),
-            Of("requests", _desk.Open), new("suspected", _context.Quorums.Show(_peers.Suspected)),
-        ]);
-    }
+    protected override RoleStatus Status() => StatusOf(DynamoProtocol.Registers,
+        ("objects", _table.Objects), ("deleted", _table.Deleted), ("conflicts", _table.Conflicts),
+        ("hints", _table.Hints), ("repaired", _repaired), ("transferred", _transferred),
+        ("requests", _desk.Open), ("suspected", _context.Quorums.Show(_peers.Suspected)));
 
     internal sealed record Syncing(Changes Changes, long Bytes, Action? Then);
-
-    private sealed record Tick : INoSerializationVerificationNeeded;
 
     private sealed record RepairDue : INoSerializationVerificationNeeded;
 }

@@ -11,7 +11,7 @@ namespace Paxi.Protocols.EPaxos;
 /// The role that agrees on instances. Coordinator, acceptor and recoverer are one actor because the proof has them
 /// share one state: a coordinator must not commit once its own acceptor has joined a recovery.
 /// </summary>
-internal sealed class InstancesActor : UntypedActor, IWithTimers
+internal sealed class InstancesActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly EPaxosOptions _options;
@@ -23,8 +23,6 @@ internal sealed class InstancesActor : UntypedActor, IWithTimers
         (_context, _options) = (context, new EPaxosOptions(context.Settings));
         _parts = new Agreement(context, _options, Context.System.Scheduler, Self);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     public static Props Props(ReplicaContext context) => Akka.Actor.Props.Create(() => new InstancesActor(context));
 
@@ -61,6 +59,8 @@ internal sealed class InstancesActor : UntypedActor, IWithTimers
         }
     }
 
+    protected override RoleStatus Status() => _parts.Status();
+
     private void OnLocal(object message)
     {
         switch (message)
@@ -74,7 +74,6 @@ internal sealed class InstancesActor : UntypedActor, IWithTimers
             case RolesStarted: OnStarted(); break;
             case KeysQuery keys: ListKeys(keys); break;
             case OwnerQuery: Sender.Tell(new OwnerAnswer(null, Ballot.Zero)); break;
-            case StatusQuery: Sender.Tell(_parts.Status()); break;
             default: Unhandled(message); break;
         }
     }

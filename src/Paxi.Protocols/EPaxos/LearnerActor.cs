@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
@@ -14,7 +13,7 @@ namespace Paxi.Protocols.EPaxos;
 /// may lack instances that were executed here; it is taken if it has all of the last own one, and the rest is
 /// executed again.
 /// </summary>
-internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, IDisposable
+internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
 {
     private readonly ReplicaContext _context;
     private readonly EPaxosOptions _options;
@@ -49,8 +48,6 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
             context.Observer.Restored(context.Self, stored.ToRanges());
         }
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
 
     private IActorRef Instances => _context.Role(EPaxosProtocol.Instances);
 
@@ -104,7 +101,6 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
             case Tick: _snapshots.AskAgain(); break;
             case RolesStarted: OnStarted(); break;
             case KeysQuery keys: _state.ListKeys(keys); keys.PassOn(Sender); break;
-            case StatusQuery: Sender.Tell(Status()); break;
             case var _ when _snapshots.Handle(message) || _hasher?.Handle(message) == true: break;
             default: Unhandled(message); break;
         }
@@ -185,14 +181,12 @@ internal sealed class LearnerActor : UntypedActor, IWithTimers, ILabelledState, 
         }
     }
 
-    private RoleStatus Status() => new(EPaxosProtocol.Learner,
-    [
-        new("executed", _graph.Executed.Count.ToString(CultureInfo.InvariantCulture)),
-        new("pending", _graph.Pending.ToString(CultureInfo.InvariantCulture)),
-        new("commands", _commands.ToString()),
-        new("snapshot", _stored.ToString()),
-        new("catch_up", _snapshots.IsDownloading ? "snapshot" : "none"),
-    ]);
+    protected override RoleStatus Status() => StatusOf(EPaxosProtocol.Learner,
+        ("executed", _graph.Executed.Count),
+        ("pending", _graph.Pending),
+        ("commands", _commands),
+        ("snapshot", _stored),
+        ("catch_up", _snapshots.IsDownloading ? "snapshot" : "none"));
 
     private sealed record Kept(ReplicatedState State, ExecutedSet Executed, LabelledSnapshots Snapshots);
 }

@@ -27,9 +27,3 @@ internal sealed record SnapshotNeeded(ReplicaId Peer, Frontier Gone) : INoSerial
 
 /// <summary>Instances → learner: a replica that is far behind gets instances from here.</summary>
 internal sealed record PeerCatchesUp : INoSerializationVerificationNeeded;
-
-/// <summary>To a role itself: time has passed.</summary>
-internal sealed record Tick : INoSerializationVerificationNeeded
-{
-    public static readonly Tick Instance = new();
-}

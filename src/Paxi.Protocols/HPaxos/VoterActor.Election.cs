@@ -213,9 +213,4 @@ internal sealed partial class VoterActor
 
         public TimeSpan GotOnAt { get; set; }
     }
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
@@ -17,7 +16,7 @@ namespace Paxi.Protocols.HPaxos;
 /// Proposer, acceptor and, when elected, coordinator. They are one actor because an offer is its proposer's own vote:
 /// no other offer may come between the choice of a slot and that vote.
 /// </summary>
-internal sealed partial class VoterActor : UntypedActor, IWithTimers
+internal sealed partial class VoterActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly HPaxosOptions _options;
@@ -55,10 +54,6 @@ internal sealed partial class VoterActor : UntypedActor, IWithTimers
         _stalls = new RoleCounter(HPaxosMetrics.Stalls, _self);
         _refused = new RoleCounter(HPaxosMetrics.Refused, _self);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private PaxosOptions Classic => _options.Classic;
 
@@ -111,9 +106,6 @@ internal sealed partial class VoterActor : UntypedActor, IWithTimers
                 break;
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(IsOpen ? _self : _coordinator, _promised));
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             case var _ when HandleElection(message) || HandleLog(message):
                 break;
@@ -218,20 +210,18 @@ internal sealed partial class VoterActor : UntypedActor, IWithTimers
     private bool IsSane(ReplicaId from, Ballot ballot) =>
         ballot.Owner == from && IsMember(from) && ballot.Counter is > 0 and < Ballot.LargestCounter;
 
-    private RoleStatus Status() => new(HPaxosProtocol.Role,
-    [
-        new("state", _term is Preparing ? "phase 1" : IsOpen ? "fast" : "classic"),
-        new("promised", _promised.ToString()),
-        new("decided", _log.Decided.ToString(CultureInfo.InvariantCulture)),
-        new("last", _log.Last.ToString(CultureInfo.InvariantCulture)),
-        new("truncated", _log.Truncated.ToString(CultureInfo.InvariantCulture)),
-        new("waiting", _waiting.Commands.ToString(CultureInfo.InvariantCulture)),
-        new("fast", _fast.ToString()),
-        new("classic", _classic.ToString()),
-        new("collisions", _collisions.ToString()),
-        new("stalls", _stalls.ToString()),
-        new("refused", _refused.ToString()),
-    ]);
+    protected override RoleStatus Status() => StatusOf(HPaxosProtocol.Role,
+        ("state", _term is Preparing ? "phase 1" : IsOpen ? "fast" : "classic"),
+        ("promised", _promised),
+        ("decided", _log.Decided),
+        ("last", _log.Last),
+        ("truncated", _log.Truncated),
+        ("waiting", _waiting.Commands),
+        ("fast", _fast),
+        ("classic", _classic),
+        ("collisions", _collisions),
+        ("stalls", _stalls),
+        ("refused", _refused));
 
     private sealed record Flush : INoSerializationVerificationNeeded
     {

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
@@ -220,16 +219,14 @@ internal sealed partial class AcceptorActor : RoleActor
 
     private bool IsSane(ReplicaId from, Ballot ballot) => ballot.Owner == from && IsMember(from) && ballot.Counter is > 0 and < Ballot.LargestCounter;
 
-    protected override RoleStatus Status() => new(PaxosRoles.Acceptor,
-    [
-        new("promised", _promised.ToString()),
-        new("decided", _votes.Decided.ToString(CultureInfo.InvariantCulture)),
-        new("last", _votes.Last.ToString(CultureInfo.InvariantCulture)),
-        new("truncated", _votes.Truncated.ToString(CultureInfo.InvariantCulture)),
-        new("log_bytes", _votes.Bytes.ToString(CultureInfo.InvariantCulture)),
-        new("unwritten", (_unwritten + _votes.Unwritten).ToString(CultureInfo.InvariantCulture)),
-        new("unwritten_bytes", _votes.UnwrittenBytes.ToString(CultureInfo.InvariantCulture)),
-        new("rejected", _rejected.ToString()),
-        new("refused", _refused.ToString()),
-    ]);
+    protected override RoleStatus Status() => StatusOf(PaxosRoles.Acceptor,
+        ("promised", _promised),
+        ("decided", _votes.Decided),
+        ("last", _votes.Last),
+        ("truncated", _votes.Truncated),
+        ("log_bytes", _votes.Bytes),
+        ("unwritten", _unwritten + _votes.Unwritten),
+        ("unwritten_bytes", _votes.UnwrittenBytes),
+        ("rejected", _rejected),
+        ("refused", _refused));
 }

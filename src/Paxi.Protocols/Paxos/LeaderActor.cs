@@ -351,22 +351,20 @@ internal sealed partial class LeaderActor : RoleActor
     protected override RoleStatus Status()
     {
         var slots = (_state as Leading)?.Slots;
-        return new RoleStatus(PaxosRoles.Leader,
-        [
-            new("state", _state.Name),
-            new("ballot", (OwnBallot ?? _known).ToString()),
-            new("leader", KnownLeader?.ToString() ?? "none"),
-            new("decided", slots?.Decided.ToString(CultureInfo.InvariantCulture) ?? "-"),
-            new("pipeline", (_state as Leading)?.Open.ToString(CultureInfo.InvariantCulture) ?? "0"),
-            new("waiting", _waiting.Commands.ToString(CultureInfo.InvariantCulture)),
-            new("proposed", _proposed.ToString(CultureInfo.InvariantCulture)),
-            new("reads", _reads.ToString(CultureInfo.InvariantCulture)),
-            new("commands", _commands.ToString(CultureInfo.InvariantCulture)),
-            new("elections", _elections.ToString()),
-            new("resent", _resent.ToString()),
-            new("refused_commands", _refusedCommands.ToString()),
-            new("refused", _refused.ToString()),
-        ]);
+        return StatusOf(PaxosRoles.Leader,
+            ("state", _state.Name),
+            ("ballot", (OwnBallot ?? _known).ToString()),
+            ("leader", KnownLeader?.ToString() ?? "none"),
+            ("decided", slots?.Decided.ToString(CultureInfo.InvariantCulture) ?? "-"),
+            ("pipeline", (_state as Leading)?.Open.ToString(CultureInfo.InvariantCulture) ?? "0"),
+            ("waiting", _waiting.Commands),
+            ("proposed", _proposed),
+            ("reads", _reads),
+            ("commands", _commands),
+            ("elections", _elections),
+            ("resent", _resent),
+            ("refused_commands", _refusedCommands),
+            ("refused", _refused));
     }
 
     private abstract class State

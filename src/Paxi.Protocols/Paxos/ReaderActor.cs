@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -250,14 +249,12 @@ internal sealed class ReaderActor : RoleActor
         StartRounds();
     }
 
-    protected override RoleStatus Status() => new(PaxosRoles.Reader,
-    [
-        new("reads", _reads.ToString()),
-        new("waiting", _waitingCommands.ToString(CultureInfo.InvariantCulture)),
-        new("lease", _leads && Now < _leaseUntil ? "held" : "none"),
-        new("refused_commands", _refusedCommands.ToString()),
-        new("refused", _refused.ToString()),
-    ]);
+    protected override RoleStatus Status() => StatusOf(PaxosRoles.Reader,
+        ("reads", _reads),
+        ("waiting", _waitingCommands),
+        ("lease", _leads && Now < _leaseUntil ? "held" : "none"),
+        ("refused_commands", _refusedCommands),
+        ("refused", _refused));
 
     private sealed class ReadRound(long number, ReadQuery query, IReadOnlyList<Batch> batches) : Round(number, query)
     {

@@ -57,8 +57,6 @@ internal sealed class GroupActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
-
     public static Props Props(ReplicaContext outer, PaxosOptions options, GroupPlan plan) =>
         Akka.Actor.Props.Create(() => new GroupActor(outer, options, plan));
 

@@ -1,5 +1,4 @@
 using System.Diagnostics.Metrics;
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
@@ -17,7 +16,7 @@ namespace Paxi.Protocols.SDPaxos;
 /// A replica of SDPaxos: owner of its clients' commands, voter, and at times the sequencer; a file each. They are one actor
 /// because all go by the same place in the ordering log, and a command then costs no turns between them.
 /// </summary>
-internal sealed partial class OrdererActor : UntypedActor, IWithTimers
+internal sealed partial class OrdererActor : RoleActor
 {
     private static readonly Meter Meter = new("Paxi");
 
@@ -52,10 +51,6 @@ internal sealed partial class OrdererActor : UntypedActor, IWithTimers
         _hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
         _twoDecide = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private IActorRef Learner => field ??= _context.Role(SDPaxosProtocol.Log.Learner);
 
@@ -113,9 +108,6 @@ internal sealed partial class OrdererActor : UntypedActor, IWithTimers
                 break;
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(KnownSequencer, _known));
-                break;
-            case StatusQuery:
-                Sender.Tell(Status());
                 break;
             case CatchUp { FirstSlot: < 1 }:
                 _refused.Add();
@@ -223,30 +215,19 @@ internal sealed partial class OrdererActor : UntypedActor, IWithTimers
 
     private bool IsMember(ReplicaId id) => _context.Quorums.IndexOf(id) >= 0;
 
-    private RoleStatus Status()
-    {
-        static string Show(long number) => number.ToString(CultureInfo.InvariantCulture);
-        return new RoleStatus(SDPaxosProtocol.Role,
-        [
-            new("state", _office switch { Sequencing => "sequencing", Campaigning => "view change", _ => "following" }),
-            new("view", _promised.ToString()),
-            new("ordered", Show(_view?.Ordered ?? 0)),
-            new("decided", Show(_log.Decided)),
-            new("truncated", Show(_log.Truncated)),
-            new("pipeline", Show(Open)),
-            new("waiting", Show(_waiting.Commands)),
-            new("proposed", Show(_proposed)),
-            new("by_witness", Show(_byWitness)),
-            new("held", Show(_witness.Held.Count())),
-            new("lease", _office is Sequencing sequencing && Now < sequencing.LeaseUntil ? "held" : "none"),
-            new("elections", _elections.ToString()),
-            new("resent", _resent.ToString()),
-            new("refused", _refused.ToString()),
-        ]);
-    }
-
-    private sealed record Tick : INoSerializationVerificationNeeded
-    {
-        public static readonly Tick Instance = new();
-    }
+    protected override RoleStatus Status() => StatusOf(SDPaxosProtocol.Role,
+        ("state", _office switch { Sequencing => "sequencing", Campaigning => "view change", _ => "following" }),
+        ("view", _promised),
+        ("ordered", _view?.Ordered ?? 0),
+        ("decided", _log.Decided),
+        ("truncated", _log.Truncated),
+        ("pipeline", Open),
+        ("waiting", _waiting.Commands),
+        ("proposed", _proposed),
+        ("by_witness", _byWitness),
+        ("held", _witness.Held.Count()),
+        ("lease", _office is Sequencing sequencing && Now < sequencing.LeaseUntil ? "held" : "none"),
+        ("elections", _elections),
+        ("resent", _resent),
+        ("refused", _refused));
 }

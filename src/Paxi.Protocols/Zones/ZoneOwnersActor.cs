@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
@@ -15,7 +14,7 @@ namespace Paxi.Protocols.Zones;
 /// Starts the groups of a replica and stands for the gateway towards them; routes commands; sends the steps that the
 /// rules say are due. <see cref="Step"/>'s file has the picture.
 /// </summary>
-internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
+internal sealed class ZoneOwnersActor : RoleActor
 {
     public const string Role = "owners";
 
@@ -41,10 +40,6 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
         _errands = new Errands(2 * options.Paxos.RetransmitInterval);
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
     }
-
-    public ITimerScheduler Timers { get; set; } = null!;
-
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
     private ZoneGroup Own => _groups[_context.Self.Zone];
 
@@ -164,9 +159,6 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
             case OwnerQuery query:
                 Sender.Tell(OwnerOf(_views[query.Object].Wide));
                 break;
-            case StatusQuery:
-                Sender.Tell(Status());
-                break;
             case Grouped or GroupLed or Steps:
                 _refused.Add();
                 break;
@@ -284,26 +276,22 @@ internal sealed class ZoneOwnersActor : UntypedActor, IWithTimers
         : new OwnerAnswer(_groups[wide.Zone].Leader, _groups[wide.Zone].Ballot);
 
     /// <summary>A group's objects count as its leader's.</summary>
-    private RoleStatus Status()
+    protected override RoleStatus Status()
     {
         var owners = _byNumber.Where(static group => group.Leader is not null)
             .AggregateBy(static group => group.Leader!.Value, 0L, (sum, group) => sum + _views.Counts.GetValueOrDefault(group.Zone))
             .OrderBy(static owner => owner.Key).ToArray();
-        return new RoleStatus(Role,
-        [
-            new("above", _options.Rules.WideName),
-            new("leaders", string.Join(' ', _byNumber.Select(static group => group.Leader?.ToString() ?? "none"))),
-            new("ballots", string.Join(' ', _byNumber.Select(static group => group.Ballot))),
-            new("owned", Show(owners.FirstOrDefault(owner => owner.Key == _context.Self).Value)),
-            new("owners", string.Join(' ', owners.Select(static owner => $"{owner.Key}={Show(owner.Value)}"))),
-            new("steals-per-minute", Show(Own.IsLedHere ? _views.Arrivals.Count(Now) : 0)),
-            new("objects", Show(_options.Rules.HasCopies ? _views.Counts.Values.Sum() : _views.Counts.GetValueOrDefault(Own.Zone))),
-            new("waiting", Show(_router.Waiting.Count)),
-            new("steps_due", Show(_errands.Count)),
-            new("refused", _refused.ToString()),
-        ]);
-
-        static string Show(long number) => number.ToString(CultureInfo.InvariantCulture);
+        return StatusOf(Role,
+            ("above", _options.Rules.WideName),
+            ("leaders", string.Join(' ', _byNumber.Select(static group => group.Leader?.ToString() ?? "none"))),
+            ("ballots", string.Join(' ', _byNumber.Select(static group => group.Ballot))),
+            ("owned", owners.FirstOrDefault(owner => owner.Key == _context.Self).Value),
+            ("owners", string.Join(' ', owners.Select(static owner => $"{owner.Key}={owner.Value}"))),
+            ("steals-per-minute", Own.IsLedHere ? _views.Arrivals.Count(Now) : 0),
+            ("objects", _options.Rules.HasCopies ? _views.Counts.Values.Sum() : _views.Counts.GetValueOrDefault(Own.Zone)),
+            ("waiting", _router.Waiting.Count),
+            ("steps_due", _errands.Count),
+            ("refused", _refused));
     }
 
     private sealed record ExpiryTick : INoSerializationVerificationNeeded
