@@ -83,7 +83,7 @@ internal static class ZoneBugs
     ];
 
     private static PlantedBug Bug(
-        IProtocol protocol, string name, string what, string origin, Func<ZoneRules, ZoneRules> change,
+        ZoneProtocol protocol, string name, string what, string origin, Func<ZoneRules, ZoneRules> change,
         Func<IObjectStateMachine, SessionLimits, ObjectStates>? states = null) => new(name, what, origin)
         {
             Protocol = protocol,
@@ -93,7 +93,7 @@ internal static class ZoneBugs
             Seeds = 20,
             Plants = ImmutableDictionary<string, Plant>.Empty.Add(ZoneOwnersActor.Role, (_, context) =>
             {
-                var options = protocol is VPaxosProtocol ? VPaxosProtocol.Options(context) : WanKeeperProtocol.Options(context);
+                var options = protocol.Options(context);
                 return ZoneOwnersActor.Props(context with { ObjectStates = states ?? context.ObjectStates }, options with { Rules = change(options.Rules) });
             }),
         };
