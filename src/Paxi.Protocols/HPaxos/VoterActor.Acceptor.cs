@@ -28,7 +28,7 @@ internal sealed partial class VoterActor
         }
         else if (ballot > _promised)
         {
-            StepDown(lost: false);
+            _election.StepDown(lost: false);
             Detector.Tell(GiveWay.Instance);
             Raise(ballot);
 

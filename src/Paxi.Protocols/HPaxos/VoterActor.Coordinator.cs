@@ -11,10 +11,13 @@ namespace Paxi.Protocols.HPaxos;
 /// <content>The coordinator: has majorities decide until it opens its ballot, and watches from then on.</content>
 internal sealed partial class VoterActor
 {
-    private void Lead(Preparing won)
+    /// <summary>Null unless this replica is the coordinator.</summary>
+    private Leading? _leading;
+
+    private void Lead(Phase1 phase1, ReportedVotes reported)
     {
-        var leading = new Leading(new Phase2(won.Phase1, _context.Quorums), won.Votes);
-        (_term, _fresh) = (leading, (_promised, leading.Slots.Barrier + 1));
+        var leading = new Leading(new Phase2(phase1, _context.Quorums), reported);
+        (_leading, _reported, _fresh) = (leading, null, (_promised, leading.Slots.Barrier + 1));
         if (_coordinator != _self)
         {
             _logger.Info("{0} coordinates with ballot {1} from slot {2}", _self, _promised, _log.Decided + 1);
@@ -51,7 +54,7 @@ internal sealed partial class VoterActor
 
     private void OnAccepted(Accepted accepted)
     {
-        if (_term is not Leading { Slots: var slots } leading || accepted.Ballot != _promised
+        if (_leading is not { Slots: var slots } leading || accepted.Ballot != _promised
             || !slots.Vote(accepted.Slot, _context.Quorums.IndexOf(accepted.From)))
         {
             return;
@@ -86,7 +89,7 @@ internal sealed partial class VoterActor
         {
             leading.Awaited = (_log.Decided + 1, now);
         }
-        else if (now - leading.Awaited.Since >= Patience)
+        else if (now - leading.Awaited.Since >= _election.RetransmitTimeout)
         {
             Close(_stalls);
             return;
@@ -101,7 +104,8 @@ internal sealed partial class VoterActor
     private void SendAgain(Phase2 slots, TimeSpan now)
     {
         var others = VoteSet.All(_context.Members.Length).Without(_index);
-        for (var slot = 0L; slots.TryFindSilent(slot + 1, now - Patience, now, out slot, out var batch, out var votes);)
+        var before = now - _election.RetransmitTimeout;
+        for (var slot = 0L; slots.TryFindSilent(slot + 1, before, now, out slot, out var batch, out var votes);)
         {
             foreach (var member in others.Except(votes))
             {
@@ -112,7 +116,7 @@ internal sealed partial class VoterActor
 
     private void OnContact(Leading leading, ContactChanged changed)
     {
-        (leading.Contact, _roundTrip) = (changed.Members.Count, changed.RoundTrip);
+        (leading.Contact, _election.RoundTrip) = (changed.Members.Count, changed.RoundTrip);
         if (leading.Contact < _options.FastQuorum)
         {
             Close(_stalls);
@@ -132,15 +136,15 @@ internal sealed partial class VoterActor
     /// <summary>Ends the ballot, if it is open and this replica coordinates it.</summary>
     private void Close(RoleCounter reason)
     {
-        if (_term is Leading && _open.Opened is { } open)
+        if (_leading is not null && _open.Opened is { } open)
         {
             reason.Add();
             _contention.Closed(_log.Decided + 1 - open.FirstSlot, Now);
-            Stand();
+            _election.Campaign();
         }
     }
 
-    private sealed class Leading(Phase2 slots, ReportedVotes found) : Term
+    private sealed class Leading(Phase2 slots, ReportedVotes found)
     {
         /// <summary>Those that the coordinator fills itself.</summary>
         public Phase2 Slots { get; } = slots;

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Paxi.Actors;
-using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
@@ -11,9 +10,6 @@ namespace Paxi.Protocols.HPaxos;
 /// <content>What the journal, the learner and a change of the members have to say to the log.</content>
 internal sealed partial class VoterActor
 {
-    /// <summary>A snapshot is on its way here, and nothing is executed meanwhile.</summary>
-    private bool _isInstalling;
-
     private bool HandleLog(object message)
     {
         var decided = _log.Decided;
@@ -21,7 +17,7 @@ internal sealed partial class VoterActor
         {
             case RolesStarted:
                 _log.Handle(message);
-                BeginToWatch();
+                _election.Start(isNew: _promised.IsZero);
                 break;
             case Persisted { Token: Ballot promised }:
                 _context.Observer.Promised(_self, "", promised);
@@ -47,9 +43,6 @@ internal sealed partial class VoterActor
             case LearnerLate:
                 Learner.Tell(LearnerQuery.Instance);
                 break;
-            case Installing installing:
-                OnInstalling(installing.IsUnderWay);
-                break;
             case var _ when _log.Handle(message):
                 if (_log.Decided > decided)
                 {
@@ -66,17 +59,14 @@ internal sealed partial class VoterActor
 
     private void OnCaughtUp()
     {
-        if (_term is Preparing preparing)
+        if (_election.OnCaughtUp(_log.Decided))
         {
-            preparing.Phase1.MoveTo(_log.Decided);
-            preparing.Votes.DropTo(_log.Decided);
-            preparing.GotOnAt = Now;
-            SendPrepares(preparing.Phase1, before: TimeSpan.MaxValue);
+            _reported!.DropTo(_log.Decided);
         }
-        else if (_term is Leading leading && (!IsOpen || leading.Slots.Open > 0))
+        else if (_leading is not null && (!IsOpen || _leading.Slots.Open > 0))
         {
             // Others have decided a slot that is this coordinator's to fill, perhaps with another batch.
-            Stand();
+            _election.Campaign();
         }
 
         DecideFast();
@@ -90,7 +80,7 @@ internal sealed partial class VoterActor
         {
             Learner.Tell(LogBehind.Instance);
         }
-        else if (executed < _log.Decided && executed >= _log.Truncated && !_isInstalling)
+        else if (executed < _log.Decided && executed >= _log.Truncated && !_election.IsInstalling)
         {
             var entries = _log.Read(executed + 1, _log.Decided, LogKeeper.ChunkBytes);
             foreach (var entry in entries)
@@ -102,17 +92,6 @@ internal sealed partial class VoterActor
             {
                 Learner.Tell(LearnerQuery.Instance);
             }
-        }
-    }
-
-    /// <summary>Whoever executes nothing would coordinate and answer nobody.</summary>
-    private void OnInstalling(bool isUnderWay)
-    {
-        _isInstalling = isUnderWay;
-        Detector.Tell(new Eligible(!isUnderWay));
-        if (isUnderWay)
-        {
-            StepDown(lost: false);
         }
     }
 

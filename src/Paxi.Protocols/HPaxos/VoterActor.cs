@@ -22,7 +22,6 @@ internal sealed partial class VoterActor : RoleActor
     private readonly HPaxosOptions _options;
     private readonly ReplicaId _self;
     private readonly int _index;
-    private readonly Random _random;
     private readonly LogKeeper _log;
     private readonly WaitingBatches _waiting;
     private readonly Contention _contention;
@@ -42,7 +41,7 @@ internal sealed partial class VoterActor : RoleActor
     public VoterActor(ReplicaContext context, HPaxosOptions options)
     {
         (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
-        _random = context.Random(HPaxosProtocol.Role);
+        _election = new Election(this, context, Classic, HPaxosProtocol.Log, Context);
         _log = LogKeeper.Open(context, options.Log);
         _promised = Ballot.Max(PaxosJournal.ReadPromised(context.Store), _log.HighestBallot);
         _open = new OpenSlots(_log.Decided, options.FastQuorum);
@@ -120,7 +119,7 @@ internal sealed partial class VoterActor : RoleActor
 
     private void OnPropose(Propose propose)
     {
-        if (_term is null && (!IsOpen || _isInstalling))
+        if (!_election.IsCandidateOrLeader && (!IsOpen || _election.IsInstalling))
         {
             SendTo(_coordinator, propose.Batch);
             return;
@@ -133,7 +132,7 @@ internal sealed partial class VoterActor : RoleActor
             return;
         }
 
-        _contention.Asked(propose.Asked, isBusy: !_waiting.IsEmpty || _term is Leading { Slots.Open: > 0 }, Now);
+        _contention.Asked(propose.Asked, isBusy: !_waiting.IsEmpty || _leading is { Slots.Open: > 0 }, Now);
         Enqueue(propose.Batch);
     }
 
@@ -169,7 +168,7 @@ internal sealed partial class VoterActor : RoleActor
         {
             OfferWaiting();
         }
-        else if (_term is Leading leading)
+        else if (_leading is { } leading)
         {
             ProposeWaiting(leading);
         }
@@ -211,7 +210,7 @@ internal sealed partial class VoterActor : RoleActor
         ballot.Owner == from && IsMember(from) && ballot.Counter is > 0 and < Ballot.LargestCounter;
 
     protected override RoleStatus Status() => StatusOf(HPaxosProtocol.Role,
-        ("state", _term is Preparing ? "phase 1" : IsOpen ? "fast" : "classic"),
+        ("state", _election.State == ElectionState.Candidate ? "phase 1" : IsOpen ? "fast" : "classic"),
         ("promised", _promised),
         ("decided", _log.Decided),
         ("last", _log.Last),

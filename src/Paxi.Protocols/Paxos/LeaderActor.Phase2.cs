@@ -31,7 +31,7 @@ internal sealed partial class LeaderActor
             (leading.WidenedAt, leading.IsWidened) = (Now, true);
         }
 
-        _state = leading;
+        _leading = leading;
         Timers.CancelAll();
         _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);
         _context.Observer.Led(_self, "", slots.Ballot);
@@ -39,7 +39,7 @@ internal sealed partial class LeaderActor
         _context.Role(PaxosRoles.Reader).Tell(new LeadershipWon(slots.Ballot, slots.Barrier), Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
         Fill(leading);
-        OnTick();
+        OnTick(leading);
     }
 
     /// <summary>Proposes while the pipeline has room: first what phase 1 left, then what waits.</summary>
@@ -133,7 +133,7 @@ internal sealed partial class LeaderActor
             return;
         }
 
-        if (_state is Leading leading && leading.Slots.Ballot == accepted.Ballot && leading.Slots.Vote(accepted.Slot, member))
+        if (_leading is { } leading && leading.Slots.Ballot == accepted.Ballot && leading.Slots.Vote(accepted.Slot, member))
         {
             Decide(leading);
         }
@@ -179,7 +179,7 @@ internal sealed partial class LeaderActor
 
     private void OnCommitDue()
     {
-        if (_state is Leading { Slots.Open: 0 } leading)
+        if (_leading is { Slots.Open: 0 } leading)
         {
             TellCommit(leading, toPeers: true);
         }
@@ -196,22 +196,12 @@ internal sealed partial class LeaderActor
         }
     }
 
-    private void OnTick()
+    private void OnTick(Leading leading)
     {
-        switch (_state)
-        {
-            case Preparing { Phase1: var phase1 }:
-                SendPrepare(phase1, Patience);
-                break;
-            case Leading leading:
-                _context.Role(KernelRoles.Detector).Tell(new Beat(leading.Slots.Ballot), Self);
-                TellCommit(leading, toPeers: true);
-                ConfirmAgain(leading);
-                SendAgain(leading);
-                break;
-            default:
-                break;
-        }
+        _context.Role(KernelRoles.Detector).Tell(new Beat(leading.Slots.Ballot), Self);
+        TellCommit(leading, toPeers: true);
+        ConfirmAgain(leading);
+        SendAgain(leading);
     }
 
     /// <summary>To every acceptor that has not voted, for each slot that has waited too long; a thrifty leader turns to all of them until its few answer again.</summary>
@@ -221,7 +211,7 @@ internal sealed partial class LeaderActor
         var slots = leading.Slots;
         var all = VoteSet.All(_context.Members.Length);
         for (long from = 0;
-            slots.TryFindSilent(from, now - Patience, now, out var slot, out var batch, out var votes);
+            slots.TryFindSilent(from, now - _election.RetransmitTimeout, now, out var slot, out var batch, out var votes);
             from = slot + 1)
         {
             leading.WidenedAt = now;
@@ -242,10 +232,8 @@ internal sealed partial class LeaderActor
         public static readonly CommitDue Instance = new();
     }
 
-    private sealed class Leading(Phase2 slots, OpenRounds<ReadRound> reads, VoteSet thrifty) : State
+    private sealed class Leading(Phase2 slots, OpenRounds<ReadRound> reads, VoteSet thrifty)
     {
-        public override string Name => "leading";
-
         public Phase2 Slots { get; } = slots;
 
         public OpenRounds<ReadRound> Reads { get; } = reads;

@@ -24,7 +24,7 @@ internal sealed partial class LeaderActor
         {
             _refused.Add();
         }
-        else if (_state is Leading leading && leading.Slots.Ballot == confirmed.Ballot
+        else if (_leading is { } leading && leading.Slots.Ballot == confirmed.Ballot
             && leading.Reads.TryCount(confirmed.Round, confirmed.From, out ReadRound? round, out _) && _context.Quorums.IsPhase2Quorum(round.Answered))
         {
             leading.Reads.End(round);
@@ -37,7 +37,7 @@ internal sealed partial class LeaderActor
     /// <summary>To everybody who has not answered; a thrifty leader turns to all of them, as for slots.</summary>
     private void ConfirmAgain(Leading leading)
     {
-        if (leading.Reads.AskAgain(Now, Patience).Messages is > 0 and var messages)
+        if (leading.Reads.AskAgain(Now, _election.RetransmitTimeout).Messages is > 0 and var messages)
         {
             leading.WidenedAt = Now;
             _resent.Add(messages);

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
@@ -7,15 +6,18 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Paxos;
 
 /// <summary>
-/// Takes what clients want and, when it leads, gets it decided: phase 1, batches, phase 2. In one of three states: following, standing for election (phase 1), leading
-/// (phase 2).
+/// Takes the clients' requests and, while this replica leads, gets them decided. It also tells the gateway and the
+/// reader who leads.
 /// </summary>
-internal sealed partial class LeaderActor : RoleActor
+internal sealed partial class LeaderActor : RoleActor, IElectionHost
 {
+    private const int MaxBackOffDoublings = 6;
+
     private readonly ReplicaContext _context;
     private readonly PaxosOptions _options;
     private readonly KeyValuePair<string, object?> _tag;
@@ -25,18 +27,24 @@ internal sealed partial class LeaderActor : RoleActor
     private readonly RoleCounter _resent;
     private readonly ReplicaId _self;
     private readonly int _index;
-    private readonly Random _random;
+    private readonly Election _election;
     private readonly WaitingBatches _waiting;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private State _state = new Starting();
-    private Ballot _highest;
+
+    /// <summary>Null unless this replica leads.</summary>
+    private Leading? _leading;
+
+    /// <summary>The ballot of the known leader, or zero.</summary>
     private Ballot _known;
 
-    /// <summary>A leader that was heard while this replica stood for election with a higher ballot; the detector tells it once. Zero when there is none.</summary>
+    /// <summary>
+    /// A leader that was heard while this replica was a candidate with a higher ballot, or zero. The detector reports
+    /// it only once.
+    /// </summary>
     private Ballot _passedOver;
 
-    /// <summary>What a quorum takes to answer, where that is long.</summary>
-    private TimeSpan _roundTrip;
+    /// <summary>Leaderships and elections lost since a slot was last decided here.</summary>
+    private int _lost;
     private bool _flushQueued;
     private long _proposed;
     private long _commands;
@@ -50,15 +58,24 @@ internal sealed partial class LeaderActor : RoleActor
         _elections = new RoleCounter(PaxosMetrics.Elections, context.Self);
         _resent = new RoleCounter(PaxosMetrics.Resent, context.Self);
         _index = context.Quorums.IndexOf(context.Self);
-        _random = context.Random(PaxosRoles.Leader);
+        _election = new Election(this, context, options, PaxosRoles.Log, Context);
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
     }
 
-    /// <summary>How long a question may be under way before it goes again: on a long link it would fill the link with copies otherwise.</summary>
-    private TimeSpan Patience => _options.RetransmitInterval + _roundTrip;
+    public Ballot Promised { get; private set; }
 
     public static Props Props(ReplicaContext context, PaxosOptions options) =>
         Akka.Actor.Props.Create(() => new LeaderActor(context, options));
+
+    public IWireMessage Prepare(Ballot ballot, long firstSlot) => new Prepare(_self, ballot, firstSlot);
+
+    /// <summary>Phase 1 begins when the learner has reported how far it is.</summary>
+    public void OnCampaign(Ballot ballot)
+    {
+        _elections.Add();
+        Timers.Cancel(BackOffEnded.Instance);
+        _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
+    }
 
     protected override void OnReceive(object message)
     {
@@ -101,10 +118,6 @@ internal sealed partial class LeaderActor : RoleActor
             case AcceptorReady ready:
                 OnReady(ready);
                 break;
-            case ElectionDue due:
-                _roundTrip = due.RoundTrip;
-                OnElectionDue();
-                break;
             case LeaderHeard heard:
                 OnLeaderHeard(heard.Ballot);
                 break;
@@ -117,37 +130,33 @@ internal sealed partial class LeaderActor : RoleActor
                 _passedOver = suspected.Ballot == _passedOver ? Ballot.Zero : _passedOver;
 
                 break;
-            case ContactLost lost when _state is Leading leading && leading.Slots.Ballot == lost.Ballot:
-                _log.Warning("no quorum has acknowledged ballot {0} for a while; {1} stops leading", lost.Ballot, _self);
-                StepDown(lost: false);
+            case ContactChanged changed when _leading?.Slots.Ballot == changed.Ballot:
+                (_leading.Contact, _election.RoundTrip) = (changed.Members, changed.RoundTrip);
                 break;
-            case ContactChanged changed when _state is Leading leading && leading.Slots.Ballot == changed.Ballot:
-                (leading.Contact, _roundTrip) = (changed.Members, changed.RoundTrip);
+            case Installing when _options.IsEphemeralLeader:
+                _election.Handle(message);
+                TellLeader(_known);
+                CampaignIfEphemeral();
                 break;
-            case Installing installing:
-                OnInstalling(installing.IsUnderWay);
+            case LearnerLate late when _leading?.Slots.Ballot == late.Ballot:
+                _log.Warning("{0} does not execute what ballot {1} decides. It steps down.", _self, late.Ballot);
+                _election.StepDown(lost: true);
                 break;
-            case LearnerLate late when _state is Leading leading && leading.Slots.Ballot == late.Ballot:
-                _log.Warning("{0} does not execute what ballot {1} decides; it stops leading", _self, late.Ballot);
-                StepDown(lost: true);
+            case DiskBehind behind when _leading?.Slots.Ballot == behind.Ballot:
+                _log.Warning("The disk of {0} does not keep up with ballot {1}. It steps down.", _self, behind.Ballot);
+                _election.StepDown(lost: true);
                 break;
-            case DiskBehind behind when _state is Leading leading && leading.Slots.Ballot == behind.Ballot:
-                _log.Warning("the disk of {0} does not keep up with ballot {1}; it stops leading", _self, behind.Ballot);
-                StepDown(lost: true);
-                break;
-            case PhaseTimeout:
-                OnPhase1Timeout();
-                break;
-            case Tick:
-                OnTick();
+            case Tick when _leading is not null:
+                OnTick(_leading);
                 break;
             case CommitDue:
                 OnCommitDue();
                 break;
-            case BackOffEnded when _state is Following && !_waiting.IsEmpty && !_isInstalling:
-                Campaign();
+            case BackOffEnded when WantsToLead:
+                _election.Campaign();
                 break;
-            case BackOffEnded or ContactLost or ContactChanged or LearnerLate or DiskBehind or RolesStarted:
+            case BackOffEnded or Tick or ContactChanged or LearnerLate or DiskBehind:
+            case var _ when _election.Handle(message):
                 break;
             default:
                 Unhandled(message);
@@ -157,37 +166,77 @@ internal sealed partial class LeaderActor : RoleActor
 
     private void OnReady(AcceptorReady ready)
     {
-        _highest = Ballot.Max(_highest, ready.Promised);
-        _state = new Following();
-        // Who led before the members changed stands first; when that one votes no more, nobody needs to wait for it.
-        var led = _context.IsNextEpoch && ready.Promised.Owner == _self;
-        var isVacant = _context.IsNextEpoch && _context.Quorums.IndexOf(ready.Promised.Owner) < 0;
-        _context.Role(KernelRoles.Detector).Tell(new Watch(ready.IsNew || isVacant) { WasLeading = led }, Self);
+        Promised = Ballot.Max(Promised, ready.Promised);
+        _election.Start(ready.IsNew);
         TellLeader(Ballot.Zero);
         CampaignIfEphemeral();
     }
 
-    // Who leads.
-
-    private void OnLeaderHeard(Ballot ballot)
+    /// <summary>The pause grows with each loss, so that dueling proposers do not go on forever.</summary>
+    private void CampaignIfEphemeral()
     {
-        _highest = Ballot.Max(_highest, ballot);
-        if (_state is Preparing { Phase1: var phase1 } && ballot < phase1.Ballot)
+        if (!WantsToLead || Timers.IsTimerActive(BackOffEnded.Instance))
         {
-            _passedOver = ballot;
             return;
         }
 
-        if (_state is Leading { Slots: var slots } && ballot < slots.Ballot)
+        if (_lost == 0)
         {
+            _election.Campaign();
+        }
+        else
+        {
+            var longest = (1 << Math.Min(_lost, MaxBackOffDoublings)) * _options.HeartbeatInterval / 4;
+            Timers.StartSingleTimer(BackOffEnded.Instance, BackOffEnded.Instance, _election.RandomBelow(longest));
+        }
+    }
+
+    private void OnLearned(long slot)
+    {
+        if (_leading is null)
+        {
+            if (_election is { State: ElectionState.Candidate, OwnBallot: null })
+            {
+                _election.BeginPhase1(slot + 1);
+            }
+            else
+            {
+                _election.OnCaughtUp(slot);
+            }
+        }
+        else if (_leading.Slots.MoveTo(slot))
+        {
+            Fill(_leading);
+        }
+        else
+        {
+            _election.StepDown(lost: false);
+        }
+    }
+
+    private void OnPromise(Promise promise)
+    {
+        if (_context.Quorums.IndexOf(promise.From) < 0)
+        {
+            _refused.Add();
+        }
+        else if (_election.OnPromise(promise) == PromiseOutcome.Taken && _election.TryWin() is { } phase1)
+        {
+            Lead(phase1);
+        }
+    }
+
+    private void OnLeaderHeard(Ballot ballot)
+    {
+        _election.Observe(ballot);
+        if (ballot < _election.OwnBallot)
+        {
+            _passedOver = _leading is null ? ballot : _passedOver;
             return;
         }
 
         TellLeader(ballot);
-        if (_state is Querying or Preparing or Leading)
-        {
-            StepDown(lost: false);
-        }
+        _election.StepDown(lost: false);
     }
 
     private void OnReject(Reject reject)
@@ -196,25 +245,26 @@ internal sealed partial class LeaderActor : RoleActor
             || _context.Quorums.IndexOf(reject.Promised.Owner) < 0)
         {
             _refused.Add();
-            return;
         }
-
-        _highest = Ballot.Max(_highest, reject.Promised);
-        if (OwnBallot is { } own && own == reject.Ballot && reject.Promised > own)
+        else if (reject.Ballot == _election.OwnBallot)
         {
-            StepDown(lost: _state is Preparing);
+            _election.OnRejected(reject.Promised);
+        }
+        else
+        {
+            _election.Observe(reject.Promised);
         }
     }
 
     /// <summary>The own acceptor has promised another replica's ballot.</summary>
     private void OnHigherBallot(Ballot ballot)
     {
-        _highest = Ballot.Max(_highest, ballot);
-        if (OwnBallot is { } own && ballot > own)
+        Promised = Ballot.Max(Promised, ballot);
+        if (ballot > _election.OwnBallot)
         {
-            StepDown(lost: false);
+            _election.StepDown(lost: false);
         }
-        else if (_state is Following)
+        else if (_election.State == ElectionState.Follower)
         {
             _context.Role(KernelRoles.Detector).Tell(GiveWay.Instance, Self);
         }
@@ -227,20 +277,12 @@ internal sealed partial class LeaderActor : RoleActor
         }
     }
 
-    private Ballot? OwnBallot => _state switch
+    public void OnSteppedDown()
     {
-        Preparing preparing => preparing.Phase1.Ballot,
-        Leading leading => leading.Slots.Ballot,
-        _ => null,
-    };
-
-    private void StepDown(bool lost)
-    {
-        var left = _state as Leading;
-        _state = new Following();
+        var left = _leading;
+        _leading = null;
         _lost++;
         Timers.CancelAll();
-        _context.Role(KernelRoles.Detector).Tell(new StandDown(lost), Self);
         if (_passedOver > _known)
         {
             // The others stood by it: it leads still.
@@ -273,7 +315,9 @@ internal sealed partial class LeaderActor : RoleActor
     private ReplicaId? KnownLeader => _known.IsZero ? null : _known.Owner;
 
     /// <summary>With an ephemeral leader every replica that can lead takes the requests that it is asked.</summary>
-    private bool TakesAll => _options.IsEphemeralLeader && !_isInstalling;
+    private bool TakesAll => _options.IsEphemeralLeader && !_election.IsInstalling;
+
+    private bool WantsToLead => TakesAll && !_waiting.IsEmpty && _election.State == ElectionState.Follower;
 
     private void TellLeader(Ballot ballot)
     {
@@ -281,7 +325,7 @@ internal sealed partial class LeaderActor : RoleActor
 
         var leader = TakesAll ? _self : KnownLeader;
         _context.Role(KernelRoles.Gateway).Tell(new LeaderChanged(leader, ballot), Self);
-        if (_state is not Leading)
+        if (_leading is null)
         {
             _context.Role(PaxosRoles.Reader).Tell(new LeadershipLost(KnownLeader), Self);
         }
@@ -291,7 +335,7 @@ internal sealed partial class LeaderActor : RoleActor
 
     private void OnPropose(Batch batch)
     {
-        if (_state is Following or Starting && !TakesAll)
+        if (!_election.IsCandidateOrLeader && !TakesAll)
         {
             Refuse(batch, RefusalReason.NoLeader);
             return;
@@ -303,7 +347,7 @@ internal sealed partial class LeaderActor : RoleActor
             return;
         }
 
-        if (_state is Leading)
+        if (_leading is not null)
         {
             QueueFlush();
         }
@@ -326,7 +370,7 @@ internal sealed partial class LeaderActor : RoleActor
     private void OnFlush()
     {
         _flushQueued = false;
-        if (_state is Leading leading)
+        if (_leading is { } leading)
         {
             Fill(leading);
         }
@@ -346,50 +390,34 @@ internal sealed partial class LeaderActor : RoleActor
         _context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(batch, reason, KnownLeader), Self);
     }
 
-    private TimeSpan Draw(TimeSpan below) => TimeSpan.FromTicks(_random.NextInt64(Math.Max(1, below.Ticks)));
-
-    protected override RoleStatus Status()
-    {
-        var slots = (_state as Leading)?.Slots;
-        return StatusOf(PaxosRoles.Leader,
-            ("state", _state.Name),
-            ("ballot", (OwnBallot ?? _known).ToString()),
-            ("leader", KnownLeader?.ToString() ?? "none"),
-            ("decided", slots?.Decided.ToString(CultureInfo.InvariantCulture) ?? "-"),
-            ("pipeline", (_state as Leading)?.Open.ToString(CultureInfo.InvariantCulture) ?? "0"),
-            ("waiting", _waiting.Commands),
-            ("proposed", _proposed),
-            ("reads", _reads),
-            ("commands", _commands),
-            ("elections", _elections),
-            ("resent", _resent),
-            ("refused_commands", _refusedCommands),
-            ("refused", _refused));
-    }
-
-    private abstract class State
-    {
-        public abstract string Name { get; }
-    }
-
-    /// <summary>Waits for the acceptor to have read the journal.</summary>
-    private sealed class Starting : State
-    {
-        public override string Name => "starting";
-    }
-
-    private sealed class Following : State
-    {
-        public override string Name => "following";
-    }
+    protected override RoleStatus Status() => StatusOf(PaxosRoles.Leader,
+        ("state", _election.State switch
+        {
+            ElectionState.Starting => "starting",
+            ElectionState.Follower => "following",
+            ElectionState.Candidate => "phase 1",
+            _ => "leading",
+        }),
+        ("ballot", _election.OwnBallot ?? _known),
+        ("leader", KnownLeader?.ToString() ?? "none"),
+        ("decided", (object?)_leading?.Slots.Decided ?? "-"),
+        ("pipeline", _leading?.Open ?? 0),
+        ("waiting", _waiting.Commands),
+        ("proposed", _proposed),
+        ("reads", _reads),
+        ("commands", _commands),
+        ("elections", _elections),
+        ("resent", _resent),
+        ("refused_commands", _refusedCommands),
+        ("refused", _refused));
 
     private sealed record Flush : INoSerializationVerificationNeeded
     {
         public static readonly Flush Instance = new();
     }
 
-    private sealed record PhaseTimeout : INoSerializationVerificationNeeded
+    private sealed record BackOffEnded : INoSerializationVerificationNeeded
     {
-        public static readonly PhaseTimeout Instance = new();
+        public static readonly BackOffEnded Instance = new();
     }
 }

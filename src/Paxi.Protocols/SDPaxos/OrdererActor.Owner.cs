@@ -63,7 +63,7 @@ internal sealed partial class OrdererActor
             _proposed++;
             _openBytes += asked.Payload.Length;
             _unordered.Enqueue(new Proposal(command, asked) { SentAt = _proposedAt });
-            if (_office is not Sequencing)
+            if (_sequencing is null)
             {
                 _context.Links.Broadcast(command);
             }
@@ -88,7 +88,7 @@ internal sealed partial class OrdererActor
         var now = Now;
         foreach (var proposal in _unordered)
         {
-            if (_office is not Sequencing && now - proposal.SentAt >= proposal.Pause * _options.RetransmitInterval)
+            if (_sequencing is null && now - proposal.SentAt >= proposal.Pause * _options.RetransmitInterval)
             {
                 (proposal.SentAt, proposal.Pause) = (now, Math.Min(proposal.Pause + 1, LongestPause));
                 _resent.Add();

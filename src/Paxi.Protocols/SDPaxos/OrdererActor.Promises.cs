@@ -113,9 +113,9 @@ internal sealed partial class OrdererActor
         }
 
         (_promised, _runs) = (ballot, 0);
-        if (_office?.Ballot < ballot)
+        if (_election.OwnBallot < ballot)
         {
-            StepDown(lost: false);
+            _election.StepDown(lost: false);
         }
 
         LeaveView();

@@ -83,11 +83,11 @@ internal sealed partial class OrdererActor
         {
             Learner.Tell(new ReadAt(reads.Batch, 0, Now + _options.ReadPatience));
         }
-        else if (_office is Sequencing sequencing && Now < sequencing.LeaseUntil)
+        else if (_sequencing is { } sequencing && Now < sequencing.LeaseUntil)
         {
             Learner.Tell(new ReadAt(reads.Batch, SlotFor(sequencing, reads.Batch), Now + _options.ReadPatience));
         }
-        else if (_office is Sequencing || !_options.HasLeases)
+        else if (_sequencing is not null || !_options.HasLeases)
         {
             OnPropose(reads.Batch);
         }
@@ -111,7 +111,7 @@ internal sealed partial class OrdererActor
         return dirty.Touch(reads, _log.Decided) ? view.Ordered : _log.Decided;
     }
 
-    private sealed class Sequencing(View view, long first, DirtyKeys dirty) : Office(view.Ballot)
+    private sealed class Sequencing(View view, long first, DirtyKeys dirty)
     {
         public View View => view;
 

@@ -22,7 +22,7 @@ internal sealed partial class OrdererActor
         }
 
         view.Commands[owner].Add(command);
-        if (_office is Sequencing sequencing)
+        if (_sequencing is { } sequencing)
         {
             GiveTurns(sequencing, owner);
         }
@@ -106,7 +106,7 @@ internal sealed partial class OrdererActor
         }
 
         view.Count(_index, order.Slot);
-        if (_office is Sequencing)
+        if (_sequencing is not null)
         {
             _context.Links.Broadcast(order);
         }

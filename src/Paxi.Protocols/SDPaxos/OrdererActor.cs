@@ -48,6 +48,7 @@ internal sealed partial class OrdererActor : RoleActor
         (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
         (_refused, _elections, _resent) = (new(Refused, _self), new(Elections, _self), new(Resent, _self));
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
+        _election = new Election(this, context, options, SDPaxosProtocol.Log, Context);
         _hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
         _twoDecide = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
     }
@@ -104,7 +105,7 @@ internal sealed partial class OrdererActor : RoleActor
             case RolesStarted:
                 _log.Handle(message);
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
-                Watch();
+                _election.Start(isNew: _promised.IsZero);
                 break;
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(KnownSequencer, _known));
@@ -150,7 +151,7 @@ internal sealed partial class OrdererActor : RoleActor
             case OCommit commit when member == view.Sequencer:
                 OnCommit(view, commit);
                 break;
-            case Missing missing when _office is Sequencing sequencing:
+            case Missing missing when _sequencing is { } sequencing:
                 OnMissing(sequencing, missing);
                 break;
             default:
@@ -163,24 +164,15 @@ internal sealed partial class OrdererActor : RoleActor
 
     private void OnTick()
     {
-        switch (_office)
+        if (_sequencing is not null && _disk.Hangs(_log, _options))
         {
-            case Sequencing when _disk.Hangs(_log, _options):
-                _logger.Warning("the disk of {0} has written no vote for a while; it stops sequencing", _self);
-                StepDown(lost: false);
-                break;
-            case Sequencing sequencing:
-                Detector.Tell(new Beat(sequencing.Ballot));
-                Announce(sequencing);
-                break;
-            case Campaigning campaigning when Now >= campaigning.Deadline:
-                StepDown(lost: true);
-                break;
-            case Campaigning campaigning:
-                AskVoters(campaigning, _options.RetransmitInterval + _roundTrip);
-                break;
-            default:
-                break;
+            _logger.Warning("The disk of {0} has written no vote for too long. It steps down.", _self);
+            _election.StepDown(lost: false);
+        }
+        else if (_sequencing is not null)
+        {
+            Detector.Tell(new Beat(_sequencing.View.Ballot));
+            Announce(_sequencing);
         }
 
         if (_view is { } view)
@@ -194,17 +186,11 @@ internal sealed partial class OrdererActor : RoleActor
     /// <summary>The log may have got slots that were decided without this replica.</summary>
     private void OnCaughtUp()
     {
-        if (_office is Campaigning campaigning && _log.Decided >= campaigning.Phase1.First)
+        if (_log.Decided > _sequencing?.View.Ordered)
         {
-            campaigning.Phase1.MoveTo(_log.Decided);
-            campaigning.Deadline = Now + ElectionPatience;
-            AskVoters(campaigning, TimeSpan.Zero);
+            _election.StepDown(lost: false);
         }
-        else if (_office is Sequencing sequencing && _log.Decided > sequencing.View.Ordered)
-        {
-            StepDown(lost: false);
-        }
-        else if (_view is { } view)
+        else if (!_election.OnCaughtUp(_log.Decided) && _view is { } view)
         {
             VoteOn(view);
             Decide(view);
@@ -216,7 +202,7 @@ internal sealed partial class OrdererActor : RoleActor
     private bool IsMember(ReplicaId id) => _context.Quorums.IndexOf(id) >= 0;
 
     protected override RoleStatus Status() => StatusOf(SDPaxosProtocol.Role,
-        ("state", _office switch { Sequencing => "sequencing", Campaigning => "view change", _ => "following" }),
+        ("state", _sequencing is not null ? "sequencing" : _election.IsCandidateOrLeader ? "view change" : "following"),
         ("view", _promised),
         ("ordered", _view?.Ordered ?? 0),
         ("decided", _log.Decided),
@@ -226,7 +212,7 @@ internal sealed partial class OrdererActor : RoleActor
         ("proposed", _proposed),
         ("by_witness", _byWitness),
         ("held", _witness.Held.Count()),
-        ("lease", _office is Sequencing sequencing && Now < sequencing.LeaseUntil ? "held" : "none"),
+        ("lease", Now < _sequencing?.LeaseUntil ? "held" : "none"),
         ("elections", _elections),
         ("resent", _resent),
         ("refused", _refused));

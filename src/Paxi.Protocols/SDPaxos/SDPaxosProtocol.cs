@@ -20,7 +20,7 @@ public sealed class SDPaxosProtocol : IProtocol
     /// <summary>The role that has the command logs and the ordering log.</summary>
     internal const string Role = "orderer";
 
-    internal static readonly LogRoles Log = new(Keeper: Role) { KeeperDropsDamaged = true };
+    internal static readonly LogRoles Log = new(Keeper: Role, Proposer: Role) { KeeperDropsDamaged = true };
 
     public string Name => "sdpaxos";
 
