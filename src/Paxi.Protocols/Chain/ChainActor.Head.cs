@@ -16,7 +16,6 @@ internal sealed partial class ChainActor
 
     /// <summary>This start of the roles is the head's first one in the epoch that brings anything to the disk.</summary>
     private bool _isNewEpoch;
-    private bool _flushQueued;
 
     /// <summary>
     /// The head has all that was ever decided. What it has beyond that may be decided too, so all of it is written again in this epoch, and an empty batch behind it tells the others that they have everything.
@@ -59,7 +58,7 @@ internal sealed partial class ChainActor
         }
         else if (_waiting.TryAdd(batch, Now))
         {
-            QueueFlush();
+            _flusher.Queue();
         }
         else
         {
@@ -67,19 +66,9 @@ internal sealed partial class ChainActor
         }
     }
 
-    /// <summary>Behind everything that is in the mailbox now, so that what came together goes together.</summary>
-    private void QueueFlush()
-    {
-        if (!_flushQueued)
-        {
-            _flushQueued = true;
-            Self.Tell(Flush.Instance);
-        }
-    }
-
     private void OnFlush()
     {
-        _flushQueued = false;
+        _flusher.OnFlush();
         AskTail();
         Fill();
     }
@@ -115,14 +104,6 @@ internal sealed partial class ChainActor
         return null;
     }
 
-    private bool IsTimeToPropose()
-    {
-        var wait = Pacing.Wait(_log.Last == _log.Decided, _waiting.IsFullBatch, _proposedAt, _options.Pace, Now);
-        if (wait > TimeSpan.Zero && !Timers.IsTimerActive(Flush.Instance))
-        {
-            Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);
-        }
-
-        return wait == TimeSpan.Zero;
-    }
+    private bool IsTimeToPropose() =>
+        _flusher.IsDue(Pacing.Wait(_log.Last == _log.Decided, _waiting.IsFullBatch, _proposedAt, _options.Pace, Now));
 }

@@ -65,7 +65,7 @@ internal sealed partial class ChainActor
 
                 _unanswered += reads.Count;
                 _toAsk.Add(reads);
-                QueueFlush();
+                _flusher.Queue();
             }
             else
             {

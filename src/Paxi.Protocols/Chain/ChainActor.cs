@@ -14,6 +14,7 @@ namespace Paxi.Protocols.Chain;
 internal sealed partial class ChainActor : RoleActor
 {
     private readonly ReplicaContext _context;
+    private readonly Flusher _flusher;
     private readonly ChainOptions _options;
     private readonly ReplicaId _self;
 
@@ -41,6 +42,7 @@ internal sealed partial class ChainActor : RoleActor
         _chain = context.Epoch.Lineup?.Members ?? context.Members;
         _place = _chain.IndexOf(_self);
         _ballot = new Ballot((uint)context.Epoch.Number, Head);
+        _flusher = new Flusher(this, Self);
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
         _dirty = options.IsCraq && _place >= 0 && !IsTail ? new DirtyKeys(context.OwnStateMachine) : null;
         _gathering = IsHead && context.Epoch.Lineup is { Whole: 0 } ? new Gathering(_chain.Skip(1)) : null;
@@ -259,9 +261,4 @@ internal sealed partial class ChainActor : RoleActor
         ("reads", _reads),
         ("asked_tail", _asked),
         ("resent", _resent));
-
-    private sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
-    }
 }

@@ -14,13 +14,14 @@ namespace Paxi.Protocols.EPaxos;
 internal sealed class InstancesActor : RoleActor
 {
     private readonly ReplicaContext _context;
+    private readonly Flusher _flusher;
     private readonly EPaxosOptions _options;
     private readonly Agreement _parts;
-    private bool _flushQueued;
 
     public InstancesActor(ReplicaContext context)
     {
         (_context, _options) = (context, new EPaxosOptions(context.Settings));
+        _flusher = new Flusher(this, Self);
         _parts = new Agreement(context, _options, Context.System.Scheduler, Self);
     }
 
@@ -51,11 +52,9 @@ internal sealed class InstancesActor : RoleActor
             Unhandled(message);
         }
 
-        if (!_flushQueued && (_parts.Outbox.IsDue || _parts.Coordinator.CanPropose))
+        if (_parts.Outbox.IsDue || _parts.Coordinator.CanPropose)
         {
-            // Behind everything that is in the mailbox now, so that what came together goes together.
-            _flushQueued = true;
-            Self.Tell(Flush.Instance);
+            _flusher.Queue();
         }
     }
 
@@ -98,20 +97,15 @@ internal sealed class InstancesActor : RoleActor
 
     private void OnFlush()
     {
-        _flushQueued = false;
-        if (!_parts.Outbox.IsFull && _parts.Coordinator.Fill() is { Ticks: > 0 } wait && !Timers.IsTimerActive(Flush.Instance))
+        _flusher.OnFlush();
+        if (!_parts.Outbox.IsFull && _parts.Coordinator.Fill() is { Ticks: > 0 } wait)
         {
-            Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);
+            _flusher.QueueAfter(wait);
         }
 
         if (_parts.Outbox.IsDue)
         {
             _parts.Outbox.Flush();
         }
-    }
-
-    private sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
     }
 }

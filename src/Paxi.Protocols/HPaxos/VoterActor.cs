@@ -19,6 +19,7 @@ namespace Paxi.Protocols.HPaxos;
 internal sealed partial class VoterActor : RoleActor
 {
     private readonly ReplicaContext _context;
+    private readonly Flusher _flusher;
     private readonly HPaxosOptions _options;
     private readonly ReplicaId _self;
     private readonly int _index;
@@ -36,11 +37,11 @@ internal sealed partial class VoterActor : RoleActor
     /// <summary>Where requests go that are not offered; null while nobody is known.</summary>
     private ReplicaId? _coordinator;
     private TimeSpan _proposedAt;
-    private bool _isFlushQueued;
 
     public VoterActor(ReplicaContext context, HPaxosOptions options)
     {
         (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
+        _flusher = new Flusher(this, Self);
         _election = new Election(this, context, Classic, HPaxosProtocol.Log, Context);
         _log = LogKeeper.Open(context, options.Log);
         _promised = Ballot.Max(PaxosJournal.ReadPromised(context.Store), _log.HighestBallot);
@@ -73,7 +74,7 @@ internal sealed partial class VoterActor : RoleActor
                 OnPropose(propose);
                 break;
             case Flush:
-                _isFlushQueued = false;
+                _flusher.OnFlush();
                 Fill();
                 break;
             case Persisted { Token: Vote vote }:
@@ -142,11 +143,9 @@ internal sealed partial class VoterActor : RoleActor
         {
             Gateway.Tell(new ProposalRefused(batch, RefusalReason.Overloaded, null));
         }
-        else if (!_isFlushQueued)
+        else
         {
-            // Behind all that is in the mailbox, so that what came together takes one slot.
-            _isFlushQueued = true;
-            Self.Tell(Flush.Instance);
+            _flusher.Queue();
         }
     }
 
@@ -177,25 +176,15 @@ internal sealed partial class VoterActor : RoleActor
     /// <summary>The batch for another slot, beside so many under way; null when there is none, or not yet.</summary>
     private Batch? TakeWaiting(int underWay)
     {
-        if (_waiting.IsEmpty)
+        var now = Now;
+        if (_waiting.IsEmpty
+            || !_flusher.IsDue(Pacing.Wait(underWay == 0, _waiting.IsFullBatch, _proposedAt, Classic.Pace, now)))
         {
             return null;
         }
 
-        var now = Now;
-        var wait = Pacing.Wait(underWay == 0, _waiting.IsFullBatch, _proposedAt, Classic.Pace, now);
-        if (wait == TimeSpan.Zero)
-        {
-            _proposedAt = now;
-            return _waiting.TakeJoined();
-        }
-
-        if (!Timers.IsTimerActive(Flush.Instance))
-        {
-            Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);
-        }
-
-        return null;
+        _proposedAt = now;
+        return _waiting.TakeJoined();
     }
 
     private void Follow(ReplicaId? coordinator)
@@ -221,9 +210,4 @@ internal sealed partial class VoterActor : RoleActor
         ("collisions", _collisions),
         ("stalls", _stalls),
         ("refused", _refused));
-
-    private sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
-    }
 }

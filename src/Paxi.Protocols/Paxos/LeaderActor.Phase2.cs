@@ -72,13 +72,7 @@ internal sealed partial class LeaderActor
     {
         // While a slot waits for disks the cores are free, so overlapping pays where the next one has company already.
         var isEnough = _waiting.IsFullBatch || (_waiting.IsGathered && !_context.Store.IsVolatile);
-        var wait = Pacing.Wait(leading.Open == 0, isEnough, leading.ProposedAt, _options.Pace, Now);
-        if (wait > TimeSpan.Zero && !Timers.IsTimerActive(Flush.Instance))
-        {
-            Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);
-        }
-
-        return wait == TimeSpan.Zero;
+        return _flusher.IsDue(Pacing.Wait(leading.Open == 0, isEnough, leading.ProposedAt, _options.Pace, Now));
     }
 
     /// <summary>Reads wait for the slot of the writes that came with them. They need no place in it: it is decided after they came, in this ballot, so nobody else led when they came.</summary>

@@ -19,6 +19,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
     private const int MaxBackOffDoublings = 6;
 
     private readonly ReplicaContext _context;
+    private readonly Flusher _flusher;
     private readonly PaxosOptions _options;
     private readonly KeyValuePair<string, object?> _tag;
     private readonly RoleCounter _refused;
@@ -45,7 +46,6 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
     /// <summary>Leaderships and elections lost since a slot was last decided here.</summary>
     private int _lost;
-    private bool _flushQueued;
     private long _proposed;
     private long _commands;
 
@@ -58,6 +58,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
         _elections = new RoleCounter(PaxosMetrics.Elections, context.Self);
         _resent = new RoleCounter(PaxosMetrics.Resent, context.Self);
         _index = context.Quorums.IndexOf(context.Self);
+        _flusher = new Flusher(this, Self);
         _election = new Election(this, context, options, PaxosRoles.Log, Context);
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
     }
@@ -349,7 +350,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
         if (_leading is not null)
         {
-            QueueFlush();
+            _flusher.Queue();
         }
         else
         {
@@ -357,19 +358,9 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
         }
     }
 
-    /// <summary>Behind everything that is in the mailbox now, so that what came together is proposed together.</summary>
-    private void QueueFlush()
-    {
-        if (!_flushQueued)
-        {
-            _flushQueued = true;
-            Self.Tell(Flush.Instance);
-        }
-    }
-
     private void OnFlush()
     {
-        _flushQueued = false;
+        _flusher.OnFlush();
         if (_leading is { } leading)
         {
             Fill(leading);
@@ -410,11 +401,6 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
         ("resent", _resent),
         ("refused_commands", _refusedCommands),
         ("refused", _refused));
-
-    private sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
-    }
 
     private sealed record BackOffEnded : INoSerializationVerificationNeeded
     {

@@ -20,6 +20,7 @@ internal sealed class ReaderActor : RoleActor
     private const int MaxRounds = 4;
 
     private readonly ReplicaContext _context;
+    private readonly Flusher _flusher;
     private readonly PaxosOptions _options;
     private readonly RoleCounter _reads;
     private readonly RoleCounter _refused;
@@ -28,7 +29,6 @@ internal sealed class ReaderActor : RoleActor
     private readonly RoundTable _rounds;
     private readonly Queue<Batch> _waitingForRound = new();
     private readonly Queue<(Batch Batch, TimeSpan Deadline)> _waitingForLease = new();
-    private bool _flushQueued;
     private bool _leads;
     private Ballot _ballot;
     private long _barrier;
@@ -48,6 +48,7 @@ internal sealed class ReaderActor : RoleActor
         // A replica that is no voter yet asks like the first one.
         _asked = options.ReadsAskAll ? VoteSet.All(context.Members.Length)
             : context.Quorums.SmallestPhase1(Math.Max(context.Quorums.IndexOf(context.Self), 0));
+        _flusher = new Flusher(this, Self);
         _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadPatience);
     }
 
@@ -65,7 +66,7 @@ internal sealed class ReaderActor : RoleActor
                 OnAnswer(answer);
                 break;
             case Flush:
-                _flushQueued = false;
+                _flusher.OnFlush();
                 StartRounds();
                 break;
             case LeaseExtended extended when extended.Ballot == _ballot && _leads:
@@ -127,12 +128,7 @@ internal sealed class ReaderActor : RoleActor
             case ReadMode.Quorum:
                 _waitingCommands += requests.Batch.Count;
                 _waitingForRound.Enqueue(requests.Batch);
-                if (!_flushQueued)
-                {
-                    _flushQueued = true;
-                    Self.Tell(Flush.Instance);
-                }
-
+                _flusher.Queue();
                 break;
             default:
                 Refuse(requests.Batch, RefusalReason.Unsupported);
@@ -262,11 +258,6 @@ internal sealed class ReaderActor : RoleActor
 
         /// <summary>The last slot that one of those who answered has voted in.</summary>
         public long Highest { get; set; }
-    }
-
-    private sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
     }
 
     private sealed record LeasesDue : INoSerializationVerificationNeeded

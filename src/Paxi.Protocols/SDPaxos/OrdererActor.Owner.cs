@@ -25,7 +25,6 @@ internal sealed partial class OrdererActor
     private readonly Queue<Batch> _again = new();
     private long _openBytes;
     private TimeSpan _proposedAt;
-    private bool _flushQueued;
     private long _proposed;
     private long _byWitness;
 
@@ -43,11 +42,9 @@ internal sealed partial class OrdererActor
         {
             Gateway.Tell(new ProposalRefused(batch, RefusalReason.Overloaded, null));
         }
-        else if (!_flushQueued)
+        else
         {
-            // Behind everything that is in the mailbox now, so that what came together is proposed together.
-            _flushQueued = true;
-            Self.Tell(Flush.Instance);
+            _flusher.Queue();
         }
     }
 
@@ -72,16 +69,8 @@ internal sealed partial class OrdererActor
         }
     }
 
-    private bool IsTimeToPropose()
-    {
-        var wait = Pacing.Wait(Open == 0, _waiting.IsFullBatch, _proposedAt, _options.Pace, Now);
-        if (wait > TimeSpan.Zero && !Timers.IsTimerActive(Flush.Instance))
-        {
-            Timers.StartSingleTimer(Flush.Instance, Flush.Instance, wait);
-        }
-
-        return wait == TimeSpan.Zero;
-    }
+    private bool IsTimeToPropose() =>
+        _flusher.IsDue(Pacing.Wait(Open == 0, _waiting.IsFullBatch, _proposedAt, _options.Pace, Now));
 
     private void SendAgain()
     {
@@ -179,10 +168,5 @@ internal sealed partial class OrdererActor
 
         /// <summary><see cref="View.Anchor"/> at its slot.</summary>
         public long Anchor { get; set; }
-    }
-
-    private sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
     }
 }

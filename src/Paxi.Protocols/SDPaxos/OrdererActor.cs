@@ -30,6 +30,7 @@ internal sealed partial class OrdererActor : RoleActor
         Meter.CreateCounter<long>("paxi.sdpaxos.resent", "{message}", "Commands and orders sent again");
 
     private readonly ReplicaContext _context;
+    private readonly Flusher _flusher;
     private readonly PaxosOptions _options;
     private readonly ReplicaId _self;
     private readonly int _index;
@@ -48,6 +49,7 @@ internal sealed partial class OrdererActor : RoleActor
         (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
         (_refused, _elections, _resent) = (new(Refused, _self), new(Elections, _self), new(Resent, _self));
         _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
+        _flusher = new Flusher(this, Self);
         _election = new Election(this, context, options, SDPaxosProtocol.Log, Context);
         _hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
         _twoDecide = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
@@ -93,7 +95,7 @@ internal sealed partial class OrdererActor : RoleActor
                 OnPropose(propose.Batch);
                 break;
             case Flush:
-                _flushQueued = false;
+                _flusher.OnFlush();
                 Fill();
                 break;
             case ReadRequests reads:

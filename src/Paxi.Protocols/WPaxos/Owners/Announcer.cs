@@ -19,7 +19,7 @@ internal sealed class Announcer(RouterContext router)
     public void OnDecided(DecidedInOrder decided)
     {
         _decided.Add((decided.Proposal, decided.IsOwn));
-        router.QueueFlush();
+        router.Flusher.Queue();
         var announcements = CollectionsMarshal.GetValueRefOrAddDefault(_announcements, decided.Told, out _) ??= new();
         announcements.Add(decided.Proposal, toOthers: decided.Told != router.Neighbours.All);
         if (announcements.Bytes >= MaxBytes)

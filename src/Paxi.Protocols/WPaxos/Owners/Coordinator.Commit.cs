@@ -27,7 +27,7 @@ internal sealed partial class Coordinator
     private void AskStates(Transaction transaction)
     {
         _toAsk.Add(transaction);
-        router.QueueFlush();
+        router.Flusher.Queue();
     }
 
     /// <summary>Behind what the learner is told of what is decided.</summary>

@@ -21,7 +21,7 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         owners.Unload(offer.Place.Object, commands);
         owners.Waiting += commands;
         _reads.Add((offer.Place, offer.Request));
-        router.QueueFlush();
+        router.Flusher.Queue();
     }
 
     public void Send()
@@ -67,7 +67,7 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         }
 
         _rounds.End(round);
-        router.QueueFlush();
+        router.Flusher.Queue();
         for (var index = 0; index < round.Requests.Length; index++)
         {
             if (Take(round, index) is { } request)

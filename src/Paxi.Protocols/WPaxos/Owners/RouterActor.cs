@@ -67,7 +67,7 @@ internal sealed partial class RouterActor : RoleActor
             case DecidedInOrder decided:
                 _announcer.OnDecided(decided);
                 break;
-            case RouterContext.Flush:
+            case Flush:
                 OnFlush();
                 break;
             case Solicit solicit:
@@ -185,7 +185,7 @@ internal sealed partial class RouterActor : RoleActor
     /// <summary>Votes come of what is decided, and room in the pipelines: so what is decided is told last.</summary>
     private void OnFlush()
     {
-        _router.IsFlushQueued = false;
+        _router.Flusher.OnFlush();
         _votes.Send();
         _reads.Send();
         _announcer.TellOwnRoles();

@@ -18,6 +18,7 @@ internal sealed class RouterContext
         (Replica, Options, Actor) = (replica, options, actor.Self);
         (_clock, _timers) = (actor.System.Scheduler, timers);
         Neighbours = new Neighbours(replica.Self, replica.Quorums, replica.Epoch.Before.Except(replica.Epoch.Voters), options.ElectionTimeout);
+        Flusher = new Flusher(timers, Actor);
         Counts = new RouterCounts(replica.Self);
         Random = replica.Random(WPaxosRoles.Owners);
         Start = unchecked((ulong)Random.NextInt64());
@@ -38,7 +39,7 @@ internal sealed class RouterContext
     /// <summary>Tells this start of the roles from every other one.</summary>
     public ulong Start { get; }
 
-    public bool IsFlushQueued { get; set; }
+    public Flusher Flusher { get; }
 
     public ReplicaId Self => Replica.Self;
 
@@ -67,20 +68,5 @@ internal sealed class RouterContext
         var isMember = Quorums.IndexOf(from) >= 0;
         Counts.Refused += isMember ? 0 : 1;
         return isMember;
-    }
-
-    /// <summary>Behind everything that is in the mailbox now, so that what came together goes together.</summary>
-    public void QueueFlush()
-    {
-        if (!IsFlushQueued)
-        {
-            IsFlushQueued = true;
-            Actor.Tell(Flush.Instance, Actor);
-        }
-    }
-
-    public sealed record Flush : INoSerializationVerificationNeeded
-    {
-        public static readonly Flush Instance = new();
     }
 }

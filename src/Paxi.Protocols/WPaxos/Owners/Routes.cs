@@ -139,7 +139,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     public void PassOn(ReplicaId to, OwnedRequest request)
     {
         router.Counts.PassedOn.Add(request.Batch.Count);
-        router.QueueFlush();
+        router.Flusher.Queue();
         foreach (var passing in _passing)
         {
             if (passing.To == to && passing.Asked == request.Asked && passing.Hops == request.Hops && passing.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxPassedBytes)

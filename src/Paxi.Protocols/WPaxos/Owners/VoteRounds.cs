@@ -28,7 +28,7 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
         }
 
         _offers.Add((offer.Proposal, owner));
-        router.QueueFlush();
+        router.Flusher.Queue();
     }
 
     public void Send()
