@@ -14,26 +14,21 @@ namespace Paxi.Protocols.Paxos;
 /// Takes the clients' requests and, while this replica leads, gets them decided. It also tells the gateway and the
 /// reader who leads.
 /// </summary>
-internal sealed partial class LeaderActor : RoleActor, IElectionHost
+internal sealed class LeaderActor : RoleActor, IElectionHost
 {
     private const int MaxBackOffDoublings = 6;
 
     private readonly ReplicaContext _context;
     private readonly Flusher _flusher;
     private readonly PaxosOptions _options;
-    private readonly KeyValuePair<string, object?> _tag;
-    private readonly RoleCounter _refused;
-    private readonly RoleCounter _refusedCommands;
-    private readonly RoleCounter _elections;
-    private readonly RoleCounter _resent;
+    private readonly LeaderCounters _counters;
     private readonly ReplicaId _self;
-    private readonly int _index;
     private readonly Election _election;
     private readonly WaitingBatches _waiting;
     private readonly ILoggingAdapter _log = Context.GetLogger();
 
     /// <summary>Null unless this replica leads.</summary>
-    private Leading? _leading;
+    private Leadership? _leadership;
 
     /// <summary>The ballot of the known leader, or zero.</summary>
     private Ballot _known;
@@ -46,21 +41,15 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
     /// <summary>Leaderships and elections lost since a slot was last decided here.</summary>
     private int _lost;
-    private long _proposed;
-    private long _commands;
 
     public LeaderActor(ReplicaContext context, PaxosOptions options)
     {
         (_context, _options, _self) = (context, options, context.Self);
-        _tag = new KeyValuePair<string, object?>("replica", context.Self.ToString());
-        _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
-        _refusedCommands = new RoleCounter(PaxosMetrics.RefusedCommands, context.Self);
-        _elections = new RoleCounter(PaxosMetrics.Elections, context.Self);
-        _resent = new RoleCounter(PaxosMetrics.Resent, context.Self);
-        _index = context.Quorums.IndexOf(context.Self);
+        _counters = new LeaderCounters(context.Self);
         _flusher = new Flusher(this, Self);
         _election = new Election(this, context, options, PaxosRoles.Log, Context);
-        _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
+        _waiting = new WaitingBatches(
+            options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
     }
 
     public Ballot Promised { get; private set; }
@@ -73,7 +62,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
     /// <summary>Phase 1 begins when the learner has reported how far it is.</summary>
     public void OnCampaign(Ballot ballot)
     {
-        _elections.Add();
+        _counters.Elections.Add();
         Timers.Cancel(BackOffEnded.Instance);
         _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
     }
@@ -89,10 +78,15 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
                 OnPropose(propose.Batch);
                 break;
             case Confirmed confirmed:
-                OnConfirmed(confirmed);
+                if (CheckMember(confirmed.From) && _leadership?.Ballot == confirmed.Ballot)
+                {
+                    _leadership.OnConfirmed(confirmed);
+                }
+
                 break;
             case Flush:
-                OnFlush();
+                _flusher.OnFlush();
+                _leadership?.Fill();
                 break;
             case Promise promise:
                 OnPromise(promise);
@@ -131,32 +125,32 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
                 _passedOver = suspected.Ballot == _passedOver ? Ballot.Zero : _passedOver;
 
                 break;
-            case ContactChanged changed when _leading?.Slots.Ballot == changed.Ballot:
-                (_leading.Contact, _election.RoundTrip) = (changed.Members, changed.RoundTrip);
+            case ContactChanged changed when _leadership?.Ballot == changed.Ballot:
+                (_leadership.Contact, _election.RoundTrip) = (changed.Members, changed.RoundTrip);
                 break;
             case Installing when _options.IsEphemeralLeader:
                 _election.Handle(message);
                 TellLeader(_known);
                 CampaignIfEphemeral();
                 break;
-            case LearnerLate late when _leading?.Slots.Ballot == late.Ballot:
+            case LearnerLate late when _leadership?.Ballot == late.Ballot:
                 _log.Warning("{0} does not execute what ballot {1} decides. It steps down.", _self, late.Ballot);
                 _election.StepDown(lost: true);
                 break;
-            case DiskBehind behind when _leading?.Slots.Ballot == behind.Ballot:
+            case DiskBehind behind when _leadership?.Ballot == behind.Ballot:
                 _log.Warning("The disk of {0} does not keep up with ballot {1}. It steps down.", _self, behind.Ballot);
                 _election.StepDown(lost: true);
                 break;
-            case Tick when _leading is not null:
-                OnTick(_leading);
+            case Tick when _leadership is not null:
+                OnTick(_leadership);
                 break;
-            case CommitDue:
-                OnCommitDue();
+            case Leadership.CommitDue when _leadership is { Slots.Open: 0 }:
+                _leadership.SendCommit(toPeers: true);
                 break;
             case BackOffEnded when WantsToLead:
                 _election.Campaign();
                 break;
-            case BackOffEnded or Tick or ContactChanged or LearnerLate or DiskBehind:
+            case BackOffEnded or Tick or Leadership.CommitDue or ContactChanged or LearnerLate or DiskBehind:
             case var _ when _election.Handle(message):
                 break;
             default:
@@ -194,7 +188,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
     private void OnLearned(long slot)
     {
-        if (_leading is null)
+        if (_leadership is null)
         {
             if (_election is { State: ElectionState.Candidate, OwnBallot: null })
             {
@@ -205,9 +199,9 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
                 _election.OnCaughtUp(slot);
             }
         }
-        else if (_leading.Slots.MoveTo(slot))
+        else if (_leadership.Slots.MoveTo(slot))
         {
-            Fill(_leading);
+            _leadership.Fill();
         }
         else
         {
@@ -217,14 +211,57 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
     private void OnPromise(Promise promise)
     {
-        if (_context.Quorums.IndexOf(promise.From) < 0)
+        if (CheckMember(promise.From) && _election.OnPromise(promise) == PromiseOutcome.Taken
+            && _election.TryWin() is { } phase1)
         {
-            _refused.Add();
+            Lead(new Phase2(phase1, _context.Quorums));
         }
-        else if (_election.OnPromise(promise) == PromiseOutcome.Taken && _election.TryWin() is { } phase1)
+    }
+
+    private void Lead(Phase2 slots)
+    {
+        _leadership = new Leadership(
+            _context, _options, slots, _waiting, _flusher, _counters, Timers, Context.System.Scheduler);
+        Timers.CancelAll();
+        _log.Info("{0} leads with ballot {1} from slot {2}", _self, slots.Ballot, slots.Decided + 1);
+        _context.Observer.Led(_self, "", slots.Ballot);
+        TellLeader(slots.Ballot);
+        _context.Role(PaxosRoles.Reader).Tell(new LeadershipWon(slots.Ballot, slots.Barrier), Self);
+        Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.HeartbeatInterval);
+        _leadership.Fill();
+        OnTick(_leadership);
+    }
+
+    private void OnTick(Leadership leadership)
+    {
+        _context.Role(KernelRoles.Detector).Tell(new Beat(leadership.Ballot), Self);
+        leadership.SendCommit(toPeers: true);
+        leadership.Retransmit(_election.RetransmitTimeout);
+    }
+
+    private void OnAccepted(Accepted accepted)
+    {
+        var member = _context.Quorums.IndexOf(accepted.From);
+        if (member < 0)
         {
-            Lead(phase1);
+            _counters.Refused.Add();
         }
+        else if (_leadership?.Ballot == accepted.Ballot && _leadership.OnAccepted(accepted.Slot, member))
+        {
+            _lost = 0;
+        }
+    }
+
+    /// <summary>Counts the message as refused if its sender is not a member.</summary>
+    private bool CheckMember(ReplicaId from)
+    {
+        var isMember = _context.Quorums.IndexOf(from) >= 0;
+        if (!isMember)
+        {
+            _counters.Refused.Add();
+        }
+
+        return isMember;
     }
 
     private void OnLeaderHeard(Ballot ballot)
@@ -232,7 +269,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
         _election.Observe(ballot);
         if (ballot < _election.OwnBallot)
         {
-            _passedOver = _leading is null ? ballot : _passedOver;
+            _passedOver = _leadership is null ? ballot : _passedOver;
             return;
         }
 
@@ -245,7 +282,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
         if (_context.Quorums.IndexOf(reject.From) < 0 || reject.Promised.Counter >= Ballot.LargestCounter
             || _context.Quorums.IndexOf(reject.Promised.Owner) < 0)
         {
-            _refused.Add();
+            _counters.Refused.Add();
         }
         else if (reject.Ballot == _election.OwnBallot)
         {
@@ -272,7 +309,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
         if (ballot > _known)
         {
-            // Whoever led before cannot decide with this acceptor any more; who leads next will show itself.
+            // The former leader has lost this acceptor, and the next one will announce itself.
             TellLeader(Ballot.Zero);
             _passedOver = ballot > _passedOver ? Ballot.Zero : _passedOver;
         }
@@ -280,13 +317,13 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
     public void OnSteppedDown()
     {
-        var left = _leading;
-        _leading = null;
+        var left = _leadership;
+        _leadership = null;
         _lost++;
         Timers.CancelAll();
         if (_passedOver > _known)
         {
-            // The others stood by it: it leads still.
+            // The other replicas kept following it, so it still leads.
             TellLeader(_passedOver);
         }
 
@@ -303,8 +340,8 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
         if (_options.IsEphemeralLeader)
         {
-            // What was under way may be decided or not; a second copy of it takes no effect, and somebody waits for its results.
-            left?.TakeAsked(batch => _waiting.TryAdd(batch, Now));
+            // Clients wait for what was in flight. If it is decided already, the duplicate has no effect.
+            left?.Requeue();
             CampaignIfEphemeral();
         }
         else
@@ -326,13 +363,11 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
         var leader = TakesAll ? _self : KnownLeader;
         _context.Role(KernelRoles.Gateway).Tell(new LeaderChanged(leader, ballot), Self);
-        if (_leading is null)
+        if (_leadership is null)
         {
             _context.Role(PaxosRoles.Reader).Tell(new LeadershipLost(KnownLeader), Self);
         }
     }
-
-    // Requests.
 
     private void OnPropose(Batch batch)
     {
@@ -348,22 +383,13 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
             return;
         }
 
-        if (_leading is not null)
+        if (_leadership is not null)
         {
             _flusher.Queue();
         }
         else
         {
             CampaignIfEphemeral();
-        }
-    }
-
-    private void OnFlush()
-    {
-        _flusher.OnFlush();
-        if (_leading is { } leading)
-        {
-            Fill(leading);
         }
     }
 
@@ -377,7 +403,7 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
 
     private void Refuse(Batch batch, RefusalReason reason)
     {
-        _refusedCommands.Add(batch.Count);
+        _counters.RefusedCommands.Add(batch.Count);
         _context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(batch, reason, KnownLeader), Self);
     }
 
@@ -391,16 +417,16 @@ internal sealed partial class LeaderActor : RoleActor, IElectionHost
         }),
         ("ballot", _election.OwnBallot ?? _known),
         ("leader", KnownLeader?.ToString() ?? "none"),
-        ("decided", (object?)_leading?.Slots.Decided ?? "-"),
-        ("pipeline", _leading?.Open ?? 0),
+        ("decided", (object?)_leadership?.Slots.Decided ?? "-"),
+        ("pipeline", _leadership?.InFlight ?? 0),
         ("waiting", _waiting.Commands),
-        ("proposed", _proposed),
-        ("reads", _reads),
-        ("commands", _commands),
-        ("elections", _elections),
-        ("resent", _resent),
-        ("refused_commands", _refusedCommands),
-        ("refused", _refused));
+        ("proposed", _counters.Slots),
+        ("reads", _counters.Reads),
+        ("commands", _counters.Commands),
+        ("elections", _counters.Elections),
+        ("resent", _counters.Resent),
+        ("refused_commands", _counters.RefusedCommands),
+        ("refused", _counters.Refused));
 
     private sealed record BackOffEnded : INoSerializationVerificationNeeded
     {

@@ -6,7 +6,7 @@ using Paxi.Actors.Logs;
 
 namespace Paxi.Protocols.SDPaxos;
 
-/// <content>Which view this replica is in: promises, the leases that hold them up, and the sync of a change of members.</content>
+/// <content>Which view this replica is in: promises, the leases that delay them, and membership changes.</content>
 internal sealed partial class OrdererActor
 {
     private Ballot _promised;
@@ -33,7 +33,7 @@ internal sealed partial class OrdererActor
                 break;
             case Persisted { Token: View view }:
                 view.IsEntered = true;
-                Fill();
+                _owner.Fill(_view);
                 break;
             case ViewRequest request:
                 OnViewRequest(request);
@@ -47,7 +47,8 @@ internal sealed partial class OrdererActor
                 break;
             case SyncQuery query when _view is { Barrier: > 0 } view:
                 // Votes do not bound what witnesses helped to decide; the barrier of a view of this epoch does.
-                _context.Links.Send(query.From, new SyncAnswer(_self, query.Round, Math.Max(view.Barrier, _log.Decided), _promised));
+                var slot = Math.Max(view.Barrier, _log.Decided);
+                _context.Links.Send(query.From, new SyncAnswer(_self, query.Round, slot, _promised));
                 break;
             case DurableQuery query when _log.Decided >= query.Slot:
                 Raise(query.Promised);
@@ -63,7 +64,7 @@ internal sealed partial class OrdererActor
         return true;
     }
 
-    /// <summary>Somebody speaks in a view, so its sequencer was elected. Null when this replica has no part in it.</summary>
+    /// <summary>A message in a view shows that its sequencer was elected. Null if this replica is not in it.</summary>
     private View? Join(ReplicaId from, Ballot ballot)
     {
         if (!Admits(from, ballot))
@@ -181,7 +182,8 @@ internal sealed partial class OrdererActor
         var entries = _log.Read(request.FirstSlot, long.MaxValue, LogKeeper.ChunkBytes);
         var isLast = entries.Count == 0 || entries[^1].Slot >= _log.Last;
         _context.Links.Send(request.From, new ViewVote(
-            _self, request.View, request.FirstSlot, isLast, _log.Truncated, _log.Decided, entries, isLast ? _witness.Testify() : null));
+            _self, request.View, request.FirstSlot, isLast, _log.Truncated, _log.Decided, entries,
+            isLast ? _witness.Testify() : null));
         if (request.View == _answered?.View && request.FirstSlot > _answered.FirstSlot)
         {
             // A candidate that gets on is given time again.

@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
-using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
@@ -20,7 +19,7 @@ internal sealed partial class OrdererActor : IElectionHost
     private readonly List<ViewVote> _viewVotes = [];
 
     /// <summary>Null unless this replica is the sequencer.</summary>
-    private Sequencing? _sequencing;
+    private Sequencer? _sequencer;
 
     /// <summary>The view whose sequencer is heard; zero while none is.</summary>
     private Ballot _known;
@@ -40,9 +39,9 @@ internal sealed partial class OrdererActor : IElectionHost
     public void OnSteppedDown()
     {
         _viewVotes.Clear();
-        if (_sequencing is not null)
+        if (_sequencer is not null)
         {
-            _sequencing = null;
+            _sequencer = null;
             LeaveView();
             TellSequencer(Ballot.Zero);
         }
@@ -52,8 +51,8 @@ internal sealed partial class OrdererActor : IElectionHost
     {
         switch (message)
         {
-            case LeaseExtended lease when _sequencing?.View.Ballot == lease.Ballot:
-                _sequencing.LeaseUntil = lease.Until;
+            case LeaseExtended lease when _sequencer?.View.Ballot == lease.Ballot:
+                _sequencer.LeaseUntil = lease.Until;
                 break;
             case ViewVote vote:
                 OnVote(vote);
@@ -100,8 +99,7 @@ internal sealed partial class OrdererActor : IElectionHost
         // Until its own promise it has gone on deciding in the view before.
         phase1.MoveTo(_log.Decided);
         var view = Enter(phase1.Ballot);
-        var sequencing = new Sequencing(view, phase1.First, new DirtyKeys(_context.OwnStateMachine));
-        _sequencing = sequencing;
+        _sequencer = new Sequencer(_context, _log, view, phase1.First, _resent, Vote);
         view.Committed(_log.Decided);
         view.Barrier = Math.Max(phase1.Last, inferred.LastOrDefault().Slot) + 1;
         _logger.Info("{0} is the sequencer of view {1} from slot {2}", _self, view.Ballot, phase1.First);
@@ -110,22 +108,29 @@ internal sealed partial class OrdererActor : IElectionHost
         for (var slot = phase1.First; slot < view.Barrier; slot++)
         {
             var batch = phase1.TryGet(slot, out var vote) ? vote.Batch : Batch.NoOp;
-            Order(sequencing, _self, [], bySlot.TryGetValue(slot, out var held) && held.Ballot > vote.Ballot ? held.Batch : batch);
+            var isHeldLater = bySlot.TryGetValue(slot, out var held) && held.Ballot > vote.Ballot;
+            _sequencer.Order(_self, [], isHeldLater ? held.Batch : batch);
         }
 
-        Order(sequencing, _self, [.. new long[_context.Members.Length]], Batch.NoOp);
+        _sequencer.Order(_self, [.. new long[_context.Members.Length]], Batch.NoOp);
         TellSequencer(view.Ballot);
         OnTick();
     }
 
-    /// <summary>While there is none, requests wait at the gateway, which refuses them in the end as without effect.</summary>
+    private void LeaveView()
+    {
+        _view = null;
+        _owner.LeaveView();
+    }
+
+    /// <summary>Without a sequencer, requests wait at the gateway, which fails them after a timeout.</summary>
     private void TellSequencer(Ballot view)
     {
         _known = view;
         Gateway.Tell(new LeaderChanged(KnownSequencer, view));
-        while (view.IsZero && !_waiting.IsEmpty)
+        if (view.IsZero)
         {
-            Gateway.Tell(new ProposalRefused(_waiting.Take(), RefusalReason.NoLeader, null));
+            _owner.RefuseWaiting();
         }
     }
 }

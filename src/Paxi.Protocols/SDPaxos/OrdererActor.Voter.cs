@@ -22,9 +22,9 @@ internal sealed partial class OrdererActor
         }
 
         view.Commands[owner].Add(command);
-        if (_sequencing is { } sequencing)
+        if (_sequencer is not null)
         {
-            GiveTurns(sequencing, owner);
+            _sequencer.GiveTurns(owner);
         }
         else
         {
@@ -46,7 +46,8 @@ internal sealed partial class OrdererActor
     private void VoteOn(View view)
     {
         view.Orders.DropTo(_log.Decided - 1);
-        while (view.Orders.First is { } order && order.Slot <= Math.Max(view.Ordered, _log.Decided) + 1 && !_log.IsDiskBehind)
+        while (view.Orders.First is { } order && order.Slot <= Math.Max(view.Ordered, _log.Decided) + 1
+            && !_log.IsDiskBehind)
         {
             if (order.Slot <= _log.Decided)
             {
@@ -78,7 +79,7 @@ internal sealed partial class OrdererActor
     private void Vote(View view, OAccept order, Batch? batch)
     {
         view.MoveTo(order.Slot, order.Turns);
-        NoteTurn(view, order);
+        _owner.NoteTurn(view, order);
         JournalWrite? place = _hasWitnesses && !order.Turns.IsEmpty ? _witness.MoveTo(order, _context.Members) : null;
         if (batch is null)
         {
@@ -106,7 +107,7 @@ internal sealed partial class OrdererActor
         }
 
         view.Count(_index, order.Slot);
-        if (_sequencing is not null)
+        if (_sequencer is not null)
         {
             _context.Links.Broadcast(order);
         }
@@ -116,7 +117,7 @@ internal sealed partial class OrdererActor
             VoteOn(view);
         }
 
-        Decide(view);
+        _owner.Decide(view);
     }
 
     /// <summary>Only to those who wait for it; the others hear from the sequencer what is decided.</summary>
@@ -155,14 +156,15 @@ internal sealed partial class OrdererActor
         _context.Links.Send(command.From, new CAck(_self, command.View, command.Index, slot));
     }
 
-    /// <summary>A witness goes on from the place that its disk has: owners rely on it, so it must never go back.</summary>
+    /// <summary>A witness resumes at its stored position. Owners rely on that, so it must never go back.</summary>
     private void Resume(View view, Testimony place)
     {
         view.MoveTo(place.Slot, place.Turns);
         view.Count(_index, place.Slot);
 
         // It may have gone down between a sync and its report.
-        foreach (var entry in _log.Read(_log.Decided + 1, place.Slot, long.MaxValue).Where(entry => entry.Ballot == place.View))
+        var undecided = _log.Read(_log.Decided + 1, place.Slot, long.MaxValue);
+        foreach (var entry in undecided.Where(entry => entry.Ballot == place.View))
         {
             _context.Observer.Accepted(_self, "", entry.Slot, entry.Ballot, entry.Batch);
         }

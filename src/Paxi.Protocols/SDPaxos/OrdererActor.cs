@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
@@ -13,15 +14,15 @@ using Paxi.Protocols.Paxos;
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// A replica of SDPaxos: owner of its clients' commands, voter, and at times the sequencer; a file each. They are one actor
-/// because all go by the same place in the ordering log, and a command then costs no turns between them.
+/// A replica of SDPaxos: a voter, with the <see cref="CommandOwner"/> of its clients' commands and at times a
+/// <see cref="Sequencer"/>. They share one actor and one log, so a command costs no mailbox hops between them.
 /// </summary>
 internal sealed partial class OrdererActor : RoleActor
 {
     private static readonly Meter Meter = new("Paxi");
 
     private static readonly Counter<long> Refused =
-        Meter.CreateCounter<long>("paxi.sdpaxos.refused", "{message}", "Messages of strangers, or that no correct peer sends");
+        Meter.CreateCounter<long>("paxi.sdpaxos.refused", "{message}", "Messages from non-members, or malformed ones");
 
     private static readonly Counter<long> Elections =
         Meter.CreateCounter<long>("paxi.sdpaxos.elections", "{election}", "Times that a replica asked for a view");
@@ -40,6 +41,7 @@ internal sealed partial class OrdererActor : RoleActor
     private readonly DiskWatch _disk = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private LogKeeper _log = null!;
+    private CommandOwner _owner = null!;
 
     /// <summary>The promised view, once its sequencer is known to be elected; else null.</summary>
     private View? _view;
@@ -48,7 +50,6 @@ internal sealed partial class OrdererActor : RoleActor
     {
         (_context, _options, _self, _index) = (context, options, context.Self, context.Quorums.IndexOf(context.Self));
         (_refused, _elections, _resent) = (new(Refused, _self), new(Elections, _self), new(Resent, _self));
-        _waiting = new WaitingBatches(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
         _flusher = new Flusher(this, Self);
         _election = new Election(this, context, options, SDPaxosProtocol.Log, Context);
         _hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
@@ -67,6 +68,8 @@ internal sealed partial class OrdererActor : RoleActor
     protected override void PreStart()
     {
         _log = LogKeeper.Open(_context, LogOptions.Create(_context.Settings, SDPaxosProtocol.Log));
+        _owner = new CommandOwner(
+            _context, _options, _log, _flusher, Context.System.Scheduler, _hasWitnesses, _resent, OnCommand);
         _witness = new Witness(_context.Store);
         (_promised, _runs) = SDPaxosJournal.ReadPromised(_context.Store);
         if (!_promised.IsZero && _options.HasLeases)
@@ -96,7 +99,7 @@ internal sealed partial class OrdererActor : RoleActor
                 break;
             case Flush:
                 _flusher.OnFlush();
-                Fill();
+                _owner.Fill(_view);
                 break;
             case ReadRequests reads:
                 OnReads(reads);
@@ -123,6 +126,38 @@ internal sealed partial class OrdererActor : RoleActor
             default:
                 Unhandled(message);
                 break;
+        }
+    }
+
+    private void OnPropose(Batch batch)
+    {
+        if (_known.IsZero)
+        {
+            Gateway.Tell(new ProposalRefused(batch, RefusalReason.NoLeader, null));
+        }
+        else
+        {
+            _owner.Enqueue(batch);
+        }
+    }
+
+    private void OnReads(ReadRequests reads)
+    {
+        if (reads.Mode == ReadMode.Any)
+        {
+            Learner.Tell(new ReadAt(reads.Batch, 0, Now + _options.ReadPatience));
+        }
+        else if (Now < _sequencer?.LeaseUntil)
+        {
+            Learner.Tell(new ReadAt(reads.Batch, _sequencer.SlotFor(reads.Batch), Now + _options.ReadPatience));
+        }
+        else if (_sequencer is not null || !_options.HasLeases)
+        {
+            OnPropose(reads.Batch);
+        }
+        else
+        {
+            Gateway.Tell(new ReadsRefused(reads.Batch, RefusalReason.NoLeader, KnownSequencer));
         }
     }
 
@@ -153,68 +188,69 @@ internal sealed partial class OrdererActor : RoleActor
             case OCommit commit when member == view.Sequencer:
                 OnCommit(view, commit);
                 break;
-            case Missing missing when _sequencing is { } sequencing:
-                OnMissing(sequencing, missing);
+            case Missing missing when _sequencer is not null:
+                _sequencer.OnMissing(missing);
                 break;
             default:
                 _refused.Add();
                 break;
         }
 
-        Decide(view);
+        _owner.Decide(view);
     }
 
     private void OnTick()
     {
-        if (_sequencing is not null && _disk.Hangs(_log, _options))
+        if (_sequencer is not null && _disk.Hangs(_log, _options))
         {
             _logger.Warning("The disk of {0} has written no vote for too long. It steps down.", _self);
             _election.StepDown(lost: false);
         }
-        else if (_sequencing is not null)
+        else if (_sequencer is not null)
         {
-            Detector.Tell(new Beat(_sequencing.View.Ballot));
-            Announce(_sequencing);
+            Detector.Tell(new Beat(_sequencer.View.Ballot));
+            _sequencer.Announce();
         }
 
         if (_view is { } view)
         {
             // A learner passes over what it is handed while it installs a snapshot.
             Learner.Tell(new CommitSeen(_log.Decided, view.Ballot.Owner));
-            SendAgain();
+            _owner.Retransmit(view);
         }
     }
 
     /// <summary>The log may have got slots that were decided without this replica.</summary>
     private void OnCaughtUp()
     {
-        if (_log.Decided > _sequencing?.View.Ordered)
+        if (_log.Decided > _sequencer?.View.Ordered)
         {
             _election.StepDown(lost: false);
         }
         else if (!_election.OnCaughtUp(_log.Decided) && _view is { } view)
         {
             VoteOn(view);
-            Decide(view);
+            _owner.Decide(view);
         }
     }
 
-    private void Persist(JournalWrite[] writes, object token) => _context.Journal.Tell(new Persist(writes, token), Self);
+    private void Persist(JournalWrite[] writes, object token) =>
+        _context.Journal.Tell(new Persist(writes, token), Self);
 
     private bool IsMember(ReplicaId id) => _context.Quorums.IndexOf(id) >= 0;
 
     protected override RoleStatus Status() => StatusOf(SDPaxosProtocol.Role,
-        ("state", _sequencing is not null ? "sequencing" : _election.IsCandidateOrLeader ? "view change" : "following"),
+        ("state", _sequencer is not null ? "sequencing" : _election.IsCandidateOrLeader ? "view change" : "following"),
         ("view", _promised),
         ("ordered", _view?.Ordered ?? 0),
         ("decided", _log.Decided),
         ("truncated", _log.Truncated),
-        ("pipeline", Open),
-        ("waiting", _waiting.Commands),
-        ("proposed", _proposed),
-        ("by_witness", _byWitness),
+        ("pipeline", _owner.InFlight),
+        ("waiting", _owner.Waiting),
+        ("proposed", _owner.Proposed),
+        ("by_witness", _owner.DecidedByWitness),
         ("held", _witness.Held.Count()),
-        ("lease", Now < _sequencing?.LeaseUntil ? "held" : "none"),
+        ("lease", Now < _sequencer?.LeaseUntil ? "held" : "none"),
         ("elections", _elections),
         ("resent", _resent),
         ("refused", _refused));

@@ -288,7 +288,9 @@ internal sealed class ZoneOwnersActor : RoleActor
             ("owned", owners.FirstOrDefault(owner => owner.Key == _context.Self).Value),
             ("owners", string.Join(' ', owners.Select(static owner => $"{owner.Key}={owner.Value}"))),
             ("steals-per-minute", Own.IsLedHere ? _views.Arrivals.Count(Now) : 0),
-            ("objects", _options.Rules.HasCopies ? _views.Counts.Values.Sum() : _views.Counts.GetValueOrDefault(Own.Zone)),
+            ("objects", _options.Rules.HasCopies
+                ? _views.Counts.Values.Sum()
+                : _views.Counts.GetValueOrDefault(Own.Zone)),
             ("waiting", _router.Waiting.Count),
             ("steps_due", _errands.Count),
             ("refused", _refused));

@@ -1,145 +1,22 @@
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
-using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
-// Checkpoints, and the states of objects that come and go.
+// The states of objects: their expiring results, their transfer between replicas, and trial runs of transactions.
 internal sealed partial class LearnerActor
 {
-    /// <summary>Objects of a checkpoint that are written together; what is left waits until they are durable, so that votes get their turn.</summary>
-    private const int MaxPerSlice = 64;
-
-    private const int MaxSliceBytes = 1 << 20;
-
-    /// <summary>Objects of the checkpoint that an epoch ends with: nobody is served meanwhile.</summary>
-    private const int MaxAtEnd = 4096;
-
     /// <summary>An answer to a request for states ends with the one that takes it past this.</summary>
     private const int MaxAnswerBytes = 4 << 20;
-
-    private readonly Queue<ObjectKey> _dirty = new();
-    private Slice? _writing;
-    private int _leftToWrite;
-    private long _slotsSince;
-    private long _bytesSince;
-
-    /// <summary>The acceptor waits for a checkpoint.</summary>
-    private bool _isWanted;
-
-    /// <summary>When a checkpoint is due because the journal has results that have expired in memory.</summary>
-    private TimeSpan? _rewriteAt;
-
-    /// <summary>Who waits for the checkpoint that is being written. A later request replaces an earlier one.</summary>
-    private IActorRef? _checkpointAsker;
-
-    /// <summary>Extends the running checkpoint, or begins one, so that it covers all that is executed now.</summary>
-    private void OnCheckpointRequest()
-    {
-        (_checkpointAsker, _leftToWrite) = (Sender, _dirty.Count);
-        if (_writing is null)
-        {
-            WriteSlice();
-        }
-    }
-
-    private void MarkExecuted(Place place, long bytes)
-    {
-        MarkDirty(place);
-        _slotsSince++;
-        _bytesSince += bytes;
-    }
-
-    private void MarkDirty(Place place)
-    {
-        if (_table.Advance(place, isDirty: true))
-        {
-            _dirty.Enqueue(place.Object);
-        }
-    }
-
-    private void CheckpointIfDue()
-    {
-        var isDue = _slotsSince >= _options.SnapshotEverySlots || _bytesSince >= _options.SnapshotEveryBytes || ((_isWanted || _covering.Count > 0) && _dirty.Count > 0);
-        if (_writing is null && isDue)
-        {
-            (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
-            WriteSlice();
-        }
-    }
-
-    private void WriteSlice()
-    {
-        var (places, writes) = TakeDirty(Math.Min(_leftToWrite, MaxPerSlice));
-        _leftToWrite -= places.Count;
-        _writing = places.Count == 0 ? null : new Slice(places);
-        if (_writing is not null)
-        {
-            _context.Journal.Tell(new Persist(writes, _writing), Self);
-        }
-        else
-        {
-            _checkpointAsker?.Tell(new CheckpointRequest(), Self);
-            _checkpointAsker = null;
-        }
-    }
-
-    /// <summary>The states of those objects that have waited longest, to be written; they count as clean then.</summary>
-    private (List<Place> Places, List<JournalWrite> Writes) TakeDirty(int most)
-    {
-        var (places, writes, bytes) = (new List<Place>(), new List<JournalWrite>(), 0);
-        while (places.Count < most && bytes < MaxSliceBytes)
-        {
-            var place = _table.Clean(_dirty.Dequeue());
-            var write = WPaxosJournal.State(place, _states, TieOf(place.Object));
-            bytes += write.Value.Length;
-            places.Add(place);
-            writes.Add(write);
-        }
-
-        return (places, writes);
-    }
-
-    /// <summary>
-    /// Whoever takes an object in the next epoch proposes every slot again that no durable state covers, and requests wait behind that: so there are to be few. The votes go with it, for the acceptor is
-    /// being stopped as well.
-    /// </summary>
-    private void WriteAtEnd()
-    {
-        var (places, writes) = TakeDirty(Math.Min(_dirty.Count, MaxAtEnd));
-        foreach (var place in places)
-        {
-            writes.Add(WPaxosJournal.DeleteVotes(place.Object, place.Slot));
-        }
-
-        if (places.Count > 0)
-        {
-            _context.Journal.Tell(new Persist(writes, this), Self);
-        }
-    }
-
-    private void OnPersisted(object token)
-    {
-        if (ReferenceEquals(token, _writing) && _writing is { } slice)
-        {
-            _context.Role(WPaxosRoles.Acceptor).Tell(new Checkpointed(slice.Places), Self);
-            WriteSlice();
-            NoteCovered(slice.Places);
-            CheckpointIfDue();
-        }
-    }
-
-    // Results that expire.
 
     private void OnExpiryTick()
     {
         RunExpiry();
-        _isWanted |= _rewriteAt <= Now;
-        CheckpointIfDue();
+        _checkpointer.RewriteIfDue(Now);
         var pause = _expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_options.ResultRetention);
         Timers.StartSingleTimer(ExpiryTick.Instance, ExpiryTick.Instance, pause);
     }
@@ -166,9 +43,7 @@ internal sealed partial class LearnerActor
         _states.ExpireResults(key, mark);
         if (mark.DroppedBytes > 0)
         {
-            // A checkpoint writes all dirty objects, so expiry causes at most one per retention period.
-            MarkDirty(_table.Find(key));
-            _rewriteAt ??= Now + _options.ResultRetention;
+            _checkpointer.OnResultsExpired(key, Now);
         }
 
         return 0;
@@ -182,7 +57,8 @@ internal sealed partial class LearnerActor
         {
             if (place.Slot > _table.Executed(place.Object))
             {
-                Want(place.Object, place.Slot, missing.Peer, missing.IsWaitedFor ? TimeSpan.Zero : _options.RetransmitInterval);
+                var delay = missing.IsWaitedFor ? TimeSpan.Zero : _options.RetransmitInterval;
+                Want(place.Object, place.Slot, missing.Peer, delay);
             }
         }
 
@@ -190,6 +66,17 @@ internal sealed partial class LearnerActor
         {
             AskNow();
         }
+    }
+
+    private void OnCover(Cover cover)
+    {
+        foreach (var place in cover.Places.Where(place => _table.Executed(place.Object) < place.Slot))
+        {
+            Want(place.Object, place.Slot, cover.Peer, TimeSpan.Zero);
+        }
+
+        AskNow();
+        _checkpointer.OnCover(cover);
     }
 
     private void Want(ObjectKey key, long slot, ReplicaId peer, TimeSpan after)
@@ -200,7 +87,7 @@ internal sealed partial class LearnerActor
 
     private void TickIfBusy()
     {
-        if ((_fetch.Count > 0 || _comparison is not null) && !Timers.IsTimerActive(Tick.Instance))
+        if ((_fetch.Count > 0 || _comparer.IsRunning) && !Timers.IsTimerActive(Tick.Instance))
         {
             Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval / 2);
         }
@@ -211,8 +98,8 @@ internal sealed partial class LearnerActor
     private void OnTick()
     {
         AskNow();
-        TendComparison();
-        if (_fetch.Count == 0 && _comparison is null)
+        _comparer.CheckTimeout();
+        if (_fetch.Count == 0 && !_comparer.IsRunning)
         {
             Timers.Cancel(Tick.Instance);
         }
@@ -222,7 +109,8 @@ internal sealed partial class LearnerActor
     private void OnState(ObjectState state)
     {
         var place = state.Place;
-        if (place.Slot is < 1 or > Sanity.LargestSlot || (place.Slot > _table.Executed(place.Object) && !TryRestore(state)))
+        if (place.Slot is < 1 or > Sanity.LargestSlot
+            || (place.Slot > _table.Executed(place.Object) && !TryRestore(state)))
         {
             return;
         }
@@ -270,7 +158,8 @@ internal sealed partial class LearnerActor
     private void OnStateRequest(StateRequest request)
     {
         var bytes = 0;
-        for (var index = 0; index < request.Places.Count && index < StateFetch.MaxPerRequest && bytes < MaxAnswerBytes; index++)
+        var count = Math.Min(request.Places.Count, StateFetch.MaxPerRequest);
+        for (var index = 0; index < count && bytes < MaxAnswerBytes; index++)
         {
             var place = _table.Find(request.Places[index].Object);
             if (place.Slot > request.Places[index].Slot)
@@ -285,23 +174,58 @@ internal sealed partial class LearnerActor
     private ReadOnlyMemory<byte> StateToSend(ObjectKey key)
     {
         var writer = new WireWriter();
-        WPaxosWire.WriteTied(key, _states, TieOf(key), writer);
+        WPaxosWire.WriteTied(key, _states, _ties.Of(key), writer);
         if (writer.Length > WPaxosWire.LargestPart)
         {
             // The proposer of the transaction checked the size with its own state, in which results may have expired.
             ExpireResults(key, new ResultMark { CoversAll = true });
             writer.Clear();
-            WPaxosWire.WriteTied(key, _states, TieOf(key), writer);
+            WPaxosWire.WriteTied(key, _states, _ties.Of(key), writer);
         }
 
         return writer.WrittenMemory;
+    }
+
+    /// <summary>Takes the state of an object with its tie, as another replica or a checkpoint has it.</summary>
+    /// <exception cref="WireFormatException">The bytes are no state of an object; nothing was changed.</exception>
+    private void ReadTied(ObjectKey key, ReadOnlyMemory<byte> tied)
+    {
+        var (tie, state) = WPaxosWire.ReadTie(tied);
+        _states.ReadObject(key, state);
+        _ties.Set(key, tie);
+    }
+
+    /// <summary>The command is tried: it is executed, and the objects have their states back afterwards.</summary>
+    private void OnStatesQuery(StatesQuery query)
+    {
+        foreach (var place in query.Places.Where(place => _table.Executed(place.Object) > place.Slot))
+        {
+            // Another replica decided that slot. Its state arrived without the owner here being told.
+            Sender.Tell(new BallotSeen(place.Object, _table.Find(place.Object).Ballot), Self);
+        }
+
+        if (query.Places.Any(place => _table.Executed(place.Object) != place.Slot))
+        {
+            return;
+        }
+
+        ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
+        var room = query.MostBytes;
+        ReadOnlyMemory<byte>[] before =
+            [.. objects.Select(Executor.StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
+        ReadOnlyMemory<byte>[]? after = null;
+        if (room >= 0 && query.Tried is { } command)
+        {
+            _states.Try(objects, command);
+            after = Array.ConvertAll(objects, Executor.StateOf);
+            Executor.Replace(objects, before);
+        }
+
+        Sender.Tell(new StatesKnown(query.Number, room >= 0 ? before : null, after), Self);
     }
 
     private sealed record ExpiryTick : INoSerializationVerificationNeeded
     {
         public static readonly ExpiryTick Instance = new();
     }
-
-    /// <summary>A part of a checkpoint on its way to the disk.</summary>
-    private sealed record Slice(IReadOnlyList<Place> Places);
 }

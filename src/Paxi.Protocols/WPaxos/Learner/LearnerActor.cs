@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
@@ -11,8 +12,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Executes what is decided, each object in the order of its slots and independently of the others; writes checkpoints; answers reads from the state; gives other replicas
-/// the state of objects, and fetches from them what it lacks. What it has executed is decided, so one number for an object tells both.
+/// Executes decided slots, in order for each object and independently of other objects, and answers reads. It exchanges
+/// the states of objects with other replicas. Only decided slots are executed, so one number per object tracks both.
 /// </summary>
 internal sealed partial class LearnerActor : RoleActor
 {
@@ -23,6 +24,9 @@ internal sealed partial class LearnerActor : RoleActor
     private readonly LearnerTable _table = new();
     private readonly WaitingProposals _waiting = new();
     private readonly StateFetch _fetch;
+    private readonly TableComparer _comparer;
+    private readonly Ties _ties;
+    private readonly Checkpointer _checkpointer;
     private readonly ResultExpiry _expiry;
     private readonly Queue<ObjectKey> _toDrain = new();
     private readonly List<Place> _passed = [];
@@ -42,9 +46,15 @@ internal sealed partial class LearnerActor : RoleActor
         _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _expiry = new ResultExpiry(options.ResultRetention, static () => Now, ExpireResults);
-        _random = context.Random(WPaxosRoles.Learner);
+        _comparer = new TableComparer(context, options, _table, _fetch, Context.System.Scheduler);
+        _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
+        _checkpointer = new Checkpointer(context, options, _table, _states, _ties, Self);
         _isObserved = context.Observer.Watches;
     }
+
+    private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
+
+    private SlotExecutor Executor => field ??= new SlotExecutor(_states, Complete);
 
     protected override void PreStart()
     {
@@ -56,7 +66,8 @@ internal sealed partial class LearnerActor : RoleActor
             }
             catch (WireFormatException damage)
             {
-                throw new JournalException($"the checkpoint of object {place.Object} in the journal cannot be read: {damage.Message}", damage);
+                throw new JournalException(
+                    $"the checkpoint of object {place.Object} in the journal cannot be read: {damage.Message}", damage);
             }
 
             _table.Advance(place, isDirty: false);
@@ -92,7 +103,7 @@ internal sealed partial class LearnerActor : RoleActor
                 OnRead(requests);
                 break;
             case Persisted persisted:
-                OnPersisted(persisted.Token);
+                _checkpointer.OnPersisted(persisted.Token);
                 break;
             case TableQuery:
                 Sender.Tell(new TableKnown(_table.Objects, _table.Digest), Self);
@@ -101,24 +112,23 @@ internal sealed partial class LearnerActor : RoleActor
                 OnCover(cover);
                 break;
             case CheckpointWanted:
-                // While one is being written, the acceptor asks again if that was not enough.
-                _isWanted = _writing is null;
-                CheckpointIfDue();
+                _checkpointer.OnWanted();
                 break;
             case CheckpointRequest:
-                OnCheckpointRequest();
+                _checkpointer.OnRequest(Sender);
                 break;
             case CompareTables compare:
-                OnCompare(compare.Peer);
+                _comparer.Start(compare.Peer);
+                TickIfBusy();
                 break;
             case TieQuery query:
-                OnTieQuery(query);
+                _ties.OnQuery(query, Sender);
                 break;
             case StatesQuery query:
                 OnStatesQuery(query);
                 break;
-            case TieLook:
-                LookAfterTies();
+            case Ties.CheckDue:
+                _ties.CheckDeadlines();
                 break;
             case ExpiryTick:
                 OnExpiryTick();
@@ -144,13 +154,13 @@ internal sealed partial class LearnerActor : RoleActor
                 OnState(state);
                 break;
             case TableRequest request:
-                OnTableRequest(request);
+                _comparer.OnRequest(request);
                 break;
             case TableDigests digests when IsMember(digests.From):
-                OnDigests(digests);
+                _comparer.OnDigests(digests);
                 break;
             case TableEntries entries when IsMember(entries.From):
-                OnEntries(entries);
+                _comparer.OnEntries(entries);
                 break;
             case ObjectState or TableDigests or TableEntries:
                 _refused++;
@@ -166,7 +176,7 @@ internal sealed partial class LearnerActor : RoleActor
         // Where a message failed, the state may be half of what it should be.
         if (_context.EndsEpoch && !_isAtWork)
         {
-            WriteAtEnd();
+            _checkpointer.WriteAtEnd();
         }
     }
 
@@ -209,7 +219,8 @@ internal sealed partial class LearnerActor : RoleActor
         var batch = proposal.Batch;
         if (_isObserved)
         {
-            _context.Observer.Decided(_self, _context.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot, batch, proposal.Observed);
+            var log = _context.Observer.LogOf(proposal.Place.Object);
+            _context.Observer.Decided(_self, log, proposal.Place.Slot, batch, proposal.Observed);
         }
 
         if (isOwn && !batch.IsNoOp)
@@ -225,7 +236,8 @@ internal sealed partial class LearnerActor : RoleActor
         }
         else
         {
-            ExecuteShare(proposal, isOwn ? _results : null);
+            var key = proposal.Place.Object;
+            _ties.Set(key, Executor.Execute(proposal, _ties.Of(key), isOwn ? _results : null));
         }
     }
 
@@ -236,20 +248,17 @@ internal sealed partial class LearnerActor : RoleActor
         Advance(proposal.Place, proposal.Size);
         if (_isObserved)
         {
-            _context.Observer.Executed(_self, _context.Observer.LogOf(proposal.Place.Object), proposal.Place.Slot, proposal.Batch, proposal.Observed);
+            var log = _context.Observer.LogOf(proposal.Place.Object);
+            _context.Observer.Executed(_self, log, proposal.Place.Slot, proposal.Batch, proposal.Observed);
         }
     }
 
     private void Advance(Place place, long bytes)
     {
-        MarkExecuted(place, bytes);
+        _checkpointer.OnExecuted(place, bytes);
         _expiry.Note(place.Object, _states.ResultBytes(place.Object));
         _fetch.Reached(place.Object, place.Slot);
-        if (_tieAskers.Count > 0 && _tieAskers.TryGetValue(place.Object, out var waiting) && place.Slot >= waiting.Slot)
-        {
-            _tiesToTell.Enqueue(place.Object);
-        }
-
+        _ties.OnExecuted(place);
         if (_waiting.Count > 0 && _waiting.IsWaiting(place.Object))
         {
             _toDrain.Enqueue(place.Object);
@@ -293,7 +302,7 @@ internal sealed partial class LearnerActor : RoleActor
             var blocks = results.ToBlocks();
             if (blocks.Length > 0)
             {
-                _context.Role(KernelRoles.Gateway).Tell(new Executed(_answered.Slot, _answered.Ballot, _answered.Slot, blocks), Self);
+                Gateway.Tell(new Executed(_answered.Slot, _answered.Ballot, _answered.Slot, blocks), Self);
             }
         }
 
@@ -303,9 +312,9 @@ internal sealed partial class LearnerActor : RoleActor
             _passed.Clear();
         }
 
-        TellTies();
+        _ties.AnswerQueries();
         LimitResults();
-        CheckpointIfDue();
+        _checkpointer.WriteIfDue();
     }
 
     // Reads.
@@ -314,12 +323,12 @@ internal sealed partial class LearnerActor : RoleActor
     {
         if (requests.Mode != ReadMode.Any)
         {
-            _context.Role(KernelRoles.Gateway).Tell(new ReadsRefused(requests.Batch, Paxi.Actors.Clients.RefusalReason.Unsupported, null), Self);
+            Gateway.Tell(new ReadsRefused(requests.Batch, RefusalReason.Unsupported, null), Self);
             return;
         }
 
         // The objects have no slot in common, so there is none to show.
-        _context.Role(KernelRoles.Gateway).Tell(new Executed(0, Ballot.Zero, 0, _states.Read(requests.Batch)), Self);
+        Gateway.Tell(new Executed(0, Ballot.Zero, 0, _states.Read(requests.Batch)), Self);
     }
 
     private void OnReadsConfirmed(ReadsConfirmed reads)
@@ -328,12 +337,13 @@ internal sealed partial class LearnerActor : RoleActor
         {
             if (_table.Executed(place.Object) < place.Slot - 1)
             {
-                throw new InvalidOperationException($"a read of {place.Object} before slot {place.Slot} is confirmed, and executed is {_table.Executed(place.Object)}");
+                throw new InvalidOperationException($"a read of {place.Object} before slot {place.Slot} is confirmed, "
+                    + $"but the last executed slot is {_table.Executed(place.Object)}");
             }
         }
 
         var last = _table.Find(reads.Places[^1].Object);
-        _context.Role(KernelRoles.Gateway).Tell(new Executed(last.Slot, last.Ballot, last.Slot, _states.Read(reads.Reads)), Self);
+        Gateway.Tell(new Executed(last.Slot, last.Ballot, last.Slot, _states.Read(reads.Reads)), Self);
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Learner,
@@ -344,6 +354,6 @@ internal sealed partial class LearnerActor : RoleActor
         ("wanted", _fetch.Count),
         ("restored", _restored),
         ("tied", _ties.Count),
-        ("dirty", _dirty.Count),
+        ("dirty", _checkpointer.DirtyCount),
         ("refused", _refused));
 }

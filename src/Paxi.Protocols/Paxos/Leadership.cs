@@ -1,0 +1,242 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Rounds;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.Paxos;
+
+/// <summary>
+/// What a leader does in one ballot: it proposes batches, counts votes, confirms reads and announces decisions. It runs
+/// in the mailbox of the <see cref="LeaderActor"/>.
+/// </summary>
+/// <param name="waiting">The requests that have no slot yet. They outlive the ballot.</param>
+internal sealed class Leadership(
+    ReplicaContext context, PaxosOptions options, Phase2 slots, WaitingBatches waiting, Flusher flusher,
+    LeaderCounters counters, ITimerScheduler timers, ITimeProvider clock)
+{
+    /// <summary>How long a commit index waits for an accept that can carry it.</summary>
+    private static readonly TimeSpan CommitDelay = TimeSpan.FromMilliseconds(5);
+
+    private readonly ReplicaId _self = context.Self;
+    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly OpenRounds<ReadRound> _reads = new(context);
+    private readonly List<Learn> _decided = [];
+
+    /// <summary>The members that a thrifty leader asks.</summary>
+    private readonly VoteSet _thrifty = context.Quorums.SmallestPhase2(context.Quorums.IndexOf(context.Self));
+
+    /// <summary>
+    /// A thrifty leader asks all members, because one of its few was silent. An ephemeral leader starts like that:
+    /// dueling proposers could otherwise depose each other forever before any of them notices the silence.
+    /// </summary>
+    private bool _isWidened = options.IsEphemeralLeader;
+    private TimeSpan? _widenedAt = options.IsEphemeralLeader ? clock.MonotonicClock : null;
+    private TimeSpan _proposedAt;
+    private long _lastReadRound;
+
+    public Ballot Ballot => slots.Ballot;
+
+    public Phase2 Slots => slots;
+
+    /// <summary>The slots and read rounds in flight.</summary>
+    public int InFlight => slots.Open + _reads.Count;
+
+    /// <summary>The members that have acknowledged a recent heartbeat.</summary>
+    public VoteSet Contact { get; set; }
+
+    private ReadFilter Filter => field ??= new ReadFilter(context.OwnStateMachine);
+
+    /// <summary>Proposes while the pipeline has room: first what phase 1 found, then what waits.</summary>
+    /// <returns>Whether it sent an accept, which also tells every acceptor what is decided.</returns>
+    public bool Fill()
+    {
+        var hasProposed = false;
+        while (InFlight < options.Pipeline)
+        {
+            if (slots.HasRecovered)
+            {
+                Propose(slots.NextRecovered(), asked: null);
+                hasProposed = true;
+            }
+            else if (!waiting.IsEmpty && IsTimeToPropose())
+            {
+                hasProposed |= Serve(waiting.TakeJoined());
+            }
+            else
+            {
+                break;
+            }
+        }
+
+        return hasProposed;
+    }
+
+    /// <summary>Counts a vote of this ballot.</summary>
+    /// <returns>Whether a slot was decided.</returns>
+    public bool OnAccepted(long votedSlot, int member)
+    {
+        if (!slots.Vote(votedSlot, member))
+        {
+            return false;
+        }
+
+        while (slots.TakeDecided(out var slot, out var batch, out var asked))
+        {
+            _decided.Add(new Learn(slot, Ballot, batch, asked));
+        }
+
+        // The own acceptor hears first, so it knows of the decision when the learner's messages reach it.
+        if (!Fill())
+        {
+            SendCommit(toPeers: false);
+
+            // Only reads at other replicas wait for the commit index, so it may wait for the next accept.
+            if (slots.Open == 0 && !timers.IsTimerActive(CommitDue.Instance))
+            {
+                timers.StartSingleTimer(CommitDue.Instance, CommitDue.Instance, CommitDelay);
+            }
+        }
+
+        var learner = context.Role(PaxosRoles.Learner);
+        foreach (var learn in _decided)
+        {
+            learner.Tell(learn);
+        }
+
+        _decided.Clear();
+        return true;
+    }
+
+    /// <summary>Counts a confirmation of this ballot. A phase-2 quorum of them shows that nobody else led.</summary>
+    public void OnConfirmed(Confirmed confirmed)
+    {
+        if (_reads.TryCount(confirmed.Round, confirmed.From, out ReadRound? round, out _)
+            && context.Quorums.IsPhase2Quorum(round.Answered))
+        {
+            _reads.End(round);
+            counters.Reads += round.Reads.Count;
+            var deadline = clock.MonotonicClock + options.ReadPatience;
+            context.Role(PaxosRoles.Learner).Tell(new ReadAt(round.Reads, round.Slot, deadline));
+            Fill();
+        }
+    }
+
+    public void SendCommit(bool toPeers)
+    {
+        var commit = new Commit(_self, Ballot, slots.Decided, slots.Barrier + 1);
+        context.Links.Send(_self, commit);
+        if (toPeers)
+        {
+            context.Links.Broadcast(commit);
+        }
+    }
+
+    /// <summary>Sends what has waited for this long again, to every member that has not answered it.</summary>
+    public void Retransmit(TimeSpan timeout)
+    {
+        var now = clock.MonotonicClock;
+        if (_reads.AskAgain(now, timeout).Messages is > 0 and var messages)
+        {
+            _widenedAt = now;
+            counters.Resent.Add(messages);
+        }
+
+        var others = VoteSet.All(context.Members.Length).Without(_index);
+        for (var slot = 0L; slots.TryFindSilent(slot + 1, now - timeout, now, out slot, out var batch, out var votes);)
+        {
+            _widenedAt = now;
+            var accept = new Accept(_self, Ballot, slot, slots.Decided, batch);
+            foreach (var member in others.Except(votes))
+            {
+                counters.Resent.Add();
+                context.Links.Send(context.Members[member], accept);
+            }
+        }
+
+        _isWidened = _widenedAt is { } widened
+            && (now - widened < options.ElectionTimeout || !_thrifty.Except(Contact).IsEmpty);
+    }
+
+    /// <summary>Puts the requests in flight back into the queue, after the ballot has ended.</summary>
+    public void Requeue()
+    {
+        slots.TakeAsked(batch => waiting.TryAdd(batch, clock.MonotonicClock));
+        foreach (var round in _reads.All)
+        {
+            waiting.TryAdd(round.Reads, clock.MonotonicClock);
+        }
+    }
+
+    private bool IsTimeToPropose()
+    {
+        // The cores are idle while a slot waits for disks, so overlapping pays if the next batch is large already.
+        var isEnough = waiting.IsFullBatch || (waiting.IsGathered && !context.Store.IsVolatile);
+        return flusher.IsDue(Pacing.Wait(InFlight == 0, isEnough, _proposedAt, options.Pace, clock.MonotonicClock));
+    }
+
+    /// <summary>
+    /// Reads wait for the slot of the writes that came with them, but are not stored in it. The slot is decided in this
+    /// ballot after they arrived, so nobody else led at that time.
+    /// </summary>
+    /// <returns>Whether there was a write, and so a slot.</returns>
+    private bool Serve(Batch asked)
+    {
+        var writes = Filter.WithoutReads(asked);
+        if (!writes.IsNoOp)
+        {
+            Propose(writes, asked);
+            return true;
+        }
+
+        _proposedAt = clock.MonotonicClock;
+        var confirm = new Confirm(_self, Ballot, ++_lastReadRound);
+        _reads.Add(new ReadRound(confirm, asked, Math.Max(slots.Decided, slots.Barrier)) { SentAt = _proposedAt });
+        SendToAcceptors(confirm);
+        return false;
+    }
+
+    private void Propose(Batch batch, Batch? asked)
+    {
+        _proposedAt = clock.MonotonicClock;
+        var slot = slots.Propose(batch, asked, _proposedAt);
+        counters.AddSlot((asked ?? batch).Count);
+        SendToAcceptors(new Accept(_self, Ballot, slot, slots.Decided, batch));
+    }
+
+    private void SendToAcceptors(IWireMessage message)
+    {
+        context.Links.Send(_self, message);
+        if (options.IsThrifty && !_isWidened)
+        {
+            foreach (var member in _thrifty.Without(_index))
+            {
+                context.Links.Send(context.Members[member], message);
+            }
+        }
+        else
+        {
+            context.Links.Broadcast(message);
+        }
+    }
+
+    /// <summary>No accept has carried the commit index in time.</summary>
+    public sealed record CommitDue : INoSerializationVerificationNeeded
+    {
+        public static readonly CommitDue Instance = new();
+    }
+
+    /// <summary>Reads for which the leader checks that it still leads. Rounds may end in any order.</summary>
+    private sealed class ReadRound(Confirm confirm, Batch reads, long slot) : Round(confirm.Round, confirm)
+    {
+        public Batch Reads => reads;
+
+        /// <summary>The last slot that may have been decided when they arrived. It must be executed first.</summary>
+        public long Slot => slot;
+    }
+}

@@ -1,0 +1,200 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Rounds;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.Paxos;
+
+namespace Paxi.Protocols.SDPaxos;
+
+/// <summary>This replica's own commands, from a client's request to the decided slot. They outlive a view.</summary>
+/// <param name="hasWitnesses">Whether there are exactly five voters; see <see cref="Witness"/>.</param>
+/// <param name="onCommand">Hands a new command to this replica's voter, with the index of its owner.</param>
+internal sealed class CommandOwner(
+    ReplicaContext context, PaxosOptions options, LogKeeper log, Flusher flusher, ITimeProvider clock,
+    bool hasWitnesses, RoleCounter resent, Action<View, int, CAccept> onCommand)
+{
+    /// <summary>With one more batch on top it fits into the <see cref="CommandLog"/> that others keep.</summary>
+    private const long MaxOpenBytes = CommandLog.MostBytes / 2;
+
+    /// <summary>In retransmit intervals.</summary>
+    private const int MaxPause = 4;
+
+    private readonly int _index = context.Quorums.IndexOf(context.Self);
+    private readonly WaitingBatches _waiting =
+        new(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
+
+    private readonly Queue<Proposal> _unordered = new();
+    private readonly Queue<Proposal> _undecided = new();
+
+    /// <summary>Batches whose outcome is unknown. They may have taken effect, so they are never refused.</summary>
+    private readonly Queue<Batch> _retries = new();
+    private long _openBytes;
+    private TimeSpan _proposedAt;
+
+    /// <summary>The batches that are proposed and not decided.</summary>
+    public int InFlight => _unordered.Count + _undecided.Count;
+
+    /// <summary>The commands that are not proposed yet.</summary>
+    public int Waiting => _waiting.Commands;
+
+    public long Proposed { get; private set; }
+
+    public long DecidedByWitness { get; private set; }
+
+    private TimeSpan Now => clock.MonotonicClock;
+
+    private IActorRef Learner => field ??= context.Role(SDPaxosProtocol.Log.Learner);
+
+    private ReadFilter Filter => field ??= new ReadFilter(context.OwnStateMachine);
+
+    public void Enqueue(Batch batch)
+    {
+        if (_waiting.TryAdd(batch, Now))
+        {
+            flusher.Queue();
+        }
+        else
+        {
+            Refuse(batch, RefusalReason.Overloaded);
+        }
+    }
+
+    /// <summary>Returns what was never proposed to the gateway, which holds it until a sequencer is known.</summary>
+    public void RefuseWaiting()
+    {
+        while (!_waiting.IsEmpty)
+        {
+            Refuse(_waiting.Take(), RefusalReason.NoLeader);
+        }
+    }
+
+    /// <summary>Proposes while the pipeline has room, once the view is durable.</summary>
+    public void Fill(View? view)
+    {
+        while (view is { IsEntered: true } && InFlight < options.Pipeline && _openBytes < MaxOpenBytes
+            && (_retries.Count > 0 || (!_waiting.IsEmpty && IsTimeToPropose())))
+        {
+            // Reads wait for the slot but are not stored in it: a majority was in this view after they arrived.
+            var asked = _retries.Count > 0 ? _retries.Dequeue() : _waiting.TakeJoined();
+            var command = new CAccept(context.Self, view.Ballot, ++view.Index, Filter.WithoutReads(asked));
+            _proposedAt = Now;
+            Proposed++;
+            _openBytes += asked.Payload.Length;
+            _unordered.Enqueue(new Proposal(command, asked) { SentAt = _proposedAt });
+            if (view.Sequencer != _index)
+            {
+                context.Links.Broadcast(command);
+            }
+
+            onCommand(view, _index, command);
+        }
+    }
+
+    /// <summary>Sends commands again whose order has not arrived.</summary>
+    public void Retransmit(View view)
+    {
+        var now = Now;
+        foreach (var proposal in _unordered)
+        {
+            if (view.Sequencer != _index && now - proposal.SentAt >= proposal.Pause * options.RetransmitInterval)
+            {
+                (proposal.SentAt, proposal.Pause) = (now, Math.Min(proposal.Pause + 1, MaxPause));
+                resent.Add();
+                context.Links.Broadcast(proposal.Command);
+            }
+        }
+    }
+
+    /// <summary>Own commands may have had their turn in this order, or in slots that a catch-up skipped.</summary>
+    public void NoteTurn(View view, OAccept order)
+    {
+        while (_unordered.TryPeek(out var proposal) && proposal.Command.Index <= view.TurnOf(_index))
+        {
+            if (order.Owner == context.Self && proposal.Command.Index == view.TurnOf(_index))
+            {
+                (proposal.Slot, proposal.Anchor) = (order.Slot, view.Anchor);
+                _undecided.Enqueue(_unordered.Dequeue());
+            }
+            else
+            {
+                _retries.Enqueue(Close(_unordered));
+            }
+        }
+    }
+
+    /// <summary>Hands the learner what is decided, and proposes what has room then.</summary>
+    public void Decide(View view)
+    {
+        while (_undecided.TryPeek(out var passed) && passed.Slot <= log.Decided)
+        {
+            // Learned from others, and perhaps a later view has put something else there.
+            _retries.Enqueue(Close(_undecided));
+        }
+
+        while (log.Decided < view.Ordered && log.TryGet(log.Decided + 1, out var entry))
+        {
+            var own = _undecided.TryPeek(out var first) && first.Slot == entry.Slot ? first : null;
+            if (entry.Slot > view.Commit)
+            {
+                if (own is null || !IsWitnessed(view, own))
+                {
+                    break;
+                }
+
+                DecidedByWitness++;
+            }
+
+            log.AdvanceDecided();
+            Learner.Tell(new Learn(entry.Slot, entry.Ballot, entry.Batch, own is null ? null : Close(_undecided)));
+        }
+
+        Fill(view);
+    }
+
+    /// <summary>What is in flight is proposed again in the next view.</summary>
+    public void LeaveView()
+    {
+        while (InFlight > 0)
+        {
+            _retries.Enqueue(Close(_undecided.Count > 0 ? _undecided : _unordered));
+        }
+    }
+
+    /// <summary>Whether every view change finds the slot, by a vote or by <see cref="Witness.Infer"/>.</summary>
+    private bool IsWitnessed(View view, Proposal own) => hasWitnesses && view.Sequencer != _index
+        && view.Durable >= own.Slot && view.WitnessedIndex >= own.Command.Index && view.WitnessedSlot >= own.Anchor;
+
+    private bool IsTimeToPropose() =>
+        flusher.IsDue(Pacing.Wait(InFlight == 0, _waiting.IsFullBatch, _proposedAt, options.Pace, Now));
+
+    private void Refuse(Batch batch, RefusalReason reason) =>
+        context.Role(KernelRoles.Gateway).Tell(new ProposalRefused(batch, reason, null));
+
+    private Batch Close(Queue<Proposal> open)
+    {
+        var asked = open.Dequeue().Asked;
+        _openBytes -= asked.Payload.Length;
+        return asked;
+    }
+
+    private sealed class Proposal(CAccept command, Batch asked)
+    {
+        public CAccept Command => command;
+
+        /// <summary>The batch with its reads.</summary>
+        public Batch Asked => asked;
+
+        public TimeSpan SentAt { get; set; }
+
+        /// <summary>Retransmit intervals until it is sent again.</summary>
+        public int Pause { get; set; } = 1;
+
+        public long Slot { get; set; }
+
+        /// <summary><see cref="View.Anchor"/> at its slot.</summary>
+        public long Anchor { get; set; }
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Immutable;
+using Paxi.Actors;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.SDPaxos;
+
+/// <summary>
+/// The sequencer of one view. It gives the owners' commands their slots, resends orders that a replica lacks, and finds
+/// the slot that a leased read must wait for.
+/// </summary>
+/// <param name="first">The first slot that it orders.</param>
+/// <param name="vote">Casts this replica's own vote. The order is sent when that vote is durable.</param>
+internal sealed class Sequencer(
+    ReplicaContext context, LogKeeper log, View view, long first, RoleCounter resent, Action<View, OAccept, Batch> vote)
+{
+    /// <summary>Slots that are ordered and not decided.</summary>
+    private const int MaxOpenSlots = Backlog<OAccept>.MostItems;
+
+    /// <summary>Orders of decided slots that stay; a replica that lacks older ones catches up.</summary>
+    private const int OrdersKept = 2048;
+
+    /// <summary>An answer to <see cref="Missing"/> ends when it has so many bytes.</summary>
+    private const int MaxResentBytes = 4 << 20;
+
+    private readonly ReplicaId _self = context.Self;
+    private readonly SlotRing<(ReplicaId Owner, ImmutableArray<long> Turns)> _orders =
+        new(first, LogStore.LargestWindow);
+
+    /// <summary>Covers the slots up to <see cref="_dirtyTo"/>. Reads fill it, so writes alone pay nothing.</summary>
+    private readonly DirtyKeys _dirty = new(context.OwnStateMachine);
+    private long _dirtyTo;
+    private int _firstOwner;
+
+    public View View => view;
+
+    public TimeSpan LeaseUntil { get; set; } = TimeSpan.MinValue;
+
+    public void GiveTurns(int owner)
+    {
+        while (view.Commands[owner].After(view.Turns[owner]) is { } command
+            && view.Ordered - view.Commit < MaxOpenSlots && !log.IsDiskBehind && log.CanHold(view.Ordered + 1))
+        {
+            Order(command.From, view.Turns.SetItem(owner, command.Index), command.Batch);
+        }
+    }
+
+    /// <summary>The sequencer's own commands travel in their orders.</summary>
+    public void Order(ReplicaId owner, ImmutableArray<long> turns, Batch batch)
+    {
+        var slot = _orders.Last + 1;
+        _orders.Set(slot) = (owner, turns);
+        _orders.DropTo(Math.Min(view.Commit, slot) - OrdersKept);
+        var carried = owner == _self ? batch : null;
+        vote(view, new OAccept(_self, view.Ballot, slot, owner, turns, view.Commit, carried), batch);
+    }
+
+    public void Announce()
+    {
+        context.Links.Broadcast(new OCommit(_self, view.Ballot, view.Commit, view.Durable, view.Barrier));
+
+        // Some commands may have found no room. The owners take turns at going first.
+        _firstOwner = (_firstOwner + 1) % view.Commands.Length;
+        for (var step = 0; step < view.Commands.Length; step++)
+        {
+            GiveTurns((_firstOwner + step) % view.Commands.Length);
+        }
+    }
+
+    public void OnMissing(Missing missing)
+    {
+        var slot = missing.FirstSlot;
+        for (var bytes = 0; bytes < MaxResentBytes && slot <= view.Durable && _orders.Contains(slot); slot++)
+        {
+            // What was learned in another ballot may not be what this view has ordered.
+            var batch = log.TryGet(slot, out var entry) && entry.Ballot == view.Ballot ? entry.Batch : null;
+            var (owner, turns) = _orders[slot];
+            var order = new OAccept(_self, view.Ballot, slot, owner, turns, view.Commit, batch);
+            context.Links.Send(missing.From, order);
+            resent.Add();
+            bytes += order.SizeHint;
+            if (batch is null)
+            {
+                break;
+            }
+        }
+
+        if (slot <= log.Decided)
+        {
+            // Its learner fetches the rest.
+            context.Links.Send(missing.From, new CatchUpEntries(_self, log.Truncated, log.Decided, []));
+        }
+    }
+
+    /// <summary>
+    /// An owner answers before the sequencer knows that the slot is decided, so a read waits for every ordered write of
+    /// its keys.
+    /// </summary>
+    public long SlotFor(Batch reads)
+    {
+        _dirty.Forget(log.Decided);
+        foreach (var entry in log.Read(Math.Max(_dirtyTo, log.Decided) + 1, view.Ordered, long.MaxValue))
+        {
+            _dirty.Add(entry.Slot, entry.Batch);
+        }
+
+        _dirtyTo = view.Ordered;
+        return _dirty.Touch(reads, log.Decided) ? view.Ordered : log.Decided;
+    }
+}

@@ -1,0 +1,204 @@
+using Akka.Actor;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Writes the states of changed objects to the journal, and tells the acceptor and the sync role when they are durable.
+/// </summary>
+/// <param name="self">The learner, which passes the journal's answers to <see cref="OnPersisted"/>.</param>
+internal sealed class Checkpointer(
+    ReplicaContext context, WPaxosOptions options, LearnerTable table, ObjectStates states, Ties ties, IActorRef self)
+{
+    /// <summary>The objects in one write. The next write waits until it is durable, so votes are not starved.</summary>
+    private const int MaxPerSlice = 64;
+
+    private const int MaxSliceBytes = 1 << 20;
+
+    /// <summary>The objects that are written when an epoch ends. No request is served meanwhile.</summary>
+    private const int MaxAtEnd = 4096;
+
+    private readonly Queue<ObjectKey> _dirty = new();
+
+    /// <summary>By token, the slots that the sync role waits for. There is at most a chunk per old voter.</summary>
+    private readonly SortedDictionary<long, Dictionary<ObjectKey, long>> _covering = [];
+    private Slice? _writing;
+    private int _leftToWrite;
+    private long _slotsSince;
+    private long _bytesSince;
+
+    /// <summary>A checkpoint is due as soon as any object is dirty.</summary>
+    private bool _isWanted;
+
+    /// <summary>When a checkpoint is due because the journal has results that have expired in memory.</summary>
+    private TimeSpan? _rewriteAt;
+
+    /// <summary>Who waits for the checkpoint that is being written. A later request replaces an earlier one.</summary>
+    private IActorRef? _requester;
+
+    public int DirtyCount => _dirty.Count;
+
+    public void OnExecuted(Place place, long bytes)
+    {
+        MarkDirty(place);
+        _slotsSince++;
+        _bytesSince += bytes;
+    }
+
+    /// <summary>A checkpoint writes all dirty objects, so expiry causes at most one per retention period.</summary>
+    public void OnResultsExpired(ObjectKey key, TimeSpan now)
+    {
+        MarkDirty(table.Find(key));
+        _rewriteAt ??= now + options.ResultRetention;
+    }
+
+    public void RewriteIfDue(TimeSpan now)
+    {
+        _isWanted |= _rewriteAt <= now;
+        WriteIfDue();
+    }
+
+    /// <summary>The acceptor waits for a checkpoint. It asks again if the running one is not enough.</summary>
+    public void OnWanted()
+    {
+        _isWanted = _writing is null;
+        WriteIfDue();
+    }
+
+    /// <summary>Extends the running checkpoint, or begins one, so that it covers all that is executed now.</summary>
+    public void OnRequest(IActorRef requester)
+    {
+        (_requester, _leftToWrite) = (requester, _dirty.Count);
+        if (_writing is null)
+        {
+            WriteSlice();
+        }
+    }
+
+    /// <summary>Tells the sync role when the durable states have reached these slots.</summary>
+    public void OnCover(Cover cover)
+    {
+        var open = _covering[cover.Token] = [];
+        foreach (var place in cover.Places)
+        {
+            if (table.Executed(place.Object) < place.Slot || table.IsDirty(place.Object)
+                || _writing?.Places.Any(written => written.Object == place.Object) == true)
+            {
+                open[place.Object] = place.Slot;
+            }
+        }
+
+        ReportCovered([]);
+        WriteIfDue();
+    }
+
+    public void WriteIfDue()
+    {
+        var isDue = _slotsSince >= options.SnapshotEverySlots || _bytesSince >= options.SnapshotEveryBytes
+            || ((_isWanted || _covering.Count > 0) && _dirty.Count > 0);
+        if (_writing is null && isDue)
+        {
+            (_slotsSince, _bytesSince, _leftToWrite, _isWanted, _rewriteAt) = (0, 0, _dirty.Count, false, null);
+            WriteSlice();
+        }
+    }
+
+    public void OnPersisted(object token)
+    {
+        if (ReferenceEquals(token, _writing) && _writing is { } slice)
+        {
+            context.Role(WPaxosRoles.Acceptor).Tell(new Checkpointed(slice.Places), self);
+            WriteSlice();
+            ReportCovered(slice.Places);
+            WriteIfDue();
+        }
+    }
+
+    /// <summary>
+    /// In the next epoch, an object's owner proposes every slot again that no durable state covers, and requests wait
+    /// for that. This write also deletes the covered votes, because the acceptor is stopping too.
+    /// </summary>
+    public void WriteAtEnd()
+    {
+        var (places, writes) = TakeDirty(Math.Min(_dirty.Count, MaxAtEnd));
+        foreach (var place in places)
+        {
+            writes.Add(WPaxosJournal.DeleteVotes(place.Object, place.Slot));
+        }
+
+        if (places.Count > 0)
+        {
+            context.Journal.Tell(new Persist(writes, this), self);
+        }
+    }
+
+    private void MarkDirty(Place place)
+    {
+        if (table.Advance(place, isDirty: true))
+        {
+            _dirty.Enqueue(place.Object);
+        }
+    }
+
+    private void WriteSlice()
+    {
+        var (places, writes) = TakeDirty(Math.Min(_leftToWrite, MaxPerSlice));
+        _leftToWrite -= places.Count;
+        _writing = places.Count == 0 ? null : new Slice(places);
+        if (_writing is not null)
+        {
+            context.Journal.Tell(new Persist(writes, _writing), self);
+        }
+        else
+        {
+            _requester?.Tell(new CheckpointRequest(), self);
+            _requester = null;
+        }
+    }
+
+    /// <summary>Takes the states of the objects that have been dirty longest, and marks those objects clean.</summary>
+    private (List<Place> Places, List<JournalWrite> Writes) TakeDirty(int most)
+    {
+        var (places, writes, bytes) = (new List<Place>(), new List<JournalWrite>(), 0);
+        while (places.Count < most && bytes < MaxSliceBytes)
+        {
+            var place = table.Clean(_dirty.Dequeue());
+            var write = WPaxosJournal.State(place, states, ties.Of(place.Object));
+            bytes += write.Value.Length;
+            places.Add(place);
+            writes.Add(write);
+        }
+
+        return (places, writes);
+    }
+
+    private void ReportCovered(IReadOnlyList<Place> durable)
+    {
+        if (_covering.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var (token, open) in _covering.ToArray())
+        {
+            foreach (var place in durable)
+            {
+                if (open.TryGetValue(place.Object, out var slot) && place.Slot >= slot)
+                {
+                    open.Remove(place.Object);
+                }
+            }
+
+            if (open.Count == 0)
+            {
+                _covering.Remove(token);
+                context.Role(WPaxosRoles.Sync).Tell(new CoverReached(token), self);
+            }
+        }
+    }
+
+    /// <summary>A part of a checkpoint on its way to the disk.</summary>
+    private sealed record Slice(IReadOnlyList<Place> Places);
+}

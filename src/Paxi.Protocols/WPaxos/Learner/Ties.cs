@@ -1,0 +1,116 @@
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// The objects that are tied to a transaction, because their last slot is a hold or a commit. A tie is part of the
+/// object's state, in checkpoints and on the way to other replicas. The owners are told of ties that last too long.
+/// </summary>
+internal sealed class Ties(
+    ReplicaContext context, WPaxosOptions options, LearnerTable table, IWithTimers role, ITimeProvider clock)
+{
+    /// <summary>The objects that the owners are told to settle at a time.</summary>
+    private const int MaxUnsettled = 64;
+
+    private readonly SortedDictionary<ObjectKey, Tie> _ties = [];
+    private readonly Dictionary<ObjectKey, (long Slot, IActorRef Asker)> _queries = [];
+    private readonly Queue<ObjectKey> _answerable = new();
+    private readonly Random _random = context.Random(WPaxosRoles.Learner);
+
+    public int Count => _ties.Count;
+
+    public Share? Of(ObjectKey key) => _ties.GetValueOrDefault(key)?.Share;
+
+    /// <param name="share">Null if the object is not tied.</param>
+    public void Set(ObjectKey key, Share? share)
+    {
+        if (share is null)
+        {
+            _ties.Remove(key);
+            return;
+        }
+
+        _ties[key] = new Tie(share) { Deadline = NextDeadline() };
+        if (!role.Timers.IsTimerActive(CheckDue.Instance))
+        {
+            role.Timers.StartPeriodicTimer(CheckDue.Instance, CheckDue.Instance, options.ElectionTimeout);
+        }
+    }
+
+    public void CheckDeadlines()
+    {
+        var unsettled = new List<ObjectKey>();
+        foreach (var (key, tie) in _ties)
+        {
+            if (tie.Deadline <= clock.MonotonicClock && unsettled.Count < MaxUnsettled)
+            {
+                tie.Deadline = NextDeadline();
+                unsettled.Add(key);
+            }
+        }
+
+        if (unsettled.Count > 0)
+        {
+            context.Role(WPaxosRoles.Owners).Tell(new Unsettled(unsettled));
+        }
+
+        if (_ties.Count == 0)
+        {
+            role.Timers.Cancel(CheckDue.Instance);
+        }
+    }
+
+    /// <summary>Answers at once if the query's slot is executed, and otherwise when it is.</summary>
+    public void OnQuery(TieQuery query, IActorRef asker)
+    {
+        if (table.Executed(query.Object) < query.Slot)
+        {
+            _queries[query.Object] = (query.Slot, asker);
+        }
+        else
+        {
+            Answer(query.Object, asker);
+        }
+    }
+
+    public void OnExecuted(Place place)
+    {
+        if (_queries.Count > 0 && _queries.TryGetValue(place.Object, out var query) && place.Slot >= query.Slot)
+        {
+            _answerable.Enqueue(place.Object);
+        }
+    }
+
+    /// <summary>Call this at the end of a message. Before that, an executed slot may not have its tie yet.</summary>
+    public void AnswerQueries()
+    {
+        while (_answerable.TryDequeue(out var key))
+        {
+            if (_queries.Remove(key, out var query))
+            {
+                Answer(key, query.Asker);
+            }
+        }
+    }
+
+    private void Answer(ObjectKey key, IActorRef asker) => asker.Tell(new TieKnown(key, table.Executed(key), Of(key)));
+
+    /// <summary>It is random, so that one replica settles the transaction before the others try.</summary>
+    private TimeSpan NextDeadline() =>
+        clock.MonotonicClock + (4 * options.ElectionTimeout * (1 + _random.NextDouble()));
+
+    /// <summary>It is time for <see cref="CheckDeadlines"/>.</summary>
+    public sealed record CheckDue : INoSerializationVerificationNeeded
+    {
+        public static readonly CheckDue Instance = new();
+    }
+
+    private sealed class Tie(Share share)
+    {
+        public Share Share => share;
+
+        public TimeSpan Deadline { get; set; }
+    }
+}
