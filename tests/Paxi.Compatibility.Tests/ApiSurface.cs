@@ -189,7 +189,9 @@ internal static class ApiSurface
     private static bool IsOpen(MethodBase method) => method.IsPublic || method.IsFamily || method.IsFamilyOrAssembly;
 
     /// <summary>It is called through the member that it overrides, which stands with its own type.</summary>
-    private static bool IsOverride(MethodInfo method) => method.IsVirtual && method.GetBaseDefinition() != method;
+    /// <summary>It compares types, because an inherited method never equals its own base definition.</summary>
+    private static bool IsOverride(MethodInfo method) =>
+        method.IsVirtual && method.GetBaseDefinition().DeclaringType != method.DeclaringType;
 
     private static string Access(MethodBase method) => method.IsPublic ? "" : "protected ";
 

@@ -38,6 +38,9 @@ public sealed class PlantedBreakTests
     [InlineData("public interface I { }", "public interface I { void M(); }", "I: abstract void M() is new, and whoever implements the type must have it")]
     [InlineData("public interface I { }", "public interface I : System.IDisposable { }", "I: abstract void Dispose() is new, and whoever implements the type must have it")]
     [InlineData("public interface I { int P { get; } }", "public interface I { int P { get; set; } }", "I: abstract int P { get; } is now abstract int P { get; set; }")]
+    [InlineData("public class C : System.IDisposable { public void Dispose() { } }",
+        "public class B : System.IDisposable { void System.IDisposable.Dispose() { } } public class C : B { }",
+        "C: void Dispose() is gone")]
     public void A_break_is_told(string released, string present, string problems) =>
         Assert.Equal(problems.Split('|'), Compare(released, present));
 
@@ -45,6 +48,8 @@ public sealed class PlantedBreakTests
     [InlineData("public class C { public void M(int a) { } }", "public class C { public void M(int a, int b = 0) { } public void N() { } } public class D { }")]
     [InlineData("public class C { public void M(int a) { } }", "public class C { public void M(int a = 3) { } }")]
     [InlineData("public class C { public void M() { } }", "public class B { public void M() { } } public class C : B { }")]
+    [InlineData("public class C : System.IDisposable { public void Dispose() { } }",
+        "public class B : System.IDisposable { public void Dispose() { } } public class C : B { }")]
     [InlineData("public class C { protected void M() { } }", "public class C { public virtual void M() { } }")]
     [InlineData("public class C { public int P { get; init; } }", "public class C { public int P { get; set; } public int Q { get; set; } }")]
     [InlineData("public class C { public required int P { get; init; } }", "public class C { public int P { get; init; } }")]
