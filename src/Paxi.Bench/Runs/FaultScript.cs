@@ -56,7 +56,6 @@ internal static class FaultScript
     /// <summary>What every step may be; also for help.</summary>
     public const string Forms = "5s kill leader|owner|Z.N; 10s restart [Z.N]; 5s partition Z.N,Z.N for 3s; 5s slow Z.N|leader 50ms for 3s; 5s flaky Z.N|leader 0.3 for 3s";
 
-    private const string Suffix = "s";
     private static readonly string[] Kinds = ["kill", "restart", "partition", "slow", "flaky"];
 
     /// <summary>Steps in the order of their times; they are separated by semicolons or ends of lines, and what follows a # is left out.</summary>
@@ -115,13 +114,14 @@ internal static class FaultScript
 
     private static FaultStep ParseStep(string step, IReadOnlyList<ReplicaId> members, TimeSpan length)
     {
-        var words = new Queue<string>(step.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        var joined = string.Join(',', step.Split(',', StringSplitOptions.TrimEntries));
+        var words = new Queue<string>(joined.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
         if (words.Peek() == "at")
         {
             words.Dequeue();
         }
 
-        var at = Time(step, Word(step, words), Suffix);
+        var at = Time(step, Word(step, words), "5s");
         if (at >= length)
         {
             throw new UsageException($"--faults: '{step}' is not before the end of the load, which is at {length.TotalSeconds:0.###}s");
@@ -134,14 +134,14 @@ internal static class FaultScript
         var target = kind == FaultKind.Restart && words.Count == 0 ? new FaultTarget(FaultTarget.Killed, []) : Target(step, Word(step, words), kind, members);
         var amount = kind switch
         {
-            FaultKind.Slow => Time(step, Word(step, words), "ms").TotalMilliseconds,
+            FaultKind.Slow => Time(step, Word(step, words), "50ms").TotalMilliseconds,
             FaultKind.Flaky => Part(step, Word(step, words)),
             _ => 0,
         };
         TimeSpan? duration = null;
         if (kind is FaultKind.Partition or FaultKind.Slow or FaultKind.Flaky)
         {
-            duration = Word(step, words) == "for" ? Time(step, Word(step, words), Suffix) : throw Wrong(step);
+            duration = Word(step, words) == "for" ? Time(step, Word(step, words), "5s") : throw Wrong(step);
             if (duration <= TimeSpan.Zero)
             {
                 throw new UsageException($"--faults: '{step}' lasts no time");
@@ -178,13 +178,13 @@ internal static class FaultScript
 
     private static string Word(string step, Queue<string> words) => words.TryDequeue(out var word) ? word : throw Wrong(step);
 
-    private static TimeSpan Time(string step, string word, string unit)
+    private static TimeSpan Time(string step, string word, string example)
     {
-        var seconds = unit == Suffix ? 1 : 0.001;
+        var (unit, seconds) = word.EndsWith("ms", StringComparison.Ordinal) ? ("ms", 0.001) : ("s", 1);
         return word.EndsWith(unit, StringComparison.Ordinal)
             && double.TryParse(word[..^unit.Length], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number <= 1e6
             ? TimeSpan.FromSeconds(number * seconds)
-            : throw new UsageException($"--faults: '{step}' has '{word}' where a time as in {(unit == Suffix ? "5s" : "50ms")} belongs");
+            : throw new UsageException($"--faults: '{step}' has '{word}' where a time as in {example} belongs");
     }
 
     private static double Part(string step, string word) =>

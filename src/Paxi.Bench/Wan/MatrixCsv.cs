@@ -13,48 +13,105 @@ internal static partial class MatrixCsv
     public static (string[] Regions, double[,] Milliseconds) Read(string name, string text)
     {
         var (rows, separator) = Rows(name, text);
-        var regions = rows.Count > 0 ? rows[0].Fields : throw new ArgumentException($"{name}: it has no lines; the first names the regions");
-        if (rows.Count > 1 && regions.Length == rows.Count && rows[1].Fields.Length == regions.Length && !rows[0].BeginsEmpty)
+        var headings = rows.Count > 0 ? rows[0].Fields : throw Wrong(name, "it has no lines; the first names the regions");
+        var body = rows[1..];
+        var nameColumn = NameColumn(name, headings, body);
+
+        // A first line without a cell for the corner is one column short.
+        var corner = headings.ElementAtOrDefault(nameColumn);
+        if (body.Exists(row => row.Name(nameColumn) == corner) && headings.Count(heading => heading == corner) == 1)
         {
-            // The corner has a label.
-            regions = regions[1..];
+            headings = [.. headings[..nameColumn], "", .. headings[nameColumn..]];
         }
 
-        if (rows.Count != regions.Length + 1 || regions.Length > RegionMatrix.MaxRegions)
-        {
-            throw new ArgumentException($"{name}: {regions.Length} regions in the first line and {rows.Count - 1} lines after it; the first "
-                + $"names the regions, at most {RegionMatrix.MaxRegions}, and each has a line (it begins with '{regions[0].ReplaceLineEndings(" ")}')");
-        }
-
+        var lines = LinesByColumn(name, headings, body, nameColumn);
+        string[] regions = [.. lines.Values.Select(row => row.Name(nameColumn))];
         var matrix = new double[regions.Length, regions.Length];
-        var open = new List<string?>(regions);
-        foreach (var (line, fields, _) in rows.Skip(1))
+        for (var from = 0; from < regions.Length; from++)
         {
-            var from = open.IndexOf(fields[0]);
-            if (from < 0 || fields.Length != regions.Length + 1)
-            {
-                var hint = from < 0 && string.Concat(fields[0], string.Concat(regions)).Any(IsAccent) ? "; an accent is a letter of its own in one of them" : "";
-                throw new ArgumentException(
-                    $"{name}: line {line} must be {(from < 0 ? string.Join(" or ", open.OfType<string>()) : fields[0])} and {regions.Length} round trips in ms{hint}"
-                        .ReplaceLineEndings(" "));
-            }
+            var row = lines.Values[from];
 
-            open[from] = null;
+            // A line with a number for each region may have empty fields anywhere.
+            var cells = row.Filled is [var first, .. var rest] && first == regions[from]
+                && rest.Length == regions.Length && rest.All(IsNumber)
+                ? rest
+                : Cells(name, row, lines.Keys, nameColumn);
             for (var to = 0; to < regions.Length; to++)
             {
-                matrix[from, to] = Number($"{name}: line {line}", fields[to + 1], separator);
+                var where = $"{name}: line {row.Line}";
+                matrix[from, to] = from == to && cells[to] is "" or "-" ? 0
+                    : cells[to] == "" ? throw Wrong(where, $"the round trip from {regions[from]} to {regions[to]} is empty")
+                    : Number(where, cells[to], separator);
             }
         }
 
         return (regions, matrix);
     }
 
+    /// <summary>The column that has most of the names of the first line.</summary>
+    private static int NameColumn(string name, string[] headings, List<Row> body)
+    {
+        if (body.Count > RegionMatrix.MaxRegions)
+        {
+            throw Wrong(name, $"{body.Count} lines follow the first; there may be {RegionMatrix.MaxRegions} regions");
+        }
+
+        var known = headings.Where(static heading => heading != "").ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var columns = body.SelectMany(static row => row.Fields.Index()).Where(cell => known.Contains(cell.Item))
+            .CountBy(static cell => cell.Index).OrderByDescending(static pair => pair.Value).ThenBy(static pair => pair.Key);
+        return columns.Select(static pair => (int?)pair.Key).FirstOrDefault() ?? throw Wrong(name,
+            "the first line must name the regions, and each of them needs a line with its name; no line has a name of the "
+            + $"first (it begins with '{Array.Find(headings, static heading => heading != "")}')");
+    }
+
+    /// <summary>Each line, by the column that has its name as the heading.</summary>
+    private static SortedList<int, Row> LinesByColumn(string name, string[] headings, List<Row> body, int nameColumn)
+    {
+        var unmatched = Enumerable.Range(0, headings.Length).Where(at => at != nameColumn && headings[at] != "").ToList();
+        var lines = new SortedList<int, Row>();
+        foreach (var row in body)
+        {
+            var region = row.Name(nameColumn);
+            var at = unmatched.FindIndex(column => headings[column] == region);
+            at = at >= 0 ? at : unmatched.FindIndex(column => AreAlike(headings[column], region));
+            if (at < 0)
+            {
+                throw Wrong(name, lines.Values.Any(earlier => earlier.Name(nameColumn) == region)
+                    ? $"line {row.Line} is a second line for '{region}'"
+                    : $"line {row.Line} is for '{region}', which the first line does not name"
+                        + AccentHint([region, .. headings]));
+            }
+
+            lines.Add(unmatched[at], row);
+            unmatched.RemoveAt(at);
+        }
+
+        return unmatched.FindIndex(column => body.Exists(row => IsNumber(row[column]))) is >= 0 and var lone
+            ? throw Wrong(name, $"the column '{headings[unmatched[lone]]}' has numbers, but no line has that name")
+            : lines;
+    }
+
+    /// <summary>The fields of the regions' columns. Other columns may have remarks, but no numbers.</summary>
+    private static string[] Cells(string name, Row row, IList<int> columns, int nameColumn) =>
+        row.Fields.Where((field, at) => at != nameColumn && !columns.Contains(at)).FirstOrDefault(IsNumber) is { } stray
+            ? throw Wrong(name, $"line {row.Line} has '{stray}' in a column without a region")
+            : [.. columns.Select(column => row[column])];
+
+    private static bool AreAlike(string one, string other) => one.Equals(other, StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsNumber(string field) =>
+        double.TryParse(field.Replace(',', '.'), NumberStyles.Float, CultureInfo.InvariantCulture, out _);
+
+    private static ArgumentException Wrong(string where, string what) => new($"{where}: {what}".ReplaceLineEndings(" "));
+
+    private static string AccentHint(string[] names) =>
+        string.Concat(names).Any(IsAccent) ? "; an accent is a letter of its own in one of them" : "";
+
     private static bool IsAccent(char letter) => char.GetUnicodeCategory(letter) == UnicodeCategory.NonSpacingMark;
 
-    /// <summary>Without their empty fields.</summary>
-    private static (List<(int Line, string[] Fields, bool BeginsEmpty)> Rows, char? Separator) Rows(string name, string text)
+    private static (List<Row> Rows, char? Separator) Rows(string name, string text)
     {
-        var (values, rows, number) = (new SeparatedValues(TextFile.MaxBytes), new List<(int, string[], bool)>(), 0);
+        var (values, rows, number) = (new SeparatedValues(TextFile.MaxBytes), new List<Row>(), 0);
         try
         {
             foreach (var line in text.AsSpan().EnumerateLines())
@@ -62,7 +119,7 @@ internal static partial class MatrixCsv
                 number++;
                 if ((values.IsOpen || line.TrimStart() is not ['#', ..]) && values.Add(line, "\n", number) is { } fields)
                 {
-                    rows.Add((values.Line, Array.FindAll(fields, static field => field.Length > 0), fields[0].Length == 0));
+                    rows.Add(new Row(values.Line, fields));
                 }
             }
 
@@ -83,4 +140,13 @@ internal static partial class MatrixCsv
 
     [GeneratedRegex(@"^[1-9][.,]\d{3}$")]
     private static partial Regex Thousands();
+
+    private sealed record Row(int Line, string[] Fields)
+    {
+        public string[] Filled => Array.FindAll(Fields, static text => text.Length > 0);
+
+        public string this[int column] => column < Fields.Length ? Fields[column] : "";
+
+        public string Name(int column) => this[column] is { Length: > 0 } own ? own : Filled[0];
+    }
 }

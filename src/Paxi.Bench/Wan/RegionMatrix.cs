@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
 
 namespace Paxi.Bench.Wan;
@@ -89,7 +90,7 @@ public sealed class RegionMatrix
     public IReadOnlyList<double> Nearest(int from) => [.. Enumerable.Range(0, Regions.Count).Where(to => to != from).Select(to => this[from, to]).Order()];
 
     /// <summary>
-    /// By name, or from a file. As CSV: a line with the names, then one for each region, its name first; empty fields and <c>#</c> lines
+    /// By name, or from a file. As CSV: a line with the names, then one for each region, with its name; columns of remarks and <c>#</c> lines
     /// are left out. As HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>):
     /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, each pair once.
     /// </summary>
@@ -141,14 +142,17 @@ public sealed class RegionMatrix
         }
 
         string[] regions = [.. config.GetStringList("regions", [])];
+        var trips = RoundTrips(name, config, regions);
         var matrix = new double[regions.Length, regions.Length];
         for (var from = 0; from < regions.Length; from++)
         {
-            for (var to = from + 1; to < regions.Length; to++)
+            for (var to = 0; to < regions.Length; to++)
             {
-                var value = config.GetString($"rtt.{regions[from]}.{regions[to]}") ?? config.GetString($"rtt.{regions[to]}.{regions[from]}")
-                    ?? throw new ArgumentException($"{name}: rtt.{regions[from]}.{regions[to]} is missing; it is the round trip in ms");
-                matrix[from, to] = matrix[to, from] = Number(name, value);
+                matrix[from, to] = trips.TryGetValue($"{regions[from]}.{regions[to]}", out var trip)
+                    || trips.TryGetValue($"{regions[to]}.{regions[from]}", out trip) || from == to
+                    ? trip
+                    : throw new ArgumentException(
+                        $"{name}: rtt.{regions[from]}.{regions[to]} is missing; it is the round trip in ms");
             }
         }
 
@@ -159,6 +163,39 @@ public sealed class RegionMatrix
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
             ? value
             : throw new ArgumentException($"{name}: '{text}' is no round trip in ms");
+
+    /// <summary>All values below <c>rtt</c>, by their paths. Each must be between two of the regions.</summary>
+    private static Dictionary<string, double> RoundTrips(string name, Config config, string[] regions)
+    {
+        var pairs = regions.SelectMany(from => regions.Select(to => $"{from}.{to}")).ToHashSet(StringComparer.Ordinal);
+        var trips = new Dictionary<string, double>(StringComparer.Ordinal);
+        if (config.HasPath("rtt") && regions.Length > 0)
+        {
+            Add("rtt", config.GetValue("rtt"));
+        }
+
+        return trips;
+
+        void Add(string path, HoconValue value)
+        {
+            if (value.IsObject())
+            {
+                foreach (var (key, inner) in value.GetObject().Items)
+                {
+                    Add($"{path}.{key}", inner);
+                }
+            }
+            else if (path.Split('.', 2) is [_, var pair] && pairs.Contains(pair))
+            {
+                trips[pair] = Number($"{name}: {path}", value.GetString() ?? "");
+            }
+            else
+            {
+                throw new ArgumentException(
+                    $"{name}: {path} does not name two of the regions, which are {string.Join(", ", regions)}");
+            }
+        }
+    }
 
     private void Check()
     {
@@ -177,10 +214,17 @@ public sealed class RegionMatrix
             for (var to = 0; to < Regions.Count; to++)
             {
                 var trip = this[from, to];
-                if (!(trip >= 0 && trip <= LongestRoundTrip) || trip != this[to, from] || (from == to && trip != 0))
+                if (double.IsFinite(trip) && trip != this[to, from])
                 {
                     throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
-                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; it may be 0 to {LongestRoundTrip}, the same both ways, 0 from a region to itself"));
+                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms, but {Regions[to]} to {Regions[from]} "
+                        + $"is {this[to, from]} ms; a round trip is the same both ways"));
+                }
+
+                if (!(trip >= 0 && trip <= LongestRoundTrip) || (from == to && trip != 0))
+                {
+                    throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
+                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; it may be 0 to {LongestRoundTrip}, and 0 from a region to itself"));
                 }
             }
         }

@@ -20,6 +20,16 @@ public sealed class FaultScriptTests
         Assert.Equal([null, 2.0, 1, 1.5, null], steps.Select(static step => step.For?.TotalSeconds));
     }
 
+    [Fact]
+    public void Tabs_blanks_after_commas_and_both_units_of_time_are_read()
+    {
+        var steps = FaultScript.Parse(
+            "500ms\tpartition 1.1, 1.2\tfor 250ms; 1s slow 1.3 0.5s for 1s", Members, TimeSpan.FromSeconds(10));
+        Assert.Equal(
+            [("partition 1.1,1.2", 500, 250), ("slow 1.3 500 ms", 1000, 1000)],
+            steps.Select(static step => ($"{step}", step.At.TotalMilliseconds, step.For!.Value.TotalMilliseconds)));
+    }
+
     [Theory]
     [InlineData("1s kill leader; 2s restart 1.3; 3s kill 1.3")]
     [InlineData("1s kill 1.1,1.1; 2s restart; 3s kill 1.1")]

@@ -35,8 +35,12 @@ public class RegionMatrixTests
     }
 
     [Theory]
-    [InlineData(",A,B\nA,0,10\nB,11,0", "A to B is 10 ms")]
-    [InlineData(",A,B\nA,0,10", "2 regions in the first line and 1 lines after it")]
+    [InlineData(",A,B\nA,0,10\nB,11,0", "A to B is 10 ms, but B to A is 11 ms")]
+    [InlineData(",A,B\nA,0,10", "the column 'B' has numbers, but no line has that name")]
+    [InlineData(",A,B\nA,0,10\nC,10,0", "line 3 is for 'C', which the first line does not name")]
+    [InlineData(",A,B\nA,0,10\nB,10,0\nA,0,10", "line 4 is a second line for 'A'")]
+    [InlineData(",A,B\nA,0,\nB,10,0", "line 2: the round trip from A to B is empty")]
+    [InlineData(",A,B\nA,0,10,5\nB,10,0", "line 2 has '5' in a column without a region")]
     [InlineData(",A,B\nA,0,x\nB,1,0", "'x' is no round trip")]
     [InlineData(",A,B\nA,1,10\nB,10,0", "A to A is 1 ms")]
     [InlineData(",A,A\nA,0,10\nA,10,0", "each with a name of its own")]
@@ -70,6 +74,33 @@ public class RegionMatrixTests
         {
             directory.Delete(recursive: true);
         }
+    }
+
+    [Theory]
+    [InlineData(",east,west\neast,,10\nwest,10,")]
+    [InlineData("east,west\neast,-,10\nwest,10,-")]
+    [InlineData("east,west\neast,,0,10\nwest,10,0")]
+    [InlineData("ms,east,west,note\neast,0,10,measured twice\nwest,10,0,")]
+    [InlineData(",EAST,WEST\neast,0,10\nwest,10,0")]
+    [InlineData("east,,west\n0,east,10\n10,west,0")]
+    public void ATableIsReadAsPeopleLayItOut(string text)
+    {
+        var matrix = RegionMatrix.FromCsv("x.csv", text);
+        Assert.Equal(("east west", 10), (string.Join(' ', matrix.Regions), matrix[0, 1]));
+    }
+
+    [Theory]
+    [InlineData("A { B = 10 }, B { A = 90 }", "A to B is 10 ms, but B to A is 90 ms")]
+    [InlineData("A { B = 10, C = 20 }", "rtt.A.C does not name two of the regions, which are A, B")]
+    [InlineData("A { B = 10 }, C { A = 20 }", "rtt.C.A does not name")]
+    [InlineData("A { A = 5, B = 10 }", "A to A is 5 ms")]
+    [InlineData("A = 10", "rtt.A does not name")]
+    [InlineData("A { B = [10] }", "rtt.A.B: '' is no round trip")]
+    public void NoValueOfAHoconFileIsIgnored(string trips, string expected)
+    {
+        var text = $"regions = [A, B]\nrtt {{ {trips} }}";
+        var fault = Assert.Throws<ArgumentException>(() => RegionMatrix.FromHocon("x.hocon", text));
+        Assert.Contains(expected, fault.Message, StringComparison.Ordinal);
     }
 
     [Fact]

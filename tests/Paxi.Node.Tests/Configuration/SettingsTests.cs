@@ -186,6 +186,12 @@ public sealed class SettingsTests : ConfigurationFiles
     }
 
     [Theory]
+    [InlineData("2.5E+00")]
+    [InlineData("25e-1")]
+    public void A_fraction_may_have_an_exponent(string number) =>
+        Assert.Equal(2.5, OptionReader.Number(LoadPaxi($"steal.threshold = {number}").Section, "steal.threshold", 0, 10));
+
+    [Theory]
     [InlineData("0")]
     [InlineData("0ms")]
     [InlineData("0s")]
