@@ -13,7 +13,7 @@ public sealed class JournalCopy : IDisposable
 
     private JournalCopy(Func<string, JournalIdentity> fill)
     {
-        _directory = Directory.CreateTempSubdirectory("paxi-journal-").FullName;
+        _directory = CreateDirectory();
         try
         {
             Identity = fill(_directory);
@@ -36,8 +36,7 @@ public sealed class JournalCopy : IDisposable
     public static bool IsJournal(string directory) => File.Exists(Path.Combine(directory, IdentityFile));
 
     /// <summary>Creates an empty journal for the caller to fill.</summary>
-    /// <exception cref="IOException">The temporary directory cannot be created.</exception>
-    /// <exception cref="JournalException">The journal cannot be created in it.</exception>
+    /// <exception cref="JournalException">It cannot be created in the temporary directory.</exception>
     public static JournalCopy Create(JournalIdentity identity) => new(_ => identity);
 
     /// <summary>Copies the directory of a stopped replica. Its files are opened for reading only.</summary>
@@ -58,6 +57,19 @@ public sealed class JournalCopy : IDisposable
     {
         Store.Dispose();
         Directory.Delete(_directory, recursive: true);
+    }
+
+    private static string CreateDirectory()
+    {
+        try
+        {
+            return Directory.CreateTempSubdirectory("paxi-journal-").FullName;
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            throw new JournalException(
+                $"the journal cannot be copied to {Path.GetTempPath()}; set TMPDIR to a writable directory", cause);
+        }
     }
 
     private static FileStream? Lock(string directory)

@@ -13,7 +13,8 @@ internal static partial class MatrixCsv
     public static (string[] Regions, double[,] Milliseconds) Read(string name, string text)
     {
         var (rows, separator) = Rows(name, text);
-        var headings = rows.Count > 0 ? rows[0].Fields : throw Wrong(name, "it has no lines; the first names the regions");
+        var headings =
+            rows.Count > 0 ? rows[0].Fields : throw Wrong(name, "it has no lines; the first names the regions");
         var body = rows[1..];
         var nameColumn = NameColumn(name, headings, body);
 
@@ -40,7 +41,8 @@ internal static partial class MatrixCsv
             {
                 var where = $"{name}: line {row.Line}";
                 matrix[from, to] = from == to && cells[to] is "" or "-" ? 0
-                    : cells[to] == "" ? throw Wrong(where, $"the round trip from {regions[from]} to {regions[to]} is empty")
+                    : cells[to] == ""
+                        ? throw Wrong(where, $"the round trip from {regions[from]} to {regions[to]} is empty")
                     : Number(where, cells[to], separator);
             }
         }
@@ -58,16 +60,18 @@ internal static partial class MatrixCsv
 
         var known = headings.Where(static heading => heading != "").ToHashSet(StringComparer.OrdinalIgnoreCase);
         var columns = body.SelectMany(static row => row.Fields.Index()).Where(cell => known.Contains(cell.Item))
-            .CountBy(static cell => cell.Index).OrderByDescending(static pair => pair.Value).ThenBy(static pair => pair.Key);
+            .CountBy(static cell => cell.Index)
+                .OrderByDescending(static pair => pair.Value).ThenBy(static pair => pair.Key);
         return columns.Select(static pair => (int?)pair.Key).FirstOrDefault() ?? throw Wrong(name,
-            "the first line must name the regions, and each of them needs a line with its name; no line has a name of the "
-            + $"first (it begins with '{Array.Find(headings, static heading => heading != "")}')");
+            "the first line must name the regions, and each of them needs a line with its name; no line has a "
+            + $"name of the first (it begins with '{Array.Find(headings, static heading => heading != "")}')");
     }
 
     /// <summary>Each line, by the column that has its name as the heading.</summary>
     private static SortedList<int, Row> LinesByColumn(string name, string[] headings, List<Row> body, int nameColumn)
     {
-        var unmatched = Enumerable.Range(0, headings.Length).Where(at => at != nameColumn && headings[at] != "").ToList();
+        var unmatched =
+            Enumerable.Range(0, headings.Length).Where(at => at != nameColumn && headings[at] != "").ToList();
         var lines = new SortedList<int, Row>();
         foreach (var row in body)
         {
@@ -102,7 +106,8 @@ internal static partial class MatrixCsv
     private static bool IsNumber(string field) =>
         double.TryParse(field.Replace(',', '.'), NumberStyles.Float, CultureInfo.InvariantCulture, out _);
 
-    private static ArgumentException Wrong(string where, string what) => new($"{where}: {what}".ReplaceLineEndings(" "));
+    private static ArgumentException Wrong(string where, string what) =>
+        new($"{where}: {what}".ReplaceLineEndings(" "));
 
     private static string AccentHint(string[] names) =>
         string.Concat(names).Any(IsAccent) ? "; an accent is a letter of its own in one of them" : "";

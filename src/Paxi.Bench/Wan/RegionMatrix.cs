@@ -90,8 +90,8 @@ public sealed class RegionMatrix
     public IReadOnlyList<double> Nearest(int from) => [.. Enumerable.Range(0, Regions.Count).Where(to => to != from).Select(to => this[from, to]).Order()];
 
     /// <summary>
-    /// By name, or from a file. As CSV: a line with the names, then one for each region, with its name; columns of remarks and <c>#</c> lines
-    /// are left out. As HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>):
+    /// By name, or from a file. As CSV: a line with the names, then one for each region,
+    /// with its name; columns of remarks and <c>#</c> lines are left out. As HOCON (<c>.hocon</c>, <c>.conf</c>, <c>.json</c>):
     /// <c>regions = [A, B]</c> and <c>rtt { A { B = 60 } }</c>, each pair once.
     /// </summary>
     /// <exception cref="ArgumentException">There is no such matrix, or the file is not one; one line.</exception>
@@ -224,7 +224,8 @@ public sealed class RegionMatrix
                 if (!(trip >= 0 && trip <= LongestRoundTrip) || (from == to && trip != 0))
                 {
                     throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
-                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; it may be 0 to {LongestRoundTrip}, and 0 from a region to itself"));
+                        $"{Name}: {Regions[from]} to {Regions[to]} is {trip} ms; "
+                        + $"it may be 0 to {LongestRoundTrip}, and 0 from a region to itself"));
                 }
             }
         }

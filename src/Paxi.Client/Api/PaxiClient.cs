@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Configuration;
@@ -66,6 +67,15 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// <summary>The client actor, for the Ask pattern: <c>Ask&lt;Reply&gt;(new Get("k"))</c>.</summary>
     public IActorRef Actor { get; }
 
+    /// <summary>
+    /// The cluster ID that a client made by <c>Connect</c> has pinned, as <c>client.cluster-id</c> takes it. Null for
+    /// other clients, and while none is pinned.
+    /// </summary>
+    public string? ClusterId =>
+        PinnedCluster?.Invoke() is > 0 and var id ? id.ToString("x16", CultureInfo.InvariantCulture) : null;
+
+    private Func<ulong>? PinnedCluster { get; init; }
+
     /// <summary>Starts a client actor in an actor system that exists and is no simulated one.</summary>
     /// <param name="system">With the reference configuration behind its own, see <see cref="Reference"/>.</param>
     /// <param name="settings">Whom to ask and how long.</param>
@@ -99,7 +109,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             : SystemConfiguration.Setup(settings, ConfigurationFactory.ParseString(ToLoggers).WithFallback(config))
                 .And(new LoggerFactorySetup(outages.Around(loggers))));
         Security.RemoteAccess.Find(system)?.IsClientAlone = true;
-        return new PaxiClient(StartActor(system, own, new AkkaTransport(system, settings), "client"), isLive: true, system);
+        var transport = new AkkaTransport(system, settings);
+        return new PaxiClient(StartActor(system, own, transport, "client"), isLive: true, system)
+        {
+            PinnedCluster = () => transport.PinnedCluster,
+        };
     }
 
     /// <summary>Sends the command; the reply tells done, failed and unknown apart. Never throws for an outcome.</summary>

@@ -27,6 +27,12 @@ public sealed partial class KeyValueStore
     private StoreExecutor Executor =>
         _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
 
+    /// <summary>Freezes a range at the current revision. Several may be open at a time.</summary>
+    /// <param name="range">The keys to read.</param>
+    /// <param name="maxBytes">The memory that all open ranges may take together. Above it, the largest fails.</param>
+    /// <returns>Null if revisions have not begun.</returns>
+    public FrozenRange? Freeze(KeyRange range, long maxBytes) => _revised?.Frozen.Open(range, maxBytes);
+
     private void ExecuteRevised(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         var before = Pulse;

@@ -23,6 +23,7 @@ internal sealed class RevisedKeys
     {
         (Keys, Revision, History) = (keys, revision, history);
         Leases = new LeaseTable(Slots);
+        Frozen = new FrozenRanges(this);
     }
 
     public StoredKeys Keys { get; }
@@ -33,6 +34,8 @@ internal sealed class RevisedKeys
     public History History { get; }
 
     public LeaseTable Leases { get; }
+
+    public FrozenRanges Frozen { get; }
 
     /// <summary>The last that is committed.</summary>
     public long Revision { get; private set; }
@@ -123,6 +126,7 @@ internal sealed class RevisedKeys
             EndUndoable();
         }
 
+        Frozen.EndCommand(isCommitted: true);
         Revision += IsWritten ? 1 : 0;
         History.Trim(_open);
         _open = History.Changes.End;
@@ -148,6 +152,7 @@ internal sealed class RevisedKeys
         }
 
         History.Changes.Truncate(_open);
+        Frozen.EndCommand(isCommitted: false);
         EndUndoable();
     }
 
@@ -195,6 +200,7 @@ internal sealed class RevisedKeys
 
     private void Save(int number, ReadOnlySpan<byte> key)
     {
+        Frozen.BeforeChange(number, key);
         if (!_isUndoable)
         {
             return;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Invocation;
 using System.Text.Json;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
@@ -19,7 +20,7 @@ internal static class BackupVerbs
 
     public static Verb Backup(CliContext context)
     {
-        var file = Inputs.Text("FILE", "where to write; an earlier one is replaced only by a whole one");
+        var file = Inputs.Text("FILE", "where to write, or - for standard output; a file is replaced only on success");
         var read = Inputs.Word("--read", "any", "save what one running replica holds, without a quorum");
         var data = Inputs.Word("--data", "DIR", "save what a stopped replica holds; its directory is not changed");
         var common = new CommonOptions();
@@ -31,6 +32,7 @@ internal static class BackupVerbs
                 "Writers go on meanwhile. Every write that was acknowledged before is in it, or was overwritten.",
                 "It holds one instant where the store has revisions, and else each key at some instant during the backup; it says which.",
                 "With --read any or --data, acknowledged writes may be missing, and --id chooses the replica.",
+                "When the backup goes to standard output, the summary goes to standard error.",
                 "Exit status: 0 done, 1 failed, 3 not answered in time.",
             ],
         };
@@ -38,13 +40,23 @@ internal static class BackupVerbs
         common.AddTo(verb, read, data);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => parsed.GetValue(read) is null
             ? StoreCall.RunAsync(context, common, parsed, cluster,
-                call => BackupAsync(call, cluster.Settings, parsed.GetRequiredValue(file), cancellation), cancellation)
+                call => BackupAsync(call, cluster, common.IdOf(parsed), Target(parsed), cancellation), cancellation)
             : OfReplica(parsed, cancellation).FromRunningAsync(cluster, common.FirstOf(parsed, cluster)));
         var onCluster = (AsynchronousCommandLineAction)verb.Action!;
         verb.SetAction((parsed, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
-            Files.CheckPlace(path is "" or "-" ? throw new UsageException("FILE must be the name of a file") : path, "FILE");
+            if (!Files.IsStandardOutput(path is "" ? throw new UsageException("FILE must not be empty") : path))
+            {
+                Files.CheckPlace(path, "FILE");
+            }
+            else if (common.IsJson(parsed) || context.Terminal)
+            {
+                throw new UsageException(common.IsJson(parsed)
+                    ? "--json needs a file, since the backup takes standard output"
+                    : "standard output is a terminal; redirect it to a pipe or a file");
+            }
+
             return (parsed.GetValue(read), parsed.GetValue(data)) switch
             {
                 (null or "any", null) => onCluster.InvokeAsync(parsed, cancellation),
@@ -56,15 +68,18 @@ internal static class BackupVerbs
         });
         return verb;
 
-        ReplicaBackup OfReplica(ParseResult parsed, CancellationToken cancellation) => new(
-            context, StoreCall.Create(context, common, parsed, cancellation),
-            parsed.GetRequiredValue(file), cancellation);
+        BackupFile Target(ParseResult parsed) => new(context, parsed.GetRequiredValue(file));
+
+        ReplicaBackup OfReplica(ParseResult parsed, CancellationToken cancellation) =>
+            new(context, StoreCall.Create(context, common, parsed, cancellation), Target(parsed), cancellation);
     }
 
     public static Verb Restore(CliContext context)
     {
-        var file = Inputs.Text("FILE", "of paxi backup, paxi export or etcdctl snapshot save; - is standard input");
+        var file = Inputs.Text(
+            "FILE", "of paxi backup, export or etcdctl snapshot save, also gzipped; - is standard input");
         var overwrite = new Option<bool>("--overwrite") { Description = "also where there are keys, as after a restore that stopped" };
+        var verify = new Option<bool>("--verify") { Description = "only check the file; this needs no cluster" };
         var common = new CommonOptions();
         var verb = new Verb("restore", VerbGroup.Run, "Fill a new deployment from a backup", "paxi restore keys.backup")
         {
@@ -76,14 +91,14 @@ internal static class BackupVerbs
             ],
         };
         verb.Add(file);
-        common.AddTo(verb, overwrite);
+        common.AddTo(verb, overwrite, verify);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
             var path = parsed.GetRequiredValue(file);
             try
             {
-                await using var source = await Files.LoadAsync(() => ExportVerbs.Open(context, path), cancellation);
-                var summary = await Files.LoadAsync(() => new ExportReader(source).Check(), cancellation);
+                using var source = await Files.LoadAsync(() => ExportSource.Open(path, context.Input), cancellation);
+                var summary = await Files.LoadAsync(source.Check, cancellation);
                 return await StoreCall.RunAsync(context, common, parsed, cluster, async call =>
                     !parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster.Settings, cancellation) is { } key
                         ? call.NotDone(Outcome.Failed, "failed, without effect",
@@ -92,25 +107,61 @@ internal static class BackupVerbs
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
-                throw new UsageException($"FILE must be a whole backup; {ValueText.Escape(path)}: {Files.Reason(problem)}");
+                throw ExportVerbs.Refusal("backup", path, problem);
             }
         });
+        var onCluster = (AsynchronousCommandLineAction)verb.Action!;
+        verb.SetAction((parsed, cancellation) => !parsed.GetValue(verify)
+            ? onCluster.InvokeAsync(parsed, cancellation)
+            : VerifyAsync(
+                context, StoreCall.Create(context, common, parsed, cancellation), parsed.GetRequiredValue(file),
+                cancellation));
         return verb;
     }
 
-    private static async Task<int> BackupAsync(StoreCall call, PaxiSettings settings, string path, CancellationToken cancellation)
+    private static async Task<int> VerifyAsync(
+        CliContext context, StoreCall call, string path, CancellationToken cancellation)
     {
+        ExportSummary summary;
         try
         {
-            using var listed = await ListUnlessScannedAsync(call, settings, cancellation);
-            var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
-            var summary = await BackupFile.WriteAsync(path, file => listed is null
-                ? ExportFile.WriteAsync(call.Client, scan, file, isSealed: true, cancellation)
+            summary = await Files.LoadAsync(() => ExportSource.Verify(path, context.Input), cancellation);
+        }
+        catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
+        {
+            throw ExportVerbs.Refusal("backup", path, problem);
+        }
+
+        var revision = summary.Revision == 0 ? "" : $" at revision {summary.Revision}";
+        var checksum = summary.HasChecksum ? "the checksum is correct" : "the file is complete, but has no checksum";
+        return call.Done($"{checksum}: {Keys(summary.Keys)}{revision}{BackupFile.Leased(summary)}", json =>
+        {
+            json.WriteNumber("keys", summary.Keys);
+            json.WriteNumber("leased", summary.Leased);
+            json.WriteNumber("revision", summary.Revision);
+            json.WriteBoolean("checksum", summary.HasChecksum);
+        });
+    }
+
+    private static async Task<int> BackupAsync(
+        StoreCall call, IClusterAccess cluster, ReplicaId? first, BackupFile target, CancellationToken cancellation)
+    {
+        var hasQuorum = false;
+        try
+        {
+            using var listed = await ListUnlessScannedAsync(call, cluster.Settings, cancellation);
+            hasQuorum = listed is null;
+            var mode = cluster.Settings.ReadMode == ReadMode.Any ? ReadMode.Log : cluster.Settings.ReadMode;
+            var scan = new Scan(KeyRange.All) { Timeout = call.Timeout, Mode = mode };
+            var frozen = new FrozenDownload(cluster, call.Client, first);
+            var summary = await target.WriteAsync(file => listed is null
+                ? new RevisionExport(call.Client, frozen.ReadAsync, file, isSealed: true).WriteAsync(scan, cancellation)
                 : ExportFile.WriteAsync(
                     listed.ReadAsync(call.Client, call.Timeout, cancellation), file, isSealed: true, cancellation),
                 cancellation);
             var when = listed is null ? $"all at revision {summary.Revision}" : "each as it was at some instant during the backup";
-            return call.Done($"saved {Keys(summary.Keys)}, {when}{BackupFile.Leased(summary)}", json =>
+            var line = $"saved {Keys(summary.Keys)}, {when}{BackupFile.Leased(summary)}";
+            return call.Saved(line, isOutputTaken: target.Path is null, json =>
             {
                 json.WriteNumber("keys", summary.Keys);
                 json.WriteNumber("leased", summary.Leased);
@@ -118,14 +169,14 @@ internal static class BackupVerbs
                 json.WriteNumber("revision", summary.Revision);
             });
         }
-        catch (PaxiException fault) when (!cancellation.IsCancellationRequested)
+        catch (PaxiException fault) when (!cancellation.IsCancellationRequested && !hasQuorum)
         {
             return call.NotDone(
                 fault.Reply with { Error = $"{fault.Reply.Error}; if the quorum is lost, use --read any" });
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
-            return call.NotDone(Outcome.Failed, "not written", $"{path}: {Files.Reason(problem)}");
+            return call.NotDone(Outcome.Failed, "not written", $"{target}: {Files.Reason(problem)}");
         }
     }
 
@@ -165,16 +216,19 @@ internal static class BackupVerbs
     }
 
     /// <summary>By plain writes, which every protocol has.</summary>
-    private static async Task<int> RestoreAsync(StoreCall call, Stream source, ExportSummary summary, CancellationToken cancellation)
+    private static async Task<int> RestoreAsync(
+        StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
     {
         var written = 0L;
         try
         {
-            var entries = new ExportReader(source).Entries().Where(static entry => !entry.IsLeased);
+            var entries = source.Entries().Where(static entry => !entry.IsLeased);
             foreach (var batch in ExportVerbs.Batches(entries, WritesAtOnce, BytesAtOnce))
             {
-                var replies = await Task.WhenAll(
-                    batch.Select(entry => call.Client.SendAsync(new Set(entry.Key, entry.Value) { Timeout = call.Timeout }, cancellation)));
+                var replies = await Task.WhenAll(batch.Select(entry => RepeatedWrite.SendAsync(
+                    () => call.Client.SendAsync(
+                        new Set(entry.Key, entry.Value) { Timeout = call.Timeout }, cancellation),
+                    cancellation)));
                 written += replies.Count(static reply => reply.Outcome == Outcome.Done);
                 var worst = replies.Where(static reply => reply.Outcome != Outcome.Done).MaxBy(static reply => reply.Outcome == Outcome.Unknown);
                 if (worst is not null)

@@ -50,7 +50,7 @@ internal static class JournalDownload
         }
     }
 
-    private static async Task RequireSuccessAsync(HttpResponseMessage response, CancellationToken cancellation)
+    public static async Task RequireSuccessAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
         if (!response.IsSuccessStatusCode)
         {

@@ -87,7 +87,7 @@ internal sealed class JournalEndpoint(
     }
 
     /// <summary>Closes the connection of a caller that has stopped reading, since it blocks other backups.</summary>
-    private static async Task FlushAsync(HttpContext context)
+    public static async Task FlushAsync(HttpContext context)
     {
         using var timeout = new CancellationTokenSource(KeysEndpoint.Patience);
         await using var abort = timeout.Token.Register(context.Abort);

@@ -4,6 +4,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
+using Paxi.Node.Export;
 
 namespace Paxi.Node.Backups;
 
@@ -103,8 +104,7 @@ internal sealed class KeyList(ReplicaAddress replica) : IDisposable
 
     private async Task SaveAsync(Stream body, CancellationTokenSource patience)
     {
-        _file = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.Delete, 64 << 10);
-        File.Delete(_file.Name);
+        _file = TemporaryFile.Create(bufferSize: 64 << 10);
         var buffer = new byte[64 << 10];
         for (int length; (length = await body.ReadAsync(buffer, patience.Token)) > 0; patience.CancelAfter(Patience))
         {

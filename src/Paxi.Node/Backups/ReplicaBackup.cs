@@ -13,7 +13,8 @@ namespace Paxi.Node.Backups;
 /// <c>backup --read any</c> and <c>backup --data</c>. Both get a private copy of one replica's journal, replay it, and
 /// save the resulting keys.
 /// </summary>
-internal sealed class ReplicaBackup(CliContext context, StoreCall call, string path, CancellationToken cancellation)
+internal sealed class ReplicaBackup(
+    CliContext context, StoreCall call, BackupFile target, CancellationToken cancellation)
 {
     /// <summary>Saves the given replica, or else the first that answers and has keys.</summary>
     public async Task<int> FromRunningAsync(IClusterAccess cluster, ReplicaId? only)
@@ -84,7 +85,8 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
                     + "choose one with --id");
         }
 
-        for (var place = Path.GetFullPath(path); place is not null; place = Path.GetDirectoryName(place))
+        var written = target.Path is { } path ? Path.GetFullPath(path) : null;
+        for (var place = written; place is not null; place = Path.GetDirectoryName(place))
         {
             if (Files.AreSame(place, Path.TrimEndingDirectorySeparator(directory)))
             {
@@ -115,18 +117,18 @@ internal sealed class ReplicaBackup(CliContext context, StoreCall call, string p
         ExportSummary summary;
         try
         {
-            summary = await BackupFile.WriteAsync(path, file => ExportFile.WriteAsync(
+            summary = await target.WriteAsync(file => ExportFile.WriteAsync(
                 entries.ToAsyncEnumerable(), replay.Revision, file, isSealed: true, cancellation), cancellation);
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
-            return call.NotDone(Outcome.Failed, "not written", $"{path}: {Files.Reason(problem)}");
+            return call.NotDone(Outcome.Failed, "not written", $"{target}: {Files.Reason(problem)}");
         }
 
         string[] warnings = [.. Warnings(replay, isStopped)];
         var source = $"replica {replay.Identity}{(replay.ClusterId is { } cluster ? $" of cluster {cluster}" : "")}";
         var line = $"saved {BackupFile.Keys(summary.Keys)} from {source}{BackupFile.Leased(summary)}";
-        var status = call.Done(line, json =>
+        var status = call.Saved(line, isOutputTaken: target.Path is null, json =>
         {
             json.WriteNumber("keys", summary.Keys);
             json.WriteNumber("leased", summary.Leased);

@@ -55,6 +55,9 @@ internal sealed class CliContext
 
     public bool ErrorIsFile { get; init; }
 
+    /// <summary>Opens standard output if it is a pipe, because the console's stream ignores a broken pipe.</summary>
+    public Func<Stream>? OpenPipe { get; init; }
+
     /// <summary>Whether something went to standard output since <see cref="BeginCommand"/>.</summary>
     public bool HasPrinted => _printed.IsUsed;
 
@@ -82,6 +85,10 @@ internal sealed class CliContext
     /// <summary>This context, for the verbs that run inside the shell.</summary>
     public CliContext ForShell(Func<string?, IClusterAccess> openCluster) => new(this) { OpenCluster = openCluster };
 
+    /// <summary>Standard output for data that must arrive completely: a write that fails throws.</summary>
+    /// <exception cref="IOException">It is closed.</exception>
+    public Stream StrictBytes() => _printed.Inner() is var given && OpenPipe is { } open ? open() : given;
+
     /// <summary>Forgets what the command before has printed.</summary>
     public void BeginCommand() => (_printed.IsUsed, Error.LastLine) = (false, null);
 
@@ -101,6 +108,7 @@ internal sealed class CliContext
             FindsLocalCluster = true,
             At = Environment.GetEnvironmentVariable(AtOption.Variable),
             OutIsFile = StandardStreams.IsFile(1),
+            OpenPipe = OperatingSystem.IsWindows() || StandardStreams.IsFile(1) ? null : StandardStreams.OpenPipe,
             ErrorIsFile = StandardStreams.IsFile(2),
         };
         // Libraries print too: Akka while a system starts and ends. Standard output belongs to the answer.

@@ -23,6 +23,11 @@ internal interface IClusterAccess : IAsyncDisposable
     /// <summary>The client itself, for a verb that sends many commands. It lives as long as this.</summary>
     /// <exception cref="PaxiFailedException">Nobody listens at the addresses of the cluster.</exception>
     Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation);
+
+    /// <summary>Creates a client for REST answers that are too long for <see cref="Rest"/>.</summary>
+    HttpClient CreateHttpClient() =>
+        RestClient.Create(
+            new SocketsHttpHandler { ConnectTimeout = ReplicaApi.Patience }, Settings.Access, Settings.Tls);
 }
 
 /// <summary>Opens what is asked for, when it is asked for, and keeps it until the end: a <c>status</c> starts no actor system.</summary>
@@ -38,8 +43,7 @@ internal sealed class ClusterAccess(PaxiSettings settings, ReplicaId? nearest = 
 
     public ReplicaId? Nearest => nearest;
 
-    public ReplicaApi Rest => _rest ??= new ReplicaApi(
-        RestClient.Create(new SocketsHttpHandler { ConnectTimeout = ReplicaApi.Patience }, Settings.Access, Settings.Tls));
+    public ReplicaApi Rest => _rest ??= new ReplicaApi(((IClusterAccess)this).CreateHttpClient());
 
     public async Task<Reply> SendAsync(Command command, ReplicaId? first, CancellationToken cancellation)
     {

@@ -69,6 +69,10 @@ internal static class Files
     public static bool AreSame(string one, string other) => string.Equals(
         Resolved(one), Resolved(other), OperatingSystem.IsLinux() ? StringComparison.Ordinal : StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Whether the path is <c>-</c>, or leads where standard output does, as <c>/dev/stdout</c>.</summary>
+    public static bool IsStandardOutput(string path) =>
+        path == "-" || (!OperatingSystem.IsWindows() && AreSame(path, "/dev/stdout"));
+
     private static string Resolved(string path, int links = 8)
     {
         var full = Path.GetFullPath(path);

@@ -30,6 +30,10 @@ internal sealed class PrintedStream(Stream? inner) : Stream
     /// <summary>One that the process was not given.</summary>
     public static PrintedStream Closed() => new(null);
 
+    /// <summary>The stream below, whose errors are thrown.</summary>
+    /// <exception cref="IOException">It is closed.</exception>
+    public Stream Inner() => inner ?? throw new IOException("it is closed");
+
     /// <summary>Why something was dropped since this was last asked, in a few words; null when all was taken.</summary>
     public string? TakeProblem() => Interlocked.Exchange(ref _problem, null);
 
@@ -85,8 +89,6 @@ internal sealed class PrintedStream(Stream? inner) : Stream
 
     private static bool IsOfTheOutput(Exception fault) =>
         fault is IOException or UnauthorizedAccessException or ObjectDisposedException;
-
-    private Stream Inner() => inner ?? throw new IOException("it is closed");
 
     private void Remember(Exception fault)
     {

@@ -16,6 +16,10 @@ internal static class StandardStreams
 
     public static PrintedStream Error() => Open(2, Console.OpenStandardError);
 
+    /// <summary>Standard output without a buffer. Disposing of it leaves the descriptor open.</summary>
+    public static Stream OpenPipe() =>
+        new FileStream(new SafeFileHandle(1, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+
     /// <summary>Whether it leads to a file, and to no terminal, pipe or socket.</summary>
     public static bool IsFile(int descriptor)
     {

@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Export;
 using Paxi.Node.Rest;
 using Paxi.Node.Rpc;
 
@@ -36,6 +37,8 @@ internal sealed class Backend(
     public ReplicaAccess Access => access;
 
     public Handout Roster => roster();
+
+    public required FrozenSource Frozen { get; init; }
 
     public LeaderProbe Leader { get; } = new(access);
 

@@ -65,7 +65,8 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         {
             using var place = await _snapshots.EnterAsync(context, cancellation);
             await using var file = new SnapshotStream(responseStream, place);
-            await ExportFile.WriteAsync(backend.Client, new Scan(KeyRange.All), file, isSealed: true, cancellation);
+            await new RevisionExport(backend.Client, backend.Frozen, file, isSealed: true)
+                .WriteAsync(new Scan(KeyRange.All) { Mode = backend.Linearizable }, cancellation);
             await file.SealAsync(cancellation);
         });
 }

@@ -1,6 +1,6 @@
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Node.Export;
@@ -9,151 +9,176 @@ namespace Paxi.Node.Export;
 /// Reads an <see cref="ExportFile"/> once, from its beginning; also as <c>etcdctl snapshot save</c> gets it, filled up with newlines
 /// to a multiple of 512 bytes and followed by the SHA-256 of all that. What is wrong is an <see cref="InvalidDataException"/>.
 /// </summary>
-/// <param name="source">It must be able to seek.</param>
 internal sealed class ExportReader(Stream source)
 {
-    private const int Block = ExportFile.BlockBytes;
+    private const string HeaderForm = """an export begins with a line such as {"paxi_export":1,"revision":7}""";
 
-    /// <summary>A byte takes at most six in JSON.</summary>
-    private const int MaxLineBytes = (6 * (KeyValueStore.MaxValueBytes + KeyValueStore.MaxKeyBytes)) + 1024;
-
-    private byte[] _buffer = new byte[64 << 10];
-    private Memory<byte> _unread;
-    private long _line;
-    private long _revision;
-    private bool _isSealed;
+    private ExportSummary _summary = new(0, 0, 0);
 
     /// <summary>Reads all and keeps nothing.</summary>
     public ExportSummary Check()
     {
-        var (keys, leased) = (0L, 0L);
-        foreach (var entry in Entries())
+        foreach (var _ in Entries())
         {
-            (keys, leased) = (keys + 1, leased + (entry.IsLeased ? 1 : 0));
+            // Reading checks it.
         }
 
-        CheckRest();
-        return new ExportSummary(_revision, keys, leased);
+        return _summary;
     }
 
+    /// <summary>The checksum is verified after the last key.</summary>
     public IEnumerable<ExportedKey> Entries()
     {
-        source.Position = 0;
-        (_revision, _isSealed) = Parse(ReadHeader, "is no header of paxi export; a snapshot of etcd itself cannot be read");
-        for (var count = 0L; Parse(line => ReadEntry(line, count), "is cut or damaged") is { } entry; count++)
+        if (source.CanSeek)
         {
+            source.Position = 0;
+        }
+
+        using var lines = new ExportLines(source);
+        var (revision, isSealed) = Parse(lines, ReadHeader, isHeader: true);
+        var (keys, leased) = (0L, 0L);
+        while (Parse(lines, line => ReadEntry(line, keys), isHeader: false) is { } entry)
+        {
+            (keys, leased) = (keys + 1, leased + (entry.IsLeased ? 1 : 0));
             yield return entry;
+        }
+
+        _summary = new ExportSummary(revision, keys, leased) { HasChecksum = lines.CheckRest(isSealed) };
+    }
+
+    /// <param name="read">Throws a <see cref="FormatException"/> with the cause.</param>
+    private static T Parse<T>(ExportLines lines, Func<JsonElement, T> read, bool isHeader)
+    {
+        var text = lines.Next();
+        if (text.IsEmpty)
+        {
+            throw new InvalidDataException(
+                isHeader ? "it is empty" : $"it is cut: the line with \"end\" is missing after line {lines.Number}");
+        }
+
+        try
+        {
+            using var line = JsonDocument.Parse(text);
+            return !Utf8.IsValid(text.Span) ? throw new FormatException("the text is not UTF-8; save the file as UTF-8")
+                : line.RootElement.ValueKind == JsonValueKind.Object ? read(line.RootElement)
+                : throw new FormatException($"it is {KindOf(line.RootElement)}; each line must be a JSON object");
+        }
+        catch (JsonException fault) when (lines.IsUnterminated && !isHeader)
+        {
+            throw new InvalidDataException($"it is cut or damaged in line {lines.Number}, its last", fault);
+        }
+        catch (JsonException fault)
+        {
+            var cause = fault.LineNumber > 0 || fault.BytePositionInLine >= text.Span.TrimEnd("\r\n"u8).Length
+                ? "its JSON is incomplete; each object must be on one line, as jq -c writes it"
+                : $"it is not JSON at byte {fault.BytePositionInLine + 1}";
+            throw new InvalidDataException($"line {lines.Number}: {cause}{(isHeader ? $"; {HeaderForm}" : "")}", fault);
+        }
+        catch (FormatException fault)
+        {
+            throw new InvalidDataException($"line {lines.Number}: {fault.Message}", fault);
         }
     }
 
     private static (long Revision, bool IsSealed) ReadHeader(JsonElement line) =>
-        line.GetProperty("paxi_export").GetInt64() is var format and not ExportFile.Format
-        ? throw new InvalidDataException($"it has format {format}, and this version reads {ExportFile.Format}")
-        : (line.GetProperty("revision").GetInt64(), line.TryGetProperty("checksum", out _));
+        Find(line, "paxi_export") is null ? throw new FormatException($"it is no header; {HeaderForm}")
+        : Number(line, "paxi_export") is var format and not ExportFile.Format
+        ? throw new FormatException($"it has format {format}, and this version reads {ExportFile.Format}")
+        : (Number(line, "revision"), Find(line, "checksum") is not null);
 
     /// <returns>Null for the last line.</returns>
-    private ExportedKey? ReadEntry(JsonElement line, long before)
+    private static ExportedKey? ReadEntry(JsonElement line, long before)
     {
-        if (line.TryGetProperty("end", out _))
+        if (Find(line, "key") is null && Find(line, "end") is not null)
         {
-            var count = line.GetProperty("count").GetInt64();
-            return count == before
+            return Number(line, "count") is var count && count == before
                 ? null
-                : throw new InvalidDataException($"its last line counts {count} keys, and it has {before}");
+                : throw new FormatException($"\"count\" is {count}, but the number of keys in the file is {before}");
         }
 
-        var key = line.GetProperty("key").GetString() ?? "";
-        var value = line.TryGetProperty("value_base64", out var bytes)
-            ? bytes.GetBytesFromBase64()
-            : Encoding.UTF8.GetBytes(line.GetProperty("value").GetString() ?? throw new FormatException());
-        return Encoding.UTF8.GetByteCount(key) is 0 or > KeyValueStore.MaxKeyBytes || value.Length > KeyValueStore.MaxValueBytes
-            ? throw new InvalidDataException(
-                $"line {_line}: a key has 1 to {KeyValueStore.MaxKeyBytes} bytes, and a value at most {KeyValueStore.MaxValueBytes}")
-            : new ExportedKey(key, value, line.TryGetProperty("lease", out _));
+        var key = Text(line, "key");
+        var value = Find(line, "value_base64") is null ? Encoding.UTF8.GetBytes(Text(line, "value")) : Base64(line);
+        if (Encoding.UTF8.GetByteCount(key) is var length and (0 or > KeyValueStore.MaxKeyBytes))
+        {
+            throw new FormatException($"a key has 1 to {KeyValueStore.MaxKeyBytes} bytes, and this one has {length}");
+        }
+
+        return value.Length <= KeyValueStore.MaxValueBytes
+            ? new ExportedKey(key, value, IsLeased(line))
+            : throw new FormatException(
+                $"a value has at most {KeyValueStore.MaxValueBytes} bytes, and this one has {value.Length}");
     }
 
-    private T Parse<T>(Func<JsonElement, T> read, string otherwise)
+    /// <summary>Files that are converted from etcd's JSON have null, 0 or an empty string for no lease.</summary>
+    private static bool IsLeased(JsonElement line) => Find(line, "lease") switch
+    {
+        null => false,
+        { ValueKind: JsonValueKind.Number } number => !number.TryGetDouble(out var id) || id != 0,
+        _ => Text(line, "lease").AsSpan().ContainsAnyExcept('0'),
+    };
+
+    private static byte[] Base64(JsonElement line)
+    {
+        var text = Text(line, "value_base64");
+        try
+        {
+            return Convert.FromBase64String(text);
+        }
+        catch (FormatException fault)
+        {
+            throw new FormatException("\"value_base64\" is not Base64 with the standard alphabet and padding", fault);
+        }
+    }
+
+    /// <summary>A field that is null counts as missing.</summary>
+    private static JsonElement? Find(JsonElement line, string name)
     {
         try
         {
-            using var line = JsonDocument.Parse(NextLine());
-            return read(line.RootElement);
+            return line.TryGetProperty(name, out var field) && field.ValueKind != JsonValueKind.Null ? field : null;
         }
-        catch (Exception fault) when (fault is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        catch (InvalidOperationException fault)
         {
-            throw new InvalidDataException($"line {_line} {otherwise}", fault);
+            throw new FormatException("the name of a field has half of a surrogate pair", fault);
         }
     }
 
-    private ReadOnlyMemory<byte> NextLine()
+    private static JsonElement Require(JsonElement line, string name) =>
+        Find(line, name) ?? throw new FormatException($"\"{name}\" is missing or null");
+
+    private static string Text(JsonElement line, string name)
     {
-        _line++;
-        int end;
-        while ((end = _unread.Span.IndexOf((byte)'\n')) < 0 && Fill())
+        var field = Require(line, name);
+        try
         {
-            // Until the line is whole, or the file at its end.
+            return field.ValueKind == JsonValueKind.String
+                ? field.GetString()!
+                : throw new FormatException($"\"{name}\" is {KindOf(field)}; it must be a string in quotes");
         }
-
-        if (_unread.IsEmpty)
+        catch (InvalidOperationException fault)
         {
-            throw new InvalidDataException(
-                _line == 1 ? "it is empty" : $"it is cut: the last line is missing behind line {_line - 1}");
+            throw new FormatException($"\"{name}\" has half of a surrogate pair, which UTF-8 cannot hold", fault);
         }
-
-        var line = end < 0 ? _unread : _unread[..(end + 1)];
-        _unread = _unread[line.Length..];
-        return line;
     }
 
-    private bool Fill()
+    private static long Number(JsonElement line, string name) => Require(line, name) switch
     {
-        var kept = _unread.Length;
-        if (kept > MaxLineBytes)
-        {
-            throw new FormatException();
-        }
+        { ValueKind: not JsonValueKind.Number } field =>
+            throw new FormatException($"\"{name}\" is {KindOf(field)}; it must be a number"),
+        var field => field.TryGetDecimal(out var number) && decimal.IsInteger(number)
+            && number is >= 0 and <= long.MaxValue
+            ? (long)number
+            : throw new FormatException($"\"{name}\" must be a whole number from 0"),
+    };
 
-        _buffer = kept == _buffer.Length ? new byte[2 * kept] : _buffer;
-        _unread.CopyTo(_buffer);
-        _unread = _buffer.AsMemory(0, kept + source.Read(_buffer, kept, _buffer.Length - kept));
-        return _unread.Length > kept;
-    }
-
-    private void CheckRest()
+    private static string KindOf(JsonElement field) => field.ValueKind switch
     {
-        var end = source.Position - _unread.Length;
-        if (_isSealed && source.Length - end < SHA256.HashSizeInBytes)
-        {
-            throw new InvalidDataException("it is cut: the checksum is missing behind its last line");
-        }
-
-        if (end == source.Length)
-        {
-            return;
-        }
-
-        var hashed = source.Length - SHA256.HashSizeInBytes;
-        if (hashed % Block != 0 || hashed - end is < 0 or > Block)
-        {
-            throw new InvalidDataException(
-                $"{source.Length - end} bytes follow its last line, which are not a whole checksum");
-        }
-
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        for (source.Position = 0; source.Position < hashed;)
-        {
-            var part = _buffer.AsSpan(0, (int)Math.Min(_buffer.Length, hashed - source.Position));
-            source.ReadExactly(part);
-            hash.AppendData(part);
-        }
-
-        var stated = new byte[SHA256.HashSizeInBytes];
-        source.ReadExactly(stated);
-        if (!stated.AsSpan().SequenceEqual(hash.GetHashAndReset()))
-        {
-            throw new InvalidDataException("it is damaged: its SHA-256 is not the one at its end");
-        }
-    }
+        JsonValueKind.Object => "an object",
+        JsonValueKind.Array => "an array",
+        JsonValueKind.String => "a string",
+        JsonValueKind.Number => "a number",
+        _ => field.GetRawText(),
+    };
 }
 
 /// <param name="IsLeased">It was to end with a lease.</param>

@@ -1,67 +1,54 @@
-using System.Text;
-
 namespace Paxi.Node.Export;
 
-/// <summary>An export as people have it, made what an <see cref="ExportReader"/> takes.</summary>
-internal static class ExportSource
+/// <summary>A file or pipe with an export, which is read twice: to check it, and to write its keys.</summary>
+internal sealed class ExportSource(FileStream file) : IDisposable
 {
-    /// <summary>Longer than a header.</summary>
-    private const int HeadBytes = 512;
-
-    /// <summary>It is read twice, so a pipe is copied first; so is what an editor or a shell has saved in a form of its own.</summary>
+    /// <summary>A pipe is copied to a temporary file.</summary>
     /// <param name="path"><c>-</c> for <paramref name="input"/>.</param>
-    /// <exception cref="InvalidDataException">It is not all in the encoding in which it begins.</exception>
-    public static FileStream Open(string path, Stream input)
+    public static ExportSource Open(string path, Stream input)
     {
-        var file = path == "-" ? Copy(input.CopyTo) : File.OpenRead(path);
-        file = file.CanSeek ? file : Replace(file, file.CopyTo);
-        Span<byte> head = stackalloc byte[HeadBytes];
-        head = head[..file.ReadAtLeast(head, HeadBytes, throwOnEndOfStream: false)];
-        file.Position = 0;
-        var endsByReturn = head.Contains((byte)'\r') && !head.Contains((byte)'\n');
-        Encoding? encoding = head switch
+        var file = path == "-" ? null : File.OpenRead(path);
+        if (file is { CanSeek: true })
         {
-            [0xFF, 0xFE, ..] or [(byte)'{', 0, ..] => new UnicodeEncoding(bigEndian: false, byteOrderMark: true, throwOnInvalidBytes: true),
-            [0xFE, 0xFF, ..] or [0, (byte)'{', ..] => new UnicodeEncoding(bigEndian: true, byteOrderMark: true, throwOnInvalidBytes: true),
-            _ when endsByReturn || head.StartsWith(Encoding.UTF8.Preamble) => new UTF8Encoding(true, throwOnInvalidBytes: true),
-            _ => null,
-        };
-        return encoding is null ? file : Replace(file, copy => Recode(file, encoding, endsByReturn, copy));
-    }
-
-    private static void Recode(Stream from, Encoding encoding, bool endsByReturn, Stream to)
-    {
-        using var reader = new StreamReader(from, encoding, detectEncodingFromByteOrderMarks: false, leaveOpen: true);
-        using var writer = new StreamWriter(to, leaveOpen: true);
-        var part = new char[16 << 10];
-        try
-        {
-            for (int count; (count = reader.Read(part)) > 0;)
-            {
-                part.AsSpan(0, endsByReturn ? count : 0).Replace('\r', '\n');
-                writer.Write(part, 0, count);
-            }
+            return new ExportSource(file);
         }
-        catch (DecoderFallbackException fault)
-        {
-            throw new InvalidDataException($"it begins as {encoding.WebName.ToUpperInvariant()} and has bytes that are not", fault);
-        }
-    }
 
-    private static FileStream Replace(FileStream file, Action<Stream> write)
-    {
         using (file)
         {
-            return Copy(write);
+            return new ExportSource(TemporaryFile.CopyOf(file ?? input));
         }
     }
 
-    private static FileStream Copy(Action<Stream> write)
+    /// <summary>Checks an export in one pass, so that a pipe needs no temporary file.</summary>
+    /// <exception cref="InvalidDataException">It is no complete export.</exception>
+    public static ExportSummary Verify(string path, Stream input)
     {
-        var copy = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.Delete);
-        File.Delete(copy.Name);
-        write(copy);
-        copy.Position = 0;
-        return copy;
+        using var file = path == "-" ? null : File.OpenRead(path);
+        return Check(file ?? input);
+    }
+
+    /// <exception cref="InvalidDataException">It is no complete export.</exception>
+    public ExportSummary Check()
+    {
+        file.Position = 0;
+        return Check(file);
+    }
+
+    public IEnumerable<ExportedKey> Entries()
+    {
+        file.Position = 0;
+        using var text = ExportEncodings.Decode(file);
+        foreach (var entry in new ExportReader(text).Entries())
+        {
+            yield return entry;
+        }
+    }
+
+    public void Dispose() => file.Dispose();
+
+    private static ExportSummary Check(Stream stored)
+    {
+        using var text = ExportEncodings.Decode(stored);
+        return new ExportReader(text).Check();
     }
 }

@@ -22,6 +22,7 @@ using Paxi.Actors.Wire;
 using Paxi.Node.Backups;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd;
+using Paxi.Node.Export;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
 
@@ -342,8 +343,13 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
+        var frozen = new FrozenStore(system, local, () => _census.Stores);
+        _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
         _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
-        _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now);
+        _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now)
+        {
+            Frozen = frozen.ReadAsync,
+        };
     }
 
     private IEnumerable<Address> Voters() =>

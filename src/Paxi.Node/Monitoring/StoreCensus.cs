@@ -13,6 +13,8 @@ internal sealed class StoreCensus(Func<IStateMachine> create)
     private ImmutableList<KeyValueStore> _stores = [];
     private bool _areOld;
 
+    public IEnumerable<KeyValueStore> Stores => _stores;
+
     public long Keys => _stores.Sum(static store => (long)store.Count);
 
     public long Bytes => _stores.Sum(static store => store.HeldBytes);

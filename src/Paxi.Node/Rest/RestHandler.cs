@@ -46,6 +46,9 @@ internal sealed class RestHandler(
     /// <summary>The same.</summary>
     public JournalEndpoint? Journal { get; set; }
 
+    /// <summary>The same.</summary>
+    public FrozenEndpoint? Frozen { get; set; }
+
     public async Task HandleAsync(HttpContext context)
     {
         Answers.Protect(context);
@@ -117,6 +120,7 @@ internal sealed class RestHandler(
             Route.Members when Handout is not null && HandoutEndpoint.Serves(context.Request, path) => Handout.HandleAsync(context),
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
             Route.Keys => lists.HandleAsync(context, path),
+            Route.Frozen => Frozen!.HandleAsync(context, path),
             Route.Journal => Journal!.HandleAsync(context, path),
             Route.Owner => owner.HandleAsync(context, path),
             Route.History or Route.Fault => admin.HandleAsync(context, path),

@@ -16,6 +16,7 @@ internal enum Route
     Owner,
     History,
     Keys,
+    Frozen,
     Journal,
     Fault,
 
@@ -34,6 +35,7 @@ internal static class Routes
         : OwnerEndpoint.Serves(path.Segment) ? Route.Owner
         : AdminEndpoint.Serves(path.Segment) ? (AdminEndpoint.Changes(path) ? Route.Fault : Route.History)
         : JournalEndpoint.Serves(path) ? Route.Journal
+        : FrozenEndpoint.Serves(path) ? Route.Frozen
         : path.Segment == KeysEndpoint.Path ? Route.Keys
         : Route.Key;
 
@@ -46,7 +48,7 @@ internal static class Routes
         Route.Health or Route.Status or Route.Owner or Route.History or Route.PageState => Rights.Read,
         // Every verb of paxi begins by asking who the replicas are.
         Route.Members => Rights.All,
-        Route.Keys => Rights.Read,
+        Route.Keys or Route.Frozen => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.
         Route.Journal => Rights.Replicate,
         Route.ChangeMembers => Rights.Members,

@@ -81,7 +81,8 @@ internal sealed partial class SettingKind
         text => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max);
 
     private static readonly SettingKind Fraction = new("a number from 0 to 1000000, as 3 or 0.6", text =>
-        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number is >= 0 and <= 1e6);
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            && number is >= 0 and <= 1e6);
 
     /// <summary>Timers of Akka take whole milliseconds.</summary>
     private static readonly SettingKind Duration = new(

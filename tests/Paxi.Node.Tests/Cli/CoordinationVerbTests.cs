@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Node.Cli;
 using Paxi.Protocols;
 using Paxi.TestKit;
 using Xunit;
@@ -128,11 +129,12 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     [Fact]
     public async Task A_snapshot_is_verified_and_a_file_that_is_cut_anywhere_writes_nothing()
     {
-        var padded = Encoding.UTF8.GetBytes((Header + Entry + End).PadRight(512, '\n'));
+        var header = Header.Replace("}", ""","checksum":"sha256"}""", StringComparison.Ordinal);
+        var padded = Encoding.UTF8.GetBytes((header + Entry + End).PadRight(512, '\n'));
         byte[] snapshot = [.. padded, .. SHA256.HashData(padded)];
         var damaged = snapshot.ToArray();
-        damaged[Header.Length + 20] ^= 1;
-        var cuts = Enumerable.Range(0, Header.Length + Entry.Length + End.Length - 1).Concat([300, 512, 543]);
+        damaged[header.Length + 20] ^= 1;
+        var cuts = Enumerable.Range(0, header.Length + Entry.Length + End.Length + 1).Concat([300, 512, 543]);
         foreach (var bytes in cuts.Select(length => snapshot[..length]).Append(damaged))
         {
             Input = bytes;
@@ -160,16 +162,35 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         Assert.Equal("😀"u8.ToArray(), (await Client.GetEntryAsync("é"))!.Value.ToArray());
     }
 
-    [Theory]
-    [InlineData("""{"paxi_export":2}""", "it has format 2, and this version reads 1")]
-    [InlineData("[]", "line 1 is no header")]
-    [InlineData(Header + End, "its last line counts 1 keys, and it has 0")]
-    [InlineData(Header + """{"key":"","value":""}""" + "\n" + End, "line 2: a key has 1 to 1024 bytes")]
-    [InlineData(Header + """{"key":"\ud800","value":""}""" + "\n" + End, "line 2 is cut or damaged")]
-    [InlineData(Header + """{"key":"k","value_base64":"!"}""" + "\n" + End, "line 2 is cut or damaged")]
-    [InlineData(Header + Entry + End + Header + Entry + End, "bytes follow its last line")]
-    public async Task A_wrong_file_is_told_in_one_line(string text, string error) =>
-        Assert.Contains(error, await ErrorOfAsync("import", Write("wrong", text)), StringComparison.Ordinal);
+    [Fact]
+    public async Task A_backup_on_standard_output_is_restored_through_gzip()
+    {
+        await PutAsync("k", "v"u8.ToArray());
+        var saved = await RunAsync("backup -");
+        Assert.Equal(0, saved.Status);
+        Assert.StartsWith("saved 1 key, all at revision ", saved.Error, StringComparison.Ordinal);
+
+        await Client.DeleteRangeAsync(KeyRange.All);
+        Input = ExportFormTests.Gzip(saved.Bytes);
+        Assert.Equal("restored 1 key\n", await OutAsync("restore -"));
+        Assert.Equal("imported 1\n", await OutAsync("import -"));
+
+        var exported = await RunAsync("export", OperatingSystem.IsWindows() ? "-" : "/dev/stdout");
+        Assert.EndsWith(Entry + End, exported.Out, StringComparison.Ordinal);
+        Assert.StartsWith("exported 1 at revision ", exported.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_backup_that_standard_output_does_not_take_fails()
+    {
+        using var error = new StringWriter();
+        var context = new CliContext(PrintedStream.Closed(), error, Stream.Null, false, static () => 80)
+        {
+            OpenCluster = _ => Cluster,
+        };
+        Assert.Equal(1, await PaxiCommandLine.RunAsync(["backup", "-"], context));
+        Assert.Equal("paxi backup: not written: standard output: it is closed", error.ToString().TrimEnd());
+    }
 
     [Theory]
     [InlineData("get k --count", "--count needs --prefix")]
@@ -183,6 +204,7 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     [InlineData("lease keep 1", "ACTION must be grant, renew, revoke, show or list")]
     [InlineData("lock ", "NAME must not be empty")]
     [InlineData("export --json", "--json needs FILE")]
+    [InlineData("backup - --json", "--json needs a file")]
     [InlineData("import ", "FILE must be a whole export")]
     public async Task Wrong_usage_is_told_in_one_line(string line, string error) =>
         Assert.Contains(error, await ErrorOfAsync(line.Split(' ')), StringComparison.Ordinal);

@@ -51,6 +51,8 @@ internal sealed class FakeCluster : IClusterAccess
     public Task<IPaxiClient> ConnectAsync(ReplicaId? first, CancellationToken cancellation) =>
         Task.FromResult(Store ?? throw new InvalidOperationException("no connection was expected"));
 
+    public HttpClient CreateHttpClient() => new(_handler, disposeHandler: false);
+
     public ValueTask DisposeAsync()
     {
         Disposed++;

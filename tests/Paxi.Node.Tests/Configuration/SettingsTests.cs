@@ -189,7 +189,8 @@ public sealed class SettingsTests : ConfigurationFiles
     [InlineData("2.5E+00")]
     [InlineData("25e-1")]
     public void A_fraction_may_have_an_exponent(string number) =>
-        Assert.Equal(2.5, OptionReader.Number(LoadPaxi($"steal.threshold = {number}").Section, "steal.threshold", 0, 10));
+        Assert.Equal(
+            2.5, OptionReader.Number(LoadPaxi($"steal.threshold = {number}").Section, "steal.threshold", 0, 10));
 
     [Theory]
     [InlineData("0")]

@@ -1,5 +1,9 @@
 using System.Text;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Node.Backups;
 using Paxi.Node.Cli;
+using Paxi.Node.Cli.Coordination;
 using Paxi.Node.Export;
 using Xunit;
 
@@ -71,6 +75,78 @@ public sealed class BackupTests
         await cluster.PutAsync(1, "k", "later");
         Assert.Equal("0 restored 1 key\n", await RunAsync(cluster, "restore", file, "--overwrite"));
         Assert.Equal("saved", await cluster.GetAsync(3, "k"));
+    }
+
+    [Theory]
+    [InlineData("paxos", "backup")]
+    [InlineData("paxos", "export")]
+    [InlineData("chain", "backup")]
+    [InlineData("hpaxos", "backup")]
+    [InlineData("sdpaxos", "backup")]
+    [InlineData("blockchain", "backup")]
+    [Trait("Category", "processes")]
+    public async Task A_store_without_a_history_is_saved_at_one_revision_under_writes(string algorithm, string verb)
+    {
+        await using var cluster = new TestCluster(
+            3, $"algorithm = {algorithm}\nclient.timeout = 30s\njournal = memory\nstore.history-bytes = 1");
+        await cluster.StartAsync(1, 2, 3);
+        string[] keys = [.. Enumerable.Range(10, 12).Select(static n => $"k{n}")];
+        await Task.WhenAll(keys.Select(key => cluster.PutAsync(1, key, new string('v', 500_000))));
+
+        using var output = new TriggerStream(() => Task.WhenAll(
+            keys.Append("new").Select(key => cluster.PutAsync(1, key, "later"))));
+        using var error = new StringWriter();
+        var context = new CliContext(output, error, Stream.Null, false, static () => 80)
+        {
+            OpenCluster = _ => new ClusterAccess(cluster.Settings),
+        };
+        Assert.True(await PaxiCommandLine.RunAsync([verb, "-", "--id", "1.2"], context) == 0, $"{error}");
+        Assert.Equal("later", await cluster.GetAsync(1, "new"));
+        Assert.Equal(
+            keys.Select(static key => (key, 500_000)),
+            new ExportReader(output).Entries().Select(static entry => (entry.Key, entry.Value.Length)));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Keys_are_not_taken_from_the_rest_port_of_another_cluster()
+    {
+        await using var own = new TestCluster(1, "client.timeout = 30s\njournal = memory");
+        await using var other = new TestCluster(1, "client.timeout = 30s\njournal = memory");
+        await Task.WhenAll(own.StartAsync(1), other.StartAsync(1));
+        await using var otherAccess = new ClusterAccess(other.Settings);
+        await (await otherAccess.ConnectAsync(null, CancellationToken.None))
+            .PutAsync(new Put("k", "foreign"u8.ToArray()));
+        await using var ownAccess = new ClusterAccess(own.Settings);
+        var client = await ownAccess.ConnectAsync(null, CancellationToken.None);
+        await client.PutAsync(new Put("k", "own"u8.ToArray()));
+
+        var page = await new FrozenDownload(ownAccess, client, null).ReadAsync(KeyRange.All, 1, default).SingleAsync();
+        Assert.Equal("own"u8.ToArray(), Assert.Single(page.Entries).Value.ToArray());
+        var refusal = await Assert.ThrowsAsync<IOException>(
+            async () => await new FrozenDownload(otherAccess, client, null)
+                .ReadAsync(KeyRange.All, 1, default).SingleAsync());
+        Assert.StartsWith("1.1: cluster ID mismatch", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_write_of_a_restore_is_repeated_until_it_is_done()
+    {
+        var outcomes = new Queue<Outcome>([Outcome.Unknown, Outcome.Failed, Outcome.Done]);
+        var reply = await RepeatedWrite.SendAsync(
+            () => Task.FromResult(new Reply { Outcome = outcomes.Dequeue() }), CancellationToken.None);
+        Assert.Equal(Outcome.Done, reply.Outcome);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_write_that_is_never_done_stays_unknown_after_later_failures()
+    {
+        var sent = 0;
+        var reply = await RepeatedWrite.SendAsync(
+            () => Task.FromResult(new Reply { Outcome = ++sent == 1 ? Outcome.Unknown : Outcome.Failed }),
+            CancellationToken.None);
+        Assert.Equal((Outcome.Unknown, RepeatedWrite.Attempts), (reply.Outcome, sent));
     }
 
     [Fact]

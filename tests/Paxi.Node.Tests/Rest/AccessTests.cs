@@ -29,6 +29,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
         ("GET", "/", """{"Key":"k","Value":"eA=="}""", "write"),
         ("GET", "/status", null, "read"), ("GET", "/metrics", null, "read"), ("GET", "/owner?key=k", null, "read"),
         ("GET", "/history?key=k", null, "read"), ("GET", "/_paxi/keys", null, "read"),
+        ("GET", "/_paxi/keys?from=state&start=00&end=00&revision=1", null, "read"),
         ("GET", "/_paxi/keys?from=journal", null, "replicate"),
         ("GET", "/members", null, Everybody), ("GET", "/members?with=configuration", null, Everybody),
         ("GET", "/members?add=2.2", null, "members"), ("POST", "/members?with=configuration&remove=1.2", "", "members"),

@@ -11,6 +11,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Node.Backups;
 using Paxi.Node.Live;
@@ -103,6 +104,9 @@ public sealed class RestFixture : IAsyncLifetime
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),
             Journal = new JournalEndpoint(_system, _replica!, new MemoryJournalStore(), new(access.Self, "paxos")),
+            Frozen = new FrozenEndpoint(
+                static (_, revision, _) => new[] { new FrozenPage(revision, [], true) }.ToAsyncEnumerable(),
+                static () => 1),
         };
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         RestServer.Configure(builder, new IPEndPoint(IPAddress.Loopback, 0), security);

@@ -13,7 +13,7 @@ internal static class ExportVerbs
 
     public static Verb Export(CliContext context)
     {
-        var file = Inputs.OptionalText("FILE", "where to write (default: standard output)");
+        var file = Inputs.OptionalText("FILE", "where to write (default and -: standard output)");
         var prefix = Inputs.Word("--prefix", "P", "only the keys that begin so");
         var common = new CommonOptions();
         var verb = new Verb("export", VerbGroup.Store, "Save the keys of one revision to a file", "paxi export keys.jsonl")
@@ -28,7 +28,9 @@ internal static class ExportVerbs
         common.AddTo(verb, prefix);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
         {
-            var path = parsed.GetValue(file) is { } given and not "-" ? given : null;
+            var path = parsed.GetValue(file) is { } given && (given == "" || !Files.IsStandardOutput(given))
+                ? given
+                : null;
             if (path is "" || (path is null && common.IsJson(parsed)))
             {
                 throw new UsageException(
@@ -41,15 +43,18 @@ internal static class ExportVerbs
             }
 
             var range = KeyRange.Prefix(parsed.GetValue(prefix) ?? "");
-            return StoreCall.RunAsync(
-                context, common, parsed, cluster, call => ExportAsync(context, call, range, path, cancellation), cancellation);
+            return StoreCall.RunAsync(context, common, parsed, cluster, call =>
+            {
+                var frozen = new FrozenDownload(cluster, call.Client, common.IdOf(parsed));
+                return ExportAsync(context, call, frozen.ReadAsync, range, path, cancellation);
+            }, cancellation);
         });
         return verb;
     }
 
     public static Verb Import(CliContext context)
     {
-        var file = Inputs.Text("FILE", "of paxi export or etcdctl snapshot save; - is standard input");
+        var file = Inputs.Text("FILE", "of paxi export or etcdctl snapshot save, also gzipped; - is standard input");
         var common = new CommonOptions();
         var verb = new Verb("import", VerbGroup.Store, "Write the keys of such a file", "paxi import keys.jsonl")
         {
@@ -67,36 +72,40 @@ internal static class ExportVerbs
             var path = parsed.GetRequiredValue(file);
             try
             {
-                await using var source = await Files.LoadAsync(() => Open(context, path), cancellation);
-                var summary = await Files.LoadAsync(() => new ExportReader(source).Check(), cancellation);
+                using var source = await Files.LoadAsync(() => ExportSource.Open(path, context.Input), cancellation);
+                var summary = await Files.LoadAsync(source.Check, cancellation);
                 return await StoreCall.RunAsync(
                     context, common, parsed, cluster, call => ImportAsync(call, source, summary), cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
-                throw new UsageException($"FILE must be a whole export; {ValueText.Escape(path)}: {Files.Reason(problem)}");
+                throw Refusal("export", path, problem);
             }
         });
         return verb;
     }
 
-    private static async Task<int> ExportAsync(
-        CliContext context, StoreCall call, KeyRange range, string? path, CancellationToken cancellation)
-    {
-        var scan = new Scan(range) { Timeout = call.Timeout };
-        if (path is null)
-        {
-            await ExportFile.WriteAsync(call.Client, scan, context.Bytes, isSealed: false, cancellation);
-            return ExitStatus.Good;
-        }
+    /// <summary>The error for a file that cannot be read.</summary>
+    /// <param name="kind">What the file should be.</param>
+    public static UsageException Refusal(string kind, string path, Exception problem) => new(
+        problem is TemporaryFileException
+            ? problem.Message
+            : $"FILE must be a whole {kind}; {ValueText.Escape(path)}: {Files.Reason(problem)}");
 
+    /// <param name="path">Null for standard output.</param>
+    private static async Task<int> ExportAsync(
+        CliContext context, StoreCall call, FrozenSource frozen, KeyRange range, string? path,
+        CancellationToken cancellation)
+    {
         try
         {
-            using var target = await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
-            var summary = await ExportFile.WriteAsync(call.Client, scan, target.Stream, isSealed: false, cancellation);
-            target.Commit();
+            using var file = path is null ? null : await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
+            var summary = await new RevisionExport(call.Client, frozen, file?.Stream ?? context.Bytes, isSealed: false)
+                .WriteAsync(new Scan(range) { Timeout = call.Timeout }, cancellation);
+            file?.Commit();
             var leased = summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which an import leaves out";
-            return call.Done($"exported {summary.Keys} at revision {summary.Revision}{leased}", json =>
+            var line = $"exported {summary.Keys} at revision {summary.Revision}{leased}";
+            return call.Saved(line, isOutputTaken: path is null, json =>
             {
                 json.WriteNumber("revision", summary.Revision);
                 json.WriteNumber("keys", summary.Keys);
@@ -109,15 +118,12 @@ internal static class ExportVerbs
         }
     }
 
-    /// <inheritdoc cref="ExportSource.Open"/>
-    public static FileStream Open(CliContext context, string path) => ExportSource.Open(path, context.Input);
-
-    private static async Task<int> ImportAsync(StoreCall call, Stream source, ExportSummary summary)
+    private static async Task<int> ImportAsync(StoreCall call, ExportSource source, ExportSummary summary)
     {
         var written = 0L;
         try
         {
-            foreach (var batch in Batches(new ExportReader(source).Entries().Where(static entry => !entry.IsLeased)))
+            foreach (var batch in Batches(source.Entries().Where(static entry => !entry.IsLeased)))
             {
                 await call.DoAsync<ConditionalResult>(
                     new Conditional([], [.. batch.Select(static entry => new Put(entry.Key, entry.Value))], []));

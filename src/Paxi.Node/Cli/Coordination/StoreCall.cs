@@ -100,6 +100,18 @@ internal sealed class StoreCall
         return ExitStatus.Good;
     }
 
+    /// <summary>As <see cref="Done"/>, but on standard error if standard output carries the keys.</summary>
+    public int Saved(string text, bool isOutputTaken, Action<Utf8JsonWriter> members)
+    {
+        if (!isOutputTaken)
+        {
+            return Done(text, members);
+        }
+
+        _context.Error.WriteLine(text);
+        return ExitStatus.Good;
+    }
+
     /// <summary>The reply's error, with a way out where the protocol lacks what the verb needs. An export has its own.</summary>
     public string? Why(Reply reply) => reply.Store is StoreRefusal { Fault: StoreFault.NoOrder } && _verb != "export"
         ? $"{reply.Error}; try paxi up --algorithm paxos --data data-paxos"

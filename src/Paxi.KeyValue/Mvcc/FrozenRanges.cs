@@ -1,0 +1,53 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>The open <see cref="FrozenRange"/>s of a store, which share one memory limit.</summary>
+internal sealed class FrozenRanges(RevisedKeys store)
+{
+    private const long MaxOrderedBytes = 32 << 20;
+
+    private readonly List<FrozenRange> _open = [];
+    private long _maxBytes;
+
+    public FrozenRange Open(KeyRange range, long maxBytes)
+    {
+        _maxBytes = maxBytes;
+        _open.Add(new FrozenRange(store, range) { MaxOrderedBytes = Math.Min(MaxOrderedBytes, maxBytes / 4) });
+        return _open[^1];
+    }
+
+    public void Remove(FrozenRange range) => _open.Remove(range);
+
+    /// <param name="number">Of the key that is written or deleted next; -1 if it is absent.</param>
+    public void BeforeChange(int number, ReadOnlySpan<byte> key)
+    {
+        if (_open.Count == 0 || number < 0)
+        {
+            return;
+        }
+
+        var bytes = 0L;
+        foreach (var range in _open)
+        {
+            range.BeforeChange(key, store.StateOf(number));
+            bytes += range.CopiedBytes;
+        }
+
+        while (bytes > _maxBytes)
+        {
+            var largest = _open.MaxBy(static range => range.CopiedBytes)!;
+            bytes -= largest.CopiedBytes;
+            largest.Fail($"keys were overwritten faster than they were read, and their old values exceeded {_maxBytes} "
+                + "bytes of the replica's memory; write to a faster target, or try again when there are fewer writes");
+        }
+    }
+
+    public void EndCommand(bool isCommitted)
+    {
+        for (var index = 0; index < _open.Count; index++)
+        {
+            _open[index].EndCommand(isCommitted);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Node.Export;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>
+/// <c>/_paxi/keys?from=state</c>: sends keys and values of one revision, which the header <c>Paxi-Revision</c> names.
+/// The body is a <see cref="JournalStream"/> with one record for each key.
+/// <code>
+/// query := from=state, start=HEX, end=HEX (a KeyRange), revision=N (the lowest), cluster=ID (optional)
+/// table := 0 for a key in order | 1 for one that comes early
+/// key   := lease i64, key
+/// </code>
+/// </summary>
+/// <param name="clusterId">Of this node.</param>
+internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
+{
+    public const string RevisionHeader = "Paxi-Revision";
+
+    public static bool Serves(RestPath path) => path.Segment == KeysEndpoint.Path && path.Parameter("from") == "state";
+
+    public static string Target(KeyRange range, long minRevision, string? cluster) =>
+        $"/{KeysEndpoint.Path}?from=state&start={Convert.ToHexString(range.Start.Span)}"
+        + $"&end={Convert.ToHexString(range.End.Span)}&revision={Answers.Number(minRevision)}"
+        + (cluster is null ? "" : $"&cluster={cluster}");
+
+    /// <exception cref="IOException">The record is not of this endpoint.</exception>
+    public static FrozenEntry EntryOf(JournalWrite record) => record.Key.Length <= sizeof(long)
+        ? throw new IOException("its answer has a record without a key")
+        : new FrozenEntry(
+            Encoding.UTF8.GetString(record.Key.Span[sizeof(long)..]), record.Value,
+            BinaryPrimitives.ReadInt64LittleEndian(record.Key.Span));
+
+    public async Task HandleAsync(HttpContext context, RestPath path)
+    {
+        var own = DeploymentIdentity.Show(clusterId());
+        if (!Answers.IsLook(context.Request.Method))
+        {
+            await Answers.NotAKeyAsync(context, path.Segment);
+        }
+        else if (Query(path) is not var (range, revision))
+        {
+            await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
+                $"write {Target(KeyRange.All, 1, null)}, with the range in hexadecimal and a revision from 1");
+        }
+        else if (path.Parameter("cluster") is { } wanted && wanted != own)
+        {
+            await Answers.TextAsync(context, StatusCodes.Status409Conflict, $"cluster ID mismatch: it has {own}");
+        }
+        else if (!HttpMethods.IsHead(context.Request.Method))
+        {
+            await SendAsync(context, range, revision);
+        }
+    }
+
+    private static (KeyRange Range, long Revision)? Query(RestPath path)
+    {
+        try
+        {
+            return path.Parameter("start") is { } start && path.Parameter("end") is { } end
+                && long.TryParse(path.Parameter("revision"), CultureInfo.InvariantCulture, out var revision)
+                && revision > 0
+                ? (new KeyRange(Convert.FromHexString(start), Convert.FromHexString(end)), revision)
+                : null;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static JournalWrite RecordOf(FrozenEntry entry, bool isInOrder)
+    {
+        var key = new byte[sizeof(long) + Encoding.UTF8.GetByteCount(entry.Key)];
+        BinaryPrimitives.WriteInt64LittleEndian(key, entry.Lease);
+        Encoding.UTF8.GetBytes(entry.Key, key.AsSpan(sizeof(long)));
+        return JournalWrite.Put(isInOrder ? (byte)0 : (byte)1, key, entry.Value);
+    }
+
+    private async Task SendAsync(HttpContext context, KeyRange range, long minRevision)
+    {
+        var response = context.Response;
+        string? problem = null;
+        try
+        {
+            await foreach (var page in source(range, minRevision, context.RequestAborted))
+            {
+                if (!response.HasStarted)
+                {
+                    response.ContentType = "application/octet-stream";
+                    response.Headers[RevisionHeader] = Answers.Number(page.Revision);
+                }
+
+                foreach (var entry in page.Entries)
+                {
+                    JournalStream.Write(response.BodyWriter, RecordOf(entry, page.IsInOrder));
+                }
+
+                await JournalEndpoint.FlushAsync(context);
+            }
+        }
+        catch (IOException failure) when (!context.RequestAborted.IsCancellationRequested)
+        {
+            if (!response.HasStarted)
+            {
+                await Answers.TextAsync(context, StatusCodes.Status503ServiceUnavailable, failure.Message);
+                return;
+            }
+
+            problem = failure.Message;
+        }
+
+        JournalStream.WriteEnd(response.BodyWriter, problem);
+        await JournalEndpoint.FlushAsync(context);
+    }
+}

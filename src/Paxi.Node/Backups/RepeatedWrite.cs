@@ -1,0 +1,33 @@
+using Paxi.Actors.Clients;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>Repeats a write of a restore that is not done. Setting the same value twice does no harm.</summary>
+internal static class RepeatedWrite
+{
+    public const int Attempts = 5;
+
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
+
+    /// <returns>The last reply, unless it is a failure and an earlier attempt may have taken effect.</returns>
+    public static async Task<Reply> SendAsync(Func<Task<Reply>> send, CancellationToken cancellation)
+    {
+        Reply? unknown = null;
+        for (var (attempt, pause) = (1, FirstPause); ; attempt++, pause *= 2)
+        {
+            var reply = await send();
+            if (reply.Outcome == Outcome.Done)
+            {
+                return reply;
+            }
+
+            unknown = reply.Outcome == Outcome.Unknown ? reply : unknown;
+            if (attempt == Attempts || cancellation.IsCancellationRequested)
+            {
+                return unknown ?? reply;
+            }
+
+            await Task.Delay(pause, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+}

@@ -1,0 +1,115 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Node.Backups;
+using Paxi.Node.Configuration;
+using Paxi.Node.Export;
+
+namespace Paxi.Node.Cli.Coordination;
+
+/// <summary>Fetches keys from the <see cref="FrozenEndpoint"/> of the first replica that sends them.</summary>
+/// <param name="client">Connected already. Only a replica of its cluster is accepted.</param>
+/// <param name="first">The replica to ask first; null for the nearest.</param>
+internal sealed class FrozenDownload(IClusterAccess cluster, IPaxiClient client, ReplicaId? first)
+{
+    private const int PageBytes = 256 << 10;
+
+    /// <inheritdoc cref="FrozenSource"/>
+    public async IAsyncEnumerable<FrozenPage> ReadAsync(
+        KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var http = cluster.CreateHttpClient();
+        var target = FrozenEndpoint.Target(range, minRevision, (client as PaxiClient)?.ClusterId);
+        var (id, response, revision) = await OpenAsync(http, target, cancellation);
+        using (response)
+        {
+            await using var body = new BufferedStream(await response.Content.ReadAsStreamAsync(cancellation), 64 << 10);
+            for (var hasMore = true; hasMore;)
+            {
+                (var page, hasMore) = await ReadPageAsync(id, body, revision, cancellation);
+                yield return page;
+            }
+        }
+    }
+
+    private static string Reason(Exception problem) => problem switch
+    {
+        OperationCanceledException => "no answer in time",
+        EndOfStreamException or HttpIOException => "connection closed",
+        _ => ReplicaApi.Reason(problem),
+    };
+
+    private static bool IsOfTheReplica(Exception problem, CancellationToken cancellation) =>
+        !cancellation.IsCancellationRequested
+        && problem is IOException or HttpRequestException or DeniedException or OperationCanceledException;
+
+    private static async Task<(FrozenPage Page, bool HasMore)> ReadPageAsync(
+        ReplicaId id, Stream body, long revision, CancellationToken cancellation)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(FrozenStore.PageTimeout);
+        var (entries, isInOrder) = (new List<FrozenEntry>(), true);
+        try
+        {
+            for (var bytes = 0; bytes < PageBytes;)
+            {
+                if (await JournalStream.ReadAsync(body, timeout.Token) is not { } record)
+                {
+                    return (new FrozenPage(revision, entries, isInOrder), false);
+                }
+
+                entries.Add(FrozenEndpoint.EntryOf(record));
+                isInOrder &= record.Table == 0;
+                bytes += record.Key.Length + record.Value.Length;
+            }
+
+            return (new FrozenPage(revision, entries, isInOrder), true);
+        }
+        catch (Exception problem) when (IsOfTheReplica(problem, cancellation))
+        {
+            throw new IOException($"{id}: {Reason(problem)}");
+        }
+    }
+
+    private async Task<(ReplicaId Id, HttpResponseMessage Response, long Revision)> OpenAsync(
+        HttpClient http, string target, CancellationToken cancellation)
+    {
+        var (settings, problems) = (cluster.Settings, new List<string>());
+        foreach (var id in settings.IdsFrom(first ?? cluster.Nearest ?? settings.Ids[0]))
+        {
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(2 * FrozenStore.CatchUpTimeout);
+            HttpResponseMessage? response = null;
+            try
+            {
+                var address = new Uri(settings.Find(id).Rest ?? throw new IOException("no http-address"), target);
+                response = await http.GetAsync(address, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
+                if (response.Headers.TryGetValues(FrozenEndpoint.RevisionHeader, out var values)
+                    && long.TryParse(values.First(), CultureInfo.InvariantCulture, out var revision))
+                {
+                    (var open, response) = (response, null);
+                    return (id, open, revision);
+                }
+
+                await JournalDownload.RequireSuccessAsync(response, timeout.Token);
+                problems.Add($"{id}: its release cannot send a frozen state");
+            }
+            catch (Exception problem) when (IsOfTheReplica(problem, cancellation))
+            {
+                // Release 0.2.0 takes the request for a listing of keys, and refuses that.
+                problems.Add(problem.Message.Contains("has begun revisions", StringComparison.Ordinal)
+                    ? $"{id}: its release cannot send a frozen state"
+                    : $"{id}: {Reason(problem)}");
+            }
+            finally
+            {
+                response?.Dispose();
+            }
+        }
+
+        throw new IOException(string.Join("; ", problems));
+    }
+}

@@ -1,0 +1,140 @@
+using System.Security.Cryptography;
+using System.Text;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Node.Export;
+
+/// <summary>Splits an export into lines in one pass, and verifies the checksum that may follow them.</summary>
+internal sealed class ExportLines(Stream source) : IDisposable
+{
+    private const int Block = ExportFile.BlockBytes;
+
+    /// <summary>A byte takes at most six in JSON.</summary>
+    private const int MaxLineBytes = (6 * (KeyValueStore.MaxValueBytes + KeyValueStore.MaxKeyBytes)) + 1024;
+
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private byte[] _buffer = new byte[64 << 10];
+    private Memory<byte> _unread;
+    private long _hashed;
+    private byte _lineEnd = (byte)'\n';
+
+    /// <summary>The number of the last line that was read, from 1.</summary>
+    public long Number { get; private set; }
+
+    /// <summary>Whether the file ends within that line.</summary>
+    public bool IsUnterminated { get; private set; }
+
+    private static ReadOnlySpan<byte> Blanks => " \t\r\n"u8;
+
+    /// <returns>The next line that is not blank, valid until the next call; empty at the end of the file.</returns>
+    public ReadOnlyMemory<byte> Next()
+    {
+        if (Number == 0)
+        {
+            Begin();
+        }
+
+        while (true)
+        {
+            int end;
+            while ((end = _unread.Span.IndexOf(_lineEnd)) < 0 && Fill())
+            {
+                // Until the line is whole, or the file at its end.
+            }
+
+            if (_unread.IsEmpty)
+            {
+                return default;
+            }
+
+            var line = Take(end < 0 ? _unread.Length : end + 1);
+            (Number, IsUnterminated) = (Number + 1, end < 0);
+            if (line.Span.ContainsAnyExcept(Blanks))
+            {
+                return line;
+            }
+        }
+    }
+
+    /// <summary>Reads what follows the last line: blank lines, or padding and a checksum.</summary>
+    /// <returns>Whether there is a checksum.</returns>
+    public bool CheckRest(bool isSealed)
+    {
+        const int longestSeal = Block + SHA256.HashSizeInBytes;
+        while (_unread.Length <= longestSeal && Fill())
+        {
+            // Until the whole checksum is there, or more than one can take.
+        }
+
+        var padding = _unread.Length - SHA256.HashSizeInBytes;
+        if (padding is >= 0 and <= Block && (_hashed + padding) % Block == 0
+            && (isSealed || _unread.Span.ContainsAnyExcept(Blanks)))
+        {
+            Take(padding);
+            return _unread.Span.SequenceEqual(_hash.GetHashAndReset())
+                ? true
+                : throw new InvalidDataException("it is damaged: its SHA-256 is not the one at its end");
+        }
+
+        if (isSealed)
+        {
+            throw new InvalidDataException(
+                _unread.Length < ExportFile.Padding(_hashed).Length + SHA256.HashSizeInBytes
+                    ? "it is cut: the checksum is missing behind its last line"
+                    : $"its checksum is not where it belongs after line {Number}; the file was edited, or something "
+                        + "was appended to it");
+        }
+
+        var last = Number;
+        return Next().IsEmpty
+            ? false
+            : throw new InvalidDataException($"line {Number} follows the line with \"end\", which is line {last}");
+    }
+
+    public void Dispose() => _hash.Dispose();
+
+    /// <summary>Skips a byte-order mark, and finds out whether lines end with a carriage return alone.</summary>
+    private void Begin()
+    {
+        while (_unread.Length < Block && Fill())
+        {
+            // Until there is more than a header.
+        }
+
+        _unread = _unread[(_unread.Span.StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0)..];
+        var head = _unread.Span[..Math.Min(_unread.Length, Block)];
+        _lineEnd = head.Contains((byte)'\r') && !head.Contains((byte)'\n') ? (byte)'\r' : (byte)'\n';
+    }
+
+    private Memory<byte> Take(int length)
+    {
+        var taken = _unread[..length];
+        _unread = _unread[length..];
+        _hash.AppendData(taken.Span);
+        _hashed += length;
+        return taken;
+    }
+
+    private bool Fill()
+    {
+        var kept = _unread.Length;
+        if (kept > MaxLineBytes)
+        {
+            throw new InvalidDataException($"line {Number + 1} has more than {MaxLineBytes} bytes, which no key needs");
+        }
+
+        _buffer = kept == _buffer.Length ? new byte[2 * kept] : _buffer;
+        _unread.CopyTo(_buffer);
+        try
+        {
+            _unread = _buffer.AsMemory(0, kept + source.Read(_buffer, kept, _buffer.Length - kept));
+        }
+        catch (Exception fault) when (fault is InvalidDataException or DecoderFallbackException)
+        {
+            var layer = fault is InvalidDataException ? "gzip data" : "UTF-16 text";
+            throw new InvalidDataException($"its {layer} is damaged after line {Number}", fault);
+        }
+
+        return _unread.Length > kept;
+    }
+}

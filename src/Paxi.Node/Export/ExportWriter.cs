@@ -1,0 +1,90 @@
+using System.Buffers;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using System.Text.Unicode;
+
+namespace Paxi.Node.Export;
+
+/// <summary>Writes the lines of an <see cref="ExportFile"/>, only by the stream's asynchronous methods.</summary>
+internal sealed class ExportWriter
+{
+    private const int FlushBytes = 256 << 10;
+
+    private static readonly JsonWriterOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private readonly ArrayBufferWriter<byte> _unwritten = new();
+    private readonly Stream _to;
+    private long _count;
+    private long _leased;
+    private long _bytes;
+
+    public ExportWriter(Stream to, long revision, bool isSealed)
+    {
+        (_to, Revision) = (to, revision);
+        Line(json =>
+        {
+            json.WriteNumber("paxi_export", ExportFile.Format);
+            json.WriteNumber("revision", revision);
+            if (isSealed)
+            {
+                json.WriteString("checksum", "sha256");
+            }
+        });
+    }
+
+    public long Revision { get; }
+
+    public Task AddAsync(string key, ReadOnlyMemory<byte> value, long lease, CancellationToken cancellation)
+    {
+        Line(json =>
+        {
+            json.WriteString("key", key);
+            if (Utf8.IsValid(value.Span))
+            {
+                json.WriteString("value", value.Span);
+            }
+            else
+            {
+                json.WriteBase64String("value_base64", value.Span);
+            }
+
+            if (lease != 0)
+            {
+                json.WriteString("lease", $"{lease:x}");
+            }
+        });
+        (_count, _leased) = (_count + 1, _leased + (lease == 0 ? 0 : 1));
+        return _unwritten.WrittenCount < FlushBytes ? Task.CompletedTask : WriteAsync(cancellation);
+    }
+
+    public async Task<ExportSummary> EndAsync(CancellationToken cancellation)
+    {
+        Line(json =>
+        {
+            json.WriteBoolean("end", true);
+            json.WriteNumber("count", _count);
+        });
+        await WriteAsync(cancellation);
+        await _to.FlushAsync(cancellation);
+        return new ExportSummary(Revision, _count, _leased) { Bytes = _bytes };
+    }
+
+    private async Task WriteAsync(CancellationToken cancellation)
+    {
+        await _to.WriteAsync(_unwritten.WrittenMemory, cancellation);
+        _bytes += _unwritten.WrittenCount;
+        _unwritten.ResetWrittenCount();
+    }
+
+    private void Line(Action<Utf8JsonWriter> members)
+    {
+        using (var json = new Utf8JsonWriter(_unwritten, Plain))
+        {
+            json.WriteStartObject();
+            members(json);
+            json.WriteEndObject();
+        }
+
+        _unwritten.Write("\n"u8);
+    }
+}

@@ -1,0 +1,126 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Export;
+
+/// <summary>Reads a <see cref="FrozenRange"/> of this node's replica.</summary>
+/// <param name="local">Asks this replica alone.</param>
+/// <param name="stores">The stores of the replica's current roles.</param>
+internal sealed class FrozenStore(ActorSystem system, IPaxiClient local, Func<IEnumerable<KeyValueStore>> stores)
+{
+    /// <summary>How long a replica that is behind may take to reach the requested revision.</summary>
+    public static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
+
+    public static readonly TimeSpan PageTimeout = TimeSpan.FromSeconds(30);
+
+    private const int MaxReaders = 4;
+    private const int PageBytes = 1 << 20;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    private int _readers;
+
+    /// <inheritdoc cref="FrozenSource"/>
+    public async IAsyncEnumerable<FrozenPage> ReadAsync(
+        KeyRange range, long minRevision, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        IActorRef? reader = null;
+        try
+        {
+            if (Interlocked.Increment(ref _readers) > MaxReaders)
+            {
+                throw new IOException($"it serves {MaxReaders} backups already");
+            }
+
+            await CatchUpAsync(minRevision, cancellation);
+            reader = system.ActorOf(
+                Props.Create(() => new ReaderActor(stores, range, minRevision)).WithDispatcher(Dispatchers.Roles));
+            for (var hasMore = true; hasMore;)
+            {
+                (var page, hasMore) = await NextAsync(reader, cancellation);
+                yield return page;
+            }
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _readers);
+            if (reader is not null)
+            {
+                system.Stop(reader);
+            }
+        }
+    }
+
+    private static async Task<Answer> NextAsync(IActorRef reader, CancellationToken cancellation)
+    {
+        try
+        {
+            // What follows must not run on the thread of the roles.
+            return await reader.Ask<Answer>(new NextPage(), PageTimeout, cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        }
+        catch (AskTimeoutException)
+        {
+            throw new IOException("the replica did not answer in time");
+        }
+    }
+
+    /// <summary>It asks as a client does, so a replica that must not serve reads sends no keys either.</summary>
+    private async Task CatchUpAsync(long revision, CancellationToken cancellation)
+    {
+        var status = new GetStoreStatus { Mode = ReadMode.Any, Timeout = CatchUpTimeout };
+        for (var start = Stopwatch.GetTimestamp(); ; await Task.Delay(PollInterval, cancellation))
+        {
+            var reply = await local.SendAsync(status, cancellation);
+            if (reply.Store is not StoreStatus store)
+            {
+                throw new IOException(reply.Error);
+            }
+
+            if (store.Revision >= revision)
+            {
+                return;
+            }
+
+            if (Stopwatch.GetElapsedTime(start) > CatchUpTimeout)
+            {
+                throw new IOException($"it is at revision {store.Revision}, behind {revision}");
+            }
+        }
+    }
+
+    private sealed record NextPage : INoSerializationVerificationNeeded;
+
+    private sealed record Answer(FrozenPage Page, bool HasMore) : INoSerializationVerificationNeeded;
+
+    /// <summary>It runs on the dispatcher of the roles, so no command executes while it reads.</summary>
+    private sealed class ReaderActor(Func<IEnumerable<KeyValueStore>> stores, KeyRange range, long minRevision)
+        : UntypedActor
+    {
+        private FrozenRange? _frozen;
+
+        protected override void OnReceive(object message)
+        {
+            try
+            {
+                _frozen ??= stores().LastOrDefault()?.Freeze(range, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 8);
+                Sender.Tell(_frozen?.Revision >= minRevision
+                    ? new Answer(_frozen.Read(PageBytes), _frozen.HasMore)
+                    : throw new IOException("the replica is restarting"));
+            }
+            catch (IOException failure)
+            {
+                Sender.Tell(new Status.Failure(failure));
+            }
+        }
+
+        protected override void PostStop() => _frozen?.Dispose();
+    }
+}

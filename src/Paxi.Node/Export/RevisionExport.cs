@@ -1,0 +1,120 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Export;
+
+/// <summary>
+/// Reads a range from one replica as it is at <paramref name="minRevision"/> or a later one, in at least one page.
+/// </summary>
+/// <exception cref="IOException">No replica sends it, or it ends early.</exception>
+internal delegate IAsyncEnumerable<FrozenPage> FrozenSource(
+    KeyRange range, long minRevision, CancellationToken cancellation);
+
+/// <summary>
+/// Writes the keys of one revision as an <see cref="ExportFile"/>. A range of more than one page comes from a
+/// <see cref="FrozenSource"/>, which needs no history. If that fails, a scan takes over, which works with any replica
+/// for as long as the history has its revision.
+/// </summary>
+/// <param name="to">Only its asynchronous methods are used.</param>
+internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, Stream to, bool isSealed)
+{
+    private ExportWriter? _file;
+
+    /// <exception cref="PaxiException">A page was not read; what was written has no last line.</exception>
+    public async Task<ExportSummary> WriteAsync(Scan scan, CancellationToken cancellation)
+    {
+        var first = await FirstPageAsync(scan, cancellation);
+        if (!first.HasMore)
+        {
+            await AddAsync(first, cancellation);
+        }
+        else if (await CopyFrozenAsync(scan, first.Revision, cancellation) is var (rest, problem))
+        {
+            await ScanAsync(rest, problem, cancellation);
+        }
+
+        return await _file!.EndAsync(cancellation);
+    }
+
+    private static PaxiFailedException Failed(string error) =>
+        new(new Reply { Outcome = Outcome.Failed, Error = error });
+
+    private async Task<ScanResult> FirstPageAsync(Scan scan, CancellationToken cancellation)
+    {
+        try
+        {
+            return await client.ScanPageAsync(scan, cancellation);
+        }
+        catch (PaxiFailedException refused) when (refused.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            throw new PaxiFailedException(
+                refused.Reply with { Error = $"{refused.Reply.Error}; paxi backup saves the keys of any protocol" });
+        }
+    }
+
+    /// <returns>The scan for the keys that are missing, and why they are; null if none are.</returns>
+    private async Task<(Scan Missing, string Problem)?> CopyFrozenAsync(
+        Scan rest, long minRevision, CancellationToken cancellation)
+    {
+        await using var pages = frozen(rest.Range, minRevision, cancellation).GetAsyncEnumerator(cancellation);
+        for (var isInOrder = true; ;)
+        {
+            try
+            {
+                if (!await pages.MoveNextAsync())
+                {
+                    return null;
+                }
+            }
+            catch (IOException problem)
+            {
+                // A scan cannot tell which keys have come out of order.
+                return isInOrder ? (rest, problem.Message) : throw Failed($"the transfer broke off: {problem.Message}");
+            }
+
+            var page = pages.Current;
+            _file ??= new ExportWriter(to, page.Revision, isSealed);
+            foreach (var (key, value, lease) in page.Entries)
+            {
+                await _file.AddAsync(key, value, lease, cancellation);
+            }
+
+            isInOrder &= page.IsInOrder;
+            var range = page.Entries is [.., var last] ? rest.Range.After(last.Key) : rest.Range;
+            rest = rest with { Revision = page.Revision, Range = range };
+        }
+    }
+
+    private async Task ScanAsync(Scan scan, string problem, CancellationToken cancellation)
+    {
+        try
+        {
+            while (true)
+            {
+                var page = await client.ScanPageAsync(scan, cancellation);
+                await AddAsync(page, cancellation);
+                if (!page.HasMore)
+                {
+                    return;
+                }
+
+                scan = scan with { Revision = _file!.Revision, Range = scan.Range.After(page.Entries[^1].Key) };
+            }
+        }
+        catch (PaxiFailedException refused) when (refused.Reply.Store is StoreRefusal { Fault: StoreFault.Compacted })
+        {
+            throw Failed($"{refused.Reply.Error}. A store that changes this fast must be read from a replica's frozen "
+                + $"state, and that failed: {problem}");
+        }
+    }
+
+    private async Task AddAsync(ScanResult page, CancellationToken cancellation)
+    {
+        _file ??= new ExportWriter(to, page.Revision, isSealed);
+        foreach (var entry in page.Entries)
+        {
+            await _file.AddAsync(entry.Key, entry.Value, entry.Lease, cancellation);
+        }
+    }
+}
