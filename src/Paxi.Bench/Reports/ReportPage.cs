@@ -7,6 +7,9 @@ namespace Paxi.Bench.Reports;
 /// <summary>The page of one run: what was measured, first in a few figures, then in charts, then in full; and the pictures of the charts.</summary>
 public static class ReportPage
 {
+    /// <summary>The file beside the report that shows an anomaly.</summary>
+    internal const string AnomalyName = "anomaly.html";
+
     public const string FileName = "report.html";
 
     /// <summary>Writes <see cref="FileName"/> and <c>charts/*.png</c>.</summary>
@@ -54,7 +57,7 @@ public static class ReportPage
 
         if (result.Report.Anomaly is not null)
         {
-            page.Box("notice", "An anomaly:", $"{result.Report.Check}; {RunFolder.AnomalyName} has the picture");
+            page.Box("notice", "An anomaly:", $"{result.Report.Check}; {AnomalyName} has the picture");
         }
         else if (result.Report.Linearizable == false)
         {

@@ -24,7 +24,7 @@ internal sealed class RunFolder
 
     private const string HistoryName = "history.jsonl";
 
-    internal const string AnomalyName = "anomaly.html";
+    internal const string AnomalyName = ReportPage.AnomalyName;
 
     private const double NanosecondsPerMillisecond = 1e6;
     private const int TicksPerHalfDistance = 5;

@@ -39,11 +39,6 @@ public sealed record RunResult
     public string? Invalid { get; init; }
 }
 
-/// <summary>What ended in one second.</summary>
-/// <param name="P50">Milliseconds; 0 when nothing was done.</param>
-/// <param name="P99">Milliseconds; 0 when nothing was done.</param>
-public readonly record struct SecondSample(int Second, long Operations, long Errors, long Unknown, double P50, double P99);
-
 /// <param name="Zone">From 1.</param>
 /// <param name="Name">Of the region; the number when it has none.</param>
 /// <param name="Latencies">In nanoseconds.</param>

@@ -17,7 +17,7 @@ public sealed partial class PaxiClient
                 return store;
             }
 
-            store = new StoreClient(this, MachineTime.Instance);
+            store = new StoreClient(SendAsync, MachineTime.Instance);
             return Interlocked.CompareExchange(ref _store, store, null) ?? store;
         }
     }

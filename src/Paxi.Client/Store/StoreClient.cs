@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
@@ -9,18 +8,17 @@ namespace Paxi.Actors.Store;
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
 internal sealed class StoreClient
 {
-    private static readonly ConditionalWeakTable<IPaxiClient, StoreClient> OfClients = [];
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(500);
 
-    private readonly IPaxiClient _client;
+    private readonly Func<Command, CancellationToken, Task<Reply>> _send;
     private readonly CancellationTokenSource _closed = new();
     private readonly long _origin;
     private volatile bool _hasSeenRevisions;
 
-    public StoreClient(IPaxiClient client, TimeProvider time)
+    public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, TimeProvider time)
     {
-        (_client, Time, _origin) = (client, time, time.GetTimestamp());
+        (_send, Time, _origin) = (send, time, time.GetTimestamp());
         Watches = new WatchPoller(this);
         Leases = new LeaseRenewer(this);
     }
@@ -36,11 +34,6 @@ internal sealed class StoreClient
 
     /// <summary>The monotonic clock, in ticks.</summary>
     public long Now => Time.GetElapsedTime(_origin).Ticks;
-
-    /// <param name="time">Counts at the first call alone; null for the system's.</param>
-    public static StoreClient Of(IPaxiClient client, TimeProvider? time = null) => client is PaxiClient own
-        ? own.Store
-        : OfClients.GetOrAdd(client, static (client, time) => new StoreClient(client, time), time ?? MachineTime.Instance);
 
     /// <summary>Runs a loop that serves many callers, outside the trace of the one that happens to start it.</summary>
     public static void Detach(Func<Task> loop) =>
@@ -88,7 +81,7 @@ internal sealed class StoreClient
     public async Task<Reply> SendAsync(StoreCommand command, CancellationToken cancellation)
     {
         var sent = command.Mode is null ? command with { Mode = ReadMode.Log } : command;
-        var reply = await _client.SendAsync(sent, cancellation).ConfigureAwait(false);
+        var reply = await _send(sent, cancellation).ConfigureAwait(false);
         if (!_hasSeenRevisions && reply.Store is { Revision: > 0 })
         {
             _hasSeenRevisions = true;

@@ -41,8 +41,8 @@ internal static class HelpRequest
     private static void WriteVersion(Utf8JsonWriter json, string program)
     {
         json.WriteString("name", program);
-        json.WriteString("version", PaxiCommandLine.Version);
-        json.WriteString("akka", PaxiCommandLine.AkkaVersion);
+        json.WriteString("version", ProgramVersion.Paxi);
+        json.WriteString("akka", ProgramVersion.Akka);
         json.WriteString("dotnet", Environment.Version.ToString());
     }
 

@@ -139,12 +139,7 @@ internal static class Inputs
     public static Option<(ulong First, ulong Last)?> Seeds() => Optional<(ulong First, ulong Last)>(
         "--seeds", "A..B", "a run from each of these seeds", "two whole numbers, the first up to the last, as in 1..100 (at most 10 million)", TrySeeds);
 
-    public static string OneOf(IReadOnlyList<string> choices) => choices.Count switch
-    {
-        0 => "nothing",
-        1 => choices[0],
-        _ => $"{string.Join(", ", choices.Take(choices.Count - 1))} or {choices[^1]}",
-    };
+    public static string OneOf(IReadOnlyList<string> choices) => ValueText.OneOf(choices);
 
     /// <summary>The text in quotes, on one line, cut when it is long.</summary>
     public static string Quote(string text)

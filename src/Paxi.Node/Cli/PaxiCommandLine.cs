@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Invocation;
-using System.Reflection;
-using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Node.Backups;
@@ -30,10 +28,9 @@ internal static class PaxiCommandLine
 
     private static readonly InvocationConfiguration Uninterrupted = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };
 
-    public static string Version { get; } =
-        typeof(PaxiCommandLine).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "0";
+    public static string Version => ProgramVersion.Paxi;
 
-    public static string? AkkaVersion => typeof(ActorSystem).Assembly.GetName().Version?.ToString(3);
+    public static string? AkkaVersion => ProgramVersion.Akka;
 
     /// <summary>Runs one command line.</summary>
     /// <returns>The exit status.</returns>
@@ -109,7 +106,7 @@ internal static class PaxiCommandLine
         root.Options.Add(new VersionOption { Action = new VersionAction(context) });
         foreach (var verb in (IEnumerable<Verb>)
         [
-            .. RunVerbs.Create(context), .. StoreVerbs.Create(context), ShellVerb.Create(context), .. StatusVerbs.Create(context), .. HistoryVerbs.Create(context),
+            .. RunVerbs.Create(context), .. StoreVerbs.Create(context), ShellVerb.Create(context, new ShellCommands(Create, RunAsync)), .. StatusVerbs.Create(context), .. HistoryVerbs.Create(context),
             .. MemberVerbs.Create(context), .. FaultVerbs.Create(context), .. ProofVerbs.Create(context),
             BackupVerbs.Backup(context), BackupVerbs.Restore(context),
         ])

@@ -9,6 +9,14 @@ internal static class ValueText
 {
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
 
+    /// <summary>Lists choices, as in "a, b or c".</summary>
+    public static string OneOf(IReadOnlyList<string> choices) => choices.Count switch
+    {
+        0 => "nothing",
+        1 => choices[0],
+        _ => $"{string.Join(", ", choices.Take(choices.Count - 1))} or {choices[^1]}",
+    };
+
     /// <summary>The text that the bytes are the UTF-8 of, or null when they are not UTF-8.</summary>
     public static string? TryText(ReadOnlySpan<byte> bytes)
     {

@@ -10,9 +10,6 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Node.Rest;
 
-/// <summary>Sends a command; the reply tells how it ended, and nothing is thrown for an outcome.</summary>
-internal delegate Task<Reply> SendCommand(Command command, CancellationToken cancellation);
-
 /// <summary>
 /// <c>GET HEAD PUT POST DELETE /key</c> and <c>POST /</c> as Paxi's. The request's <c>Id</c> and <c>Cid</c> come back in the answer and mean nothing else: Paxi's own client gives
 /// two different commands the same pair, so exactly-once rests on the session of this node's client.
@@ -132,7 +129,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return AnswerAsync(context, get with { Mode = wanted }, CallerIds.Of(context.Request.Headers), wanted);
         }
 
-        var names = Cli.Inputs.OneOf([.. Offered.Select(static offered => offered.ToString().ToLowerInvariant())]);
+        var names = Cli.ValueText.OneOf([.. Offered.Select(static offered => offered.ToString().ToLowerInvariant())]);
         return Answers.TextAsync(context, StatusCodes.Status400BadRequest, $"read may be {names}");
     }
 

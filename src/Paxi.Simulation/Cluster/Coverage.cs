@@ -98,7 +98,8 @@ public sealed class Coverage
     }
 
     /// <summary>Reads off what the world counted.</summary>
-    internal void Take(SimulatedCluster cluster, FaultInjector injector)
+    internal void Take(
+        SimulatedCluster cluster, long momentsMet, long rivalsWon, IReadOnlyDictionary<string, long> faults)
     {
         var network = cluster.Network.Counters;
         this["messages"] = network.Messages;
@@ -113,9 +114,9 @@ public sealed class Coverage
         this["commits survived unsynced"] = Sum(cluster, disk => disk.Survived);
         this["torn writes"] = Sum(cluster, disk => disk.TornTails);
         this["commits failed"] = Sum(cluster, disk => disk.Failed);
-        this["moments met"] = injector.MomentsMet;
-        this["rivals won"] = injector.RivalsWon;
-        foreach (var (family, count) in injector.Begun)
+        this["moments met"] = momentsMet;
+        this["rivals won"] = rivalsWon;
+        foreach (var (family, count) in faults)
         {
             this[$"fault {family}"] = count;
         }

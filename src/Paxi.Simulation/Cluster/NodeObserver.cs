@@ -13,6 +13,8 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSystem system) : IReplicaObserver
 {
+    public const string HashesAgree = "hashes agree";
+
     /// <summary>In the trace; the others are moments.</summary>
     private const ulong EpochRecord = 63;
 
@@ -47,7 +49,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     }
 
     public void Differs(ReplicaId replica, ReplicaId peer, string where) =>
-        cluster.Checks.Report(SimulationRun.HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
+        cluster.Checks.Report(HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
 
     public void Placed(ReplicaId replica, string log, QuorumSystem quorums)
     {

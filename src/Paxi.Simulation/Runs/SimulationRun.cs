@@ -29,7 +29,7 @@ public sealed partial class SimulationRun : IDisposable
     public const string RolesFail = "roles do not fail";
 
     /// <inheritdoc cref="Liveness"/>
-    public const string HashesAgree = "hashes agree";
+    public const string HashesAgree = NodeObserver.HashesAgree;
 
     /// <summary>More turns than any work takes: a role that sends to itself, or two to each other, or a timer that comes at once for ever.</summary>
     private const long MostStepsInAnInstant = 500_000;
@@ -270,7 +270,7 @@ public sealed partial class SimulationRun : IDisposable
 
     private RunReport MakeReport(History history)
     {
-        _cluster.Coverage.Take(_cluster, _injector);
+        _cluster.Coverage.Take(_cluster, _injector.MomentsMet, _injector.RivalsWon, _injector.Begun);
         CountStore();
         foreach (var client in _clients)
         {

@@ -223,7 +223,7 @@ public sealed class WatchTests : IDisposable
             return execute();
         };
         var (changed, newest) = (_store.Put("k"), _store.Put("other"));
-        var compacting = new StoreClient(_store, clock).CompactAsync(newest, _patience.Token);
+        var compacting = new StoreClient(_store.SendAsync, clock).CompactAsync(newest, _patience.Token);
         await Task.WhenAny(compacting, clock.Set.Task);
 
         poll.SetResult();

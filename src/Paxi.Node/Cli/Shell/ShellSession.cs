@@ -14,6 +14,7 @@ internal sealed class ShellSession
 
     private readonly CliContext _context;
     private readonly IClusterAccess _cluster;
+    private readonly ShellCommands _commands;
     private readonly RootCommand _root;
     private readonly ShellCompletion _completion;
 
@@ -22,11 +23,11 @@ internal sealed class ShellSession
 
     /// <param name="outer">Where the shell itself reads and prints.</param>
     /// <param name="cluster">The session's one way to the cluster.</param>
-    public ShellSession(CliContext outer, IClusterAccess cluster)
+    public ShellSession(CliContext outer, IClusterAccess cluster, ShellCommands commands)
     {
-        _cluster = cluster;
+        (_cluster, _commands) = (cluster, commands);
         _context = outer.ForShell(OpenCluster);
-        _root = PaxiCommandLine.Create(_context);
+        _root = commands.Create(_context);
         _completion = new ShellCompletion(_root, cluster.Settings);
         Input = outer.Input;
     }
@@ -152,7 +153,7 @@ internal sealed class ShellSession
 
         _completion.Remember(words);
         _begun++;
-        return await PaxiCommandLine.RunAsync(_root, words, _context, cancellation);
+        return await _commands.RunAsync(_root, words, _context, cancellation);
     }
 
     /// <summary>A line that is no command has its object too, so that a script can count them.</summary>

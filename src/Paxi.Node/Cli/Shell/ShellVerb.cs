@@ -3,7 +3,7 @@ namespace Paxi.Node.Cli.Shell;
 /// <summary><c>paxi shell</c>.</summary>
 internal static class ShellVerb
 {
-    public static Verb Create(CliContext context)
+    public static Verb Create(CliContext context, ShellCommands commands)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json("as if each command had --json"));
         var verb = new Verb("shell", VerbGroup.Store, "The same at a prompt, with completion", "paxi shell")
@@ -19,7 +19,7 @@ internal static class ShellVerb
         verb.Add(config);
         verb.Add(json);
         verb.RunsOnCluster(context, config, (parsed, cluster, cancellation) =>
-            new ShellSession(context, cluster) { IsJson = parsed.GetValue(json) }.RunAsync(cancellation));
+            new ShellSession(context, cluster, commands) { IsJson = parsed.GetValue(json) }.RunAsync(cancellation));
         return verb;
     }
 }

@@ -1,0 +1,19 @@
+using System.Runtime.CompilerServices;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>Finds the one <see cref="StoreClient"/> of any <see cref="IPaxiClient"/>.</summary>
+internal static class StoreClients
+{
+    private static readonly ConditionalWeakTable<IPaxiClient, StoreClient> OfClients = [];
+
+    extension(StoreClient)
+    {
+        /// <param name="time">Used by the first call only; null for the system's.</param>
+        public static StoreClient Of(IPaxiClient client, TimeProvider? time = null) => client is PaxiClient own
+            ? own.Store
+            : OfClients.GetOrAdd(
+                client, static (client, time) => new StoreClient(client.SendAsync, time), time ?? MachineTime.Instance);
+    }
+}
