@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
