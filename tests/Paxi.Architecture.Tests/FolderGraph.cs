@@ -28,13 +28,13 @@ internal sealed class FolderGraph
         }
     }
 
-    /// <summary>The dependencies that are part of a cycle, as <c>A -> B</c>, each with the files that cause it.</summary>
+    /// <summary>The dependencies that are part of a cycle, as <c>A -> B</c>, each with its causes.</summary>
     public SortedDictionary<string, SortedSet<string>> Cycles() => new(
         _uses.Where(use => Reaches(use.Key.To, use.Key.From, []))
             .ToDictionary(static use => $"{use.Key.From} -> {use.Key.To}", static use => use.Value),
         StringComparer.Ordinal);
 
-    /// <summary>A partial type is in the file with the shortest name. Its members are where they are declared.</summary>
+    /// <summary>The file that declares the symbol. For a partial type, the one with the shortest name.</summary>
     private static string? FileOf(ISymbol symbol) => symbol.OriginalDefinition.Locations
         .Select(static location => location.SourceTree?.FilePath)
         .Where(static file => !string.IsNullOrEmpty(file))
