@@ -7,7 +7,8 @@ namespace Paxi.Caching;
 
 /// <summary>
 /// A cache in the store, for keys of any text and values of up to 1 MiB. Thread-safe; it does not dispose of the client. When
-/// the store refuses or does not answer, its methods throw a <see cref="PaxiException"/>.
+/// the store refuses or does not answer, its methods throw a <see cref="PaxiException"/>. A cancelled call throws an
+/// <see cref="OperationCanceledException"/>, and a cancelled write may still take effect.
 /// </summary>
 /// <remarks>
 /// An entry is the key <c>NAME/value</c> and, if it expires, <c>NAME/expiry</c>, both on a lease of their own. The lease takes
@@ -36,17 +37,17 @@ public sealed class PaxiCache : IDistributedCache
     }
 
     /// <inheritdoc/>
-    public byte[]? Get(string key) => GetAsync(key).GetAwaiter().GetResult();
+    public byte[]? Get(string key) => BlockingCall.Run(() => GetAsync(key));
 
     /// <inheritdoc/>
     public void Set(string key, byte[] value, DistributedCacheEntryOptions options) =>
-        SetAsync(key, value, options).GetAwaiter().GetResult();
+        BlockingCall.Run(() => SetAsync(key, value, options));
 
     /// <inheritdoc/>
-    public void Refresh(string key) => RefreshAsync(key).GetAwaiter().GetResult();
+    public void Refresh(string key) => BlockingCall.Run(() => RefreshAsync(key));
 
     /// <inheritdoc/>
-    public void Remove(string key) => RemoveAsync(key).GetAwaiter().GetResult();
+    public void Remove(string key) => BlockingCall.Run(() => RemoveAsync(key));
 
     /// <inheritdoc/>
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
@@ -93,8 +94,10 @@ public sealed class PaxiCache : IDistributedCache
             // It expired on its way; what it was to replace must go all the same.
             await RemoveAsync(key, token).ConfigureAwait(false);
         }
-        catch (Exception fault) when (fault is PaxiFailedException or OperationCanceledException)
+        catch (Exception fault) when (fault is PaxiFailedException
+            or OperationCanceledException { InnerException: not PaxiUnknownOutcomeException })
         {
+            // Only if the entry was certainly not written: revoking would delete it.
             await RevokeAsync(lease, token).ConfigureAwait(false);
             throw;
         }
@@ -121,7 +124,7 @@ public sealed class PaxiCache : IDistributedCache
     /// <summary>Both keys leave their lease at once, which is then empty for good.</summary>
     private async Task ReplaceAsync(StoreOperation expiry, StoreOperation value, CancellationToken token)
     {
-        var result = await _client.TransactIfAsync([HasRevisions], [expiry, value], null, token).ConfigureAwait(false);
+        var result = await WriteAsync([HasRevisions], [expiry, value], token).ConfigureAwait(false);
         var previous = result.Results[0] switch
         {
             PutResult put => put.Previous,
@@ -158,7 +161,7 @@ public sealed class PaxiCache : IDistributedCache
         {
             await Task.WhenAll(
                 SendAsync<RenewResult>(new RenewLeases([stored.Lease]), token),
-                _client.TransactIfAsync(when, [put with { KeepsLease = true }], null, token)).ConfigureAwait(false);
+                WriteAsync(when, [put with { KeepsLease = true }], token)).ConfigureAwait(false);
             return true;
         }
 
@@ -167,14 +170,25 @@ public sealed class PaxiCache : IDistributedCache
         try
         {
             StoreOperation[] move = [put with { Lease = last }, new Put(keys.Value, default) { KeepsValue = true, Lease = last }];
-            var moved = await _client.TransactIfAsync([.. when, Condition.Present(keys.Value)], move, null, token)
-                .ConfigureAwait(false);
+            var moved = await WriteAsync([.. when, Condition.Present(keys.Value)], move, token).ConfigureAwait(false);
             await RevokeAsync(moved.Succeeded ? stored.Lease : last, token).ConfigureAwait(false);
             return true;
         }
         catch (PaxiFailedException fault) when (HasEnded(fault))
         {
             return false;
+        }
+    }
+
+    private async Task<ConditionalResult> WriteAsync(Condition[] when, StoreOperation[] then, CancellationToken token)
+    {
+        try
+        {
+            return await _client.TransactIfAsync(when, then, null, token).ConfigureAwait(false);
+        }
+        catch (PaxiUnknownOutcomeException fault) when (token.IsCancellationRequested)
+        {
+            throw new OperationCanceledException("The call was cancelled. It may still take effect.", fault, token);
         }
     }
 

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 
@@ -13,12 +15,23 @@ public static class PaxiConfigurationExtensions
     /// <summary>With a client of its own, since configuration is read before there are services.</summary>
     /// <param name="connection">The properties of <see cref="PaxiConnectionOptions"/>, as for <c>AddPaxiClient</c>.</param>
     public static IConfigurationBuilder AddPaxi(
-        this IConfigurationBuilder builder, IConfiguration connection, string prefix, bool optional = false)
+        this IConfigurationBuilder builder, IConfiguration connection, string prefix, bool optional = false) =>
+        builder.AddPaxi(connection, prefix, NullLoggerFactory.Instance, optional);
+
+    /// <inheritdoc cref="AddPaxi(IConfigurationBuilder, IConfiguration, string, bool)"/>
+    /// <param name="loggerFactory">See <see cref="PaxiConfigurationSource.LoggerFactory"/>.</param>
+    public static IConfigurationBuilder AddPaxi(
+        this IConfigurationBuilder builder, IConfiguration connection, string prefix, ILoggerFactory loggerFactory,
+        bool optional = false)
     {
         ArgumentNullException.ThrowIfNull(connection);
         var options = new PaxiConnectionOptions();
         connection.Bind(options, static binder => binder.ErrorOnUnknownConfiguration = true);
-        return builder.AddPaxi(source => (source.Connection, source.Prefix, source.Optional) = (options, prefix, optional));
+        return builder.AddPaxi(source =>
+        {
+            (source.Connection, source.Prefix, source.Optional) = (options, prefix, optional);
+            source.LoggerFactory = loggerFactory;
+        });
     }
 
     /// <summary>With a client that the application has and disposes of.</summary>

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -13,6 +15,10 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(10);
 
+    private static readonly Action<ILogger, string, Exception> LogFault = LoggerMessage.Define<string>(
+        LogLevel.Warning, new EventId(1, "LoadFailed"), "Loading the configuration below '{Prefix}' failed.");
+
+    private readonly ILoggerFactory _loggers = source.LoggerFactory ?? NullLoggerFactory.Instance;
     private readonly string _prefix = source.Prefix is "" or [.., '/'] ? source.Prefix : source.Prefix + "/";
     private readonly CancellationTokenSource _disposed = new();
     private readonly Lock _gate = new();
@@ -70,7 +76,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         lock (_gate)
         {
             _disposed.Token.ThrowIfCancellationRequested();
-            return source.Client ?? (_own ??= source.Connection!.Connect());
+            return source.Client ?? (_own ??= source.Connection!.Connect(_loggers));
         }
     }
 
@@ -219,6 +225,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     {
         try
         {
+            LogFault(_loggers.CreateLogger<PaxiConfigurationSource>(), _prefix, fault);
             source.OnError?.Invoke(fault);
         }
         catch (Exception) when (_isFollowing == 1)

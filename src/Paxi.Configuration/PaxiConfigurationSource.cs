@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 
@@ -34,6 +35,12 @@ public sealed class PaxiConfigurationSource : IConfigurationSource
 
     /// <summary>Hears of the faults that are not thrown: of an optional load, of a reload, and of those who listen to one.</summary>
     public Action<Exception>? OnError { get; set; }
+
+    /// <summary>
+    /// Receives the faults that are not thrown, and the log of the source's own client. The application disposes of
+    /// it. If it is null, nothing is logged.
+    /// </summary>
+    public ILoggerFactory? LoggerFactory { get; set; }
 
     /// <exception cref="InvalidOperationException">One line that names the property that is wrong.</exception>
     public IConfigurationProvider Build(IConfigurationBuilder builder)

@@ -22,11 +22,11 @@ public sealed class PaxiDistributedLock : IDistributedLock
 
     /// <inheritdoc cref="IDistributedLock.TryAcquire"/>
     public PaxiDistributedLockHandle? TryAcquire(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        TakeAsync(Checked(timeout), cancellationToken).GetAwaiter().GetResult();
+        Take(Checked(timeout), cancellationToken);
 
     /// <inheritdoc cref="IDistributedLock.Acquire"/>
     public PaxiDistributedLockHandle Acquire(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        DemandAsync(Checked(timeout), cancellationToken).GetAwaiter().GetResult();
+        Take(Checked(timeout), cancellationToken) ?? throw NotFree(Checked(timeout));
 
     /// <inheritdoc cref="IDistributedLock.TryAcquireAsync"/>
     public ValueTask<PaxiDistributedLockHandle?> TryAcquireAsync(
@@ -60,14 +60,24 @@ public sealed class PaxiDistributedLock : IDistributedLock
     };
 
     private async Task<PaxiDistributedLockHandle> DemandAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        await TakeAsync(timeout, cancellation).ConfigureAwait(false)
-        ?? throw new TimeoutException($"the lock {Name} was not free within {timeout}");
+        await TakeAsync(timeout, cancellation).ConfigureAwait(false) ?? throw NotFree(timeout);
+
+    private TimeoutException NotFree(TimeSpan timeout) => new($"the lock {Name} was not free within {timeout}");
+
+    private PaxiDistributedLockHandle? Take(TimeSpan timeout, CancellationToken cancellation) =>
+        BlockingCall.Run(timedOut => TakeAsync(timeout, timedOut, cancellation), timeout);
 
     private async Task<PaxiDistributedLockHandle?> TakeAsync(TimeSpan timeout, CancellationToken cancellation)
     {
+        using var timer = new CancellationTokenSource(timeout);
+        return await TakeAsync(timeout, timer.Token, cancellation).ConfigureAwait(false);
+    }
+
+    private async Task<PaxiDistributedLockHandle?> TakeAsync(
+        TimeSpan timeout, CancellationToken timedOut, CancellationToken cancellation)
+    {
         cancellation.ThrowIfCancellationRequested();
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        patience.CancelAfter(timeout);
+        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timedOut);
         var isWaiting = false;
         try
         {

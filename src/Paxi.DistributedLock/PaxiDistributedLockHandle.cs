@@ -1,4 +1,5 @@
 using Medallion.Threading;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
 namespace Paxi.DistributedLock;
@@ -41,7 +42,7 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
     }
 
     /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => DisposeAsync().AsTask().GetAwaiter().GetResult();
+    public void Dispose() => BlockingCall.Run(() => DisposeAsync().AsTask());
 
     /// <summary>Releases the lock. If the store cannot be reached, the lock ends with its time to live.</summary>
     public async ValueTask DisposeAsync()

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Caching;
 using Paxi.Protocols;
@@ -43,6 +44,39 @@ public sealed class CacheTests : IClassFixture<ReplicaFixture>
         Assert.Equal("a/value", cache.GetString("a/value"));
         cache.Set("large", new byte[1 << 20], new() { SlidingExpiration = Hour });
         Assert.Equal(1 << 20, cache.Get("large")!.Length);
+    }
+
+    [Theory]
+    [InlineData("get")]
+    [InlineData("refresh")]
+    [InlineData("set")]
+    [InlineData("remove")]
+    public async Task ACallThatIsCancelledDuringItsWriteThrowsOperationCanceled(string call)
+    {
+        var sliding = new DistributedCacheEntryOptions { SlidingExpiration = Hour };
+        await _cache.SetAsync("k", [1], sliding);
+        _clock.Now += Hour / 2;
+        using var caller = new CancellationTokenSource();
+        _line.Intercept = command => command is Conditional ? WriteAndCancelAsync(command) : null;
+
+        var error = await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call switch
+        {
+            "get" => _cache.GetAsync("k", caller.Token),
+            "refresh" => _cache.RefreshAsync("k", caller.Token),
+            "set" => _cache.SetAsync("k", [2], sliding, caller.Token),
+            _ => _cache.RemoveAsync("k", caller.Token),
+        });
+
+        _line.Intercept = null;
+        Assert.Equal(caller.Token, error.CancellationToken);
+        Assert.Equal(call switch { "set" => [2], "remove" => null, _ => (byte[])[1] }, await _cache.GetAsync("k"));
+
+        async Task<Reply> WriteAndCancelAsync(Command command)
+        {
+            await _replica.Client.SendAsync(command);
+            await caller.CancelAsync();
+            return Line.Lost;
+        }
     }
 
     [Theory]

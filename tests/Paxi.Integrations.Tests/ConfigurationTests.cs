@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
@@ -122,6 +123,21 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     }
 
     [Fact]
+    public async Task FaultsAndTheLogOfItsOwnClientGoToTheApplicationsLogger()
+    {
+        var log = new RecordingLoggers();
+        using var configuration = Build(source =>
+        {
+            source.Connection = new() { Replicas = { ["1.1"] = $"127.0.0.1:{TestKit.FreePorts.Take(1).Single()}" } };
+            (source.Client, source.Optional, source.LoadTimeout) = (null, true, TimeSpan.FromMilliseconds(50));
+            source.LoggerFactory = log;
+        });
+
+        Assert.Contains($"Loading the configuration below '{_prefix}/' failed.", log.Lines);
+        await Eventually.TrueAsync(() => log.Lines.Any(line => line.Contains("akka.tcp://", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task AListenerThatThrowsDoesNotEndReloading()
     {
         using var configuration = Build();
@@ -161,6 +177,25 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
 
     private Task<ConditionalResult> WriteAsync(params (string Key, string Value)[] pairs) =>
         replica.Client.TransactIfAsync([], [.. pairs.Select(pair => new Put($"{_prefix}/{pair.Key}", Encoding.UTF8.GetBytes(pair.Value)))]);
+
+    private sealed class RecordingLoggers : ILoggerFactory, ILogger
+    {
+        public ConcurrentQueue<string> Lines { get; } = new();
+
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
+
+        public void Dispose() => throw new NotSupportedException("The application disposes of its loggers.");
+
+        public IDisposable? BeginScope<TState>(TState state) where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter) => Lines.Enqueue(formatter(state, exception));
+    }
 
     private async Task<Reply> AfterAsync(Task first, Command command)
     {

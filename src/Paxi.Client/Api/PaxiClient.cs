@@ -214,6 +214,13 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             WakeAfter(command, completion.Task, watches);
         }
 
+        if (BlockingCall.IsActive)
+        {
+            using var registration = cancellation.UnsafeRegister(Cancel, (Actor, pending));
+            BlockingCall.Wait(completion.Task, Timeout.InfiniteTimeSpan);
+            return completion.Task;
+        }
+
         return cancellation.CanBeCanceled ? WithCancellationAsync(pending, completion.Task, cancellation) : completion.Task;
     }
 

@@ -99,7 +99,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoS
         }
         else
         {
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            PoolWork.Queue(this);
         }
     }
 }

@@ -1,3 +1,5 @@
+using Paxi.Actors.Clients;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>Wakes one waiter. Set while nobody waits, it ends the next wait at once.</summary>
@@ -13,6 +15,19 @@ internal sealed class Signal(TimeProvider time)
     {
         var set = _set.Task;
         await set.WaitAsync(longest, time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Reset(set);
+    }
+
+    /// <summary>The same inside a <see cref="BlockingCall"/>.</summary>
+    public bool Wait(TimeSpan longest)
+    {
+        var set = _set.Task;
+        BlockingCall.Wait(set, longest);
+        return Reset(set);
+    }
+
+    private bool Reset(Task set)
+    {
         if (!set.IsCompleted)
         {
             return false;

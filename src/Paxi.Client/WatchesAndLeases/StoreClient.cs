@@ -163,8 +163,18 @@ internal sealed class StoreClient
     public Task PauseAsync(int failures, CancellationToken cancellation) =>
         SleepAsync(failures < 6 ? FirstPause * (1 << failures) : LongestPause, cancellation);
 
-    public async Task SleepAsync(TimeSpan time, CancellationToken cancellation) =>
-        await Task.Delay(time, Time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    public async Task SleepAsync(TimeSpan time, CancellationToken cancellation)
+    {
+        var delay = Task.Delay(time, Time, cancellation);
+        if (BlockingCall.IsActive)
+        {
+            // The timer fires on the thread pool.
+            BlockingCall.Wait(delay, time);
+            return;
+        }
+
+        await delay.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <summary>All pages of a scan in the order of keys, at the revision of the first.</summary>
     public async IAsyncEnumerable<StoreEntry> ScanAsync(Scan scan, [EnumeratorCancellation] CancellationToken cancellation)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
@@ -189,6 +190,10 @@ internal sealed class Watch
             {
                 TakeOwn(await ReadAsync(cursor, cancellation).ConfigureAwait(false));
             }
+            else if (BlockingCall.IsActive)
+            {
+                WaitBlocking();
+            }
             else
             {
                 await _news.WaitAsync(wait ?? Timeout.InfiniteTimeSpan, CancellationToken.None).ConfigureAwait(false);
@@ -196,10 +201,20 @@ internal sealed class Watch
         }
     }
 
+    /// <summary>The poller runs on the thread pool. While it makes no progress, the watch reads for itself.</summary>
+    private void WaitBlocking()
+    {
+        var rounds = _store.Watches.Rounds;
+        if (!_news.Wait(WatchPoller.IdleInterval * 1.5) && rounds == _store.Watches.Rounds)
+        {
+            Release();
+        }
+    }
+
     private async Task<ChangesResult> ReadAsync(WatchCursor from, CancellationToken cancellation)
     {
-        // A read from now on brings no changes.
-        var reads = from.Revision == 0 ? null : Bounds.Reads;
+        // A read from now on brings no changes. Blocking reads are bounded by their threads.
+        var reads = from.Revision == 0 || BlockingCall.IsActive ? null : Bounds.Reads;
         await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {

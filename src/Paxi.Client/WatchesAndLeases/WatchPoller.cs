@@ -30,6 +30,9 @@ internal sealed class WatchPoller(StoreClient store)
 
     public bool IsRunning => _isRunning;
 
+    /// <summary>How many rounds of reads it has begun; it wraps around.</summary>
+    public int Rounds { get; private set; }
+
     public WatchBounds Bounds { get; } = new();
 
     /// <summary>Something may have changed. Cheap, and for any thread.</summary>
@@ -67,6 +70,7 @@ internal sealed class WatchPoller(StoreClient store)
     {
         lock (_gate)
         {
+            Rounds++;
             _isRunning = _watches.Count > 0 && !store.Closed.IsCancellationRequested;
             return _isRunning ? _groups ??= WatchGroup.Of(_watches) : null;
         }

@@ -21,7 +21,7 @@ public sealed class RemotingDispatcher : MessageDispatcher
         }
         else
         {
-            ThreadPool.UnsafeQueueUserWorkItem(run, preferLocal: false);
+            PoolWork.Queue(run);
         }
     }
 

@@ -13,6 +13,9 @@ public static class SocketDefaults
     private const string InlineCompletions = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
     private const string LeakDetection = "io.netty.leakDetection.level";
 
+    /// <summary>Whether socket operations complete without the thread pool.</summary>
+    internal static bool CompletesInline => Environment.GetEnvironmentVariable(InlineCompletions) == "1";
+
     /// <summary>
     /// Called at the start of a program whose sockets are Akka.Remote's and Kestrel's. Of these Kestrel does no work where a socket's operation ends, and our transport a bounded turn of it
     /// that never waits (<see cref="ThreadTurn"/>). Elsewhere it may hurt: code that blocks after awaiting a socket blocks all sockets. What the environment says already, stays.

@@ -34,7 +34,7 @@ internal static class ThreadTurn
     public static bool IsInCall { get; private set; }
 
     /// <summary>Begins a turn on a thread of the pool.</summary>
-    public static void RunOnPool(IRunnable work) => ThreadPool.UnsafeQueueUserWorkItem(Run, work, preferLocal: false);
+    public static void RunOnPool(IRunnable work) => PoolWork.Queue(new Turn(work));
 
     /// <summary>As <see cref="Run"/>, for a thread that is the application's and in no turn (<see cref="IsInCall"/>).</summary>
     public static void RunInCall(IRunnable work)
@@ -74,8 +74,13 @@ internal static class ThreadTurn
             (IsRunning, IsCutShort) = (false, false);
             while (queue.TryDequeue(out var rest))
             {
-                ThreadPool.UnsafeQueueUserWorkItem(rest, preferLocal: false);
+                PoolWork.Queue(rest);
             }
         }
+    }
+
+    private sealed class Turn(IRunnable work) : IThreadPoolWorkItem
+    {
+        public void Execute() => Run(work);
     }
 }

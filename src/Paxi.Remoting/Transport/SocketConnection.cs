@@ -74,6 +74,12 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>Over the socket, with its handshake done; null without TLS. It is disposed of with the connection.</summary>
     public SslStream? Tls { get; init; }
 
+    /// <summary>
+    /// Whether a thread of its own reads, so that replies arrive while the application blocks the thread pool. For the
+    /// few connections of a client.
+    /// </summary>
+    public bool ReadsOnOwnThread { get; init; }
+
     /// <summary>A frame that was read before the connection was made; the listener gets it first.</summary>
     public ByteString? ReadAhead { get; init; }
 
@@ -236,7 +242,11 @@ internal sealed partial class SocketConnection : AssociationHandle
             listener.Notify(new InboundPayload(frame));
         }
 
-        if (Tls is { } tls)
+        if (ReadsOnOwnThread)
+        {
+            new Thread(ReceiveBlocking) { IsBackground = true, Name = "paxi replies" }.UnsafeStart();
+        }
+        else if (Tls is { } tls)
         {
             _ = ReceiveAsync(tls);
         }
@@ -270,6 +280,25 @@ internal sealed partial class SocketConnection : AssociationHandle
         catch (ObjectDisposedException)
         {
             // Closed by this side.
+        }
+    }
+
+    private void ReceiveBlocking()
+    {
+        try
+        {
+            using var plain = Tls is null ? new StrangerStream(_socket) : null;
+            var stream = Tls ?? (Stream)plain!;
+            while (stream.Read(_frames.Room().Span) is > 0 and var bytes && Take(bytes))
+            {
+                // Take has handed on the frames.
+            }
+
+            Close(DisassociateInfo.Unknown);
+        }
+        catch (Exception fault) when (fault is SocketException || IsEnd(fault))
+        {
+            Close(Reason(fault));
         }
     }
 

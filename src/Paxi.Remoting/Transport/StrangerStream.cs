@@ -23,6 +23,16 @@ internal sealed class StrangerStream(Socket socket) : NetworkStream(socket, owns
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
         _isAdmitted ? base.ReadAsync(buffer, cancellationToken) : ReadCountedAsync(buffer, cancellationToken);
 
+    /// <summary>
+    /// For a peer that was dialled and authenticated. It waits in the kernel, because a receive that has to wait may
+    /// be woken through the thread pool.
+    /// </summary>
+    public override int Read(Span<byte> buffer)
+    {
+        Socket.Poll(-1, SelectMode.SelectRead);
+        return buffer.IsEmpty ? 0 : base.Read(buffer);
+    }
+
     private async ValueTask<int> ReadCountedAsync(Memory<byte> buffer, CancellationToken cancellation)
     {
         if (IsExhausted)
