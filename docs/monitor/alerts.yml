@@ -96,6 +96,13 @@ groups:
         annotations:
           summary: "The disk of replica {{ $labels.replica }} is nine tenths full; on a full one it stops."
 
+      - alert: PaxiCertificateExpiring
+        expr: paxi_certificate_expiring == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "A certificate in paxi.tls.{{ $labels.file }} of replica {{ $labels.replica }} expires soon or has expired."
+
       - alert: PaxiJournalDamaged
         expr: increase(paxi_journal_damaged_total[1h]) > 0
         labels: { severity: warning }

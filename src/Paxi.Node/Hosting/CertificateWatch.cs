@@ -3,7 +3,10 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Node.Hosting;
 
-/// <summary>Warns of an own certificate that peers will refuse. By a timer: one may expire or be replaced while no connection is made.</summary>
+/// <summary>
+/// Warns of an own certificate that peers will refuse, and of certificates that expire soon. It uses a timer, because
+/// one may expire or be replaced while no connection is made.
+/// </summary>
 internal static class CertificateWatch
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
@@ -20,6 +23,7 @@ internal static class CertificateWatch
         string[] hosts = [.. replicas
             .SelectMany(static replica => new[] { replica.Remote.Host, SecureHost(replica.Rest), SecureHost(replica.Etcd) })
             .OfType<string>().Where(static host => host.Trim('[', ']') is not ("0.0.0.0" or "::")).Distinct()];
+        string[] warned = [];
         Look(null);
         return new Timer(Look, null, Interval, Interval);
 
@@ -29,8 +33,26 @@ internal static class CertificateWatch
             {
                 warn(line);
             }
+
+            var due = ExpiryWarnings(tls.Expiries(), DateTimeOffset.UtcNow);
+            foreach (var warning in due.Except(Interlocked.Exchange(ref warned, due)))
+            {
+                warn(warning);
+            }
         }
     }
+
+    /// <summary>At most one for each file. A line counts whole days, so it is new, and logged, once a day.</summary>
+    public static string[] ExpiryWarnings(IEnumerable<CertificateExpiry> expiries, DateTimeOffset now) =>
+    [
+        .. expiries.Where(one => one.WarnAfter <= now).OrderBy(static one => one.NotAfter)
+            .DistinctBy(static one => one.Setting)
+            .Select(one => $"paxi.tls.{one.Setting}: the certificate {one.Subject} " + (one.NotAfter < now
+                ? $"expired at {one.NotAfter:u}; new connections that depend on it fail until it is replaced"
+                : $"expires at {one.NotAfter:u}, within {Days(one.NotAfter - now)}; replace it before then")),
+    ];
+
+    private static string Days(TimeSpan left) => left.Days == 0 ? "a day" : $"{left.Days + 1} days";
 
     private static string? SecureHost(Uri? served) => served is { Scheme: "https" } ? served.IdnHost : null;
 }

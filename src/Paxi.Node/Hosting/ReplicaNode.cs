@@ -338,7 +338,10 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
         var metrics = new ReplicaMetrics(
-            access, _deployment.Protocol.Promises, _census, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self));
+            access, _deployment.Protocol.Promises, _census, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self))
+        {
+            Tls = settings.Tls,
+        };
         _rest = RestHandler.Of(access, settings, _requests.OfRest(client.SendAsync), local.SendAsync, _security, metrics);
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);

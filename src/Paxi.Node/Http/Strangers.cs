@@ -8,7 +8,11 @@ namespace Paxi.Node.Rest;
 /// The connections on which nobody has shown a right yet: so many, for so long, whatever they send meanwhile. When there
 /// are too many the oldest of the address with the most is closed, not the new one: else strangers could keep users out.
 /// </summary>
-internal sealed class Strangers(RestLimits limits, Refused refused)
+/// <param name="expectsIdle">
+/// Whether clients connect before they have a call to make, as those of gRPC do. A connection that times out without a
+/// call is then closed without counting as a refusal.
+/// </param>
+internal sealed class Strangers(RestLimits limits, Refused refused, bool expectsIdle)
 {
     private readonly Dictionary<string, LinkedList<Visit>> _waiting = new(StringComparer.Ordinal);
     private int _count;
@@ -82,7 +86,16 @@ internal sealed class Strangers(RestLimits limits, Refused refused)
 
     private void Expire(Visit visit)
     {
-        if (Remove(visit))
+        if (!Remove(visit))
+        {
+            return;
+        }
+
+        if (expectsIdle && !visit.HasCalled)
+        {
+            visit.Connection.Abort();
+        }
+        else
         {
             Close(visit, $"its connection has shown no right within {limits.Patience.TotalSeconds:0} s");
         }
@@ -110,6 +123,8 @@ internal sealed class Strangers(RestLimits limits, Refused refused)
 
         /// <summary>Whose certificate it has, once that was looked up.</summary>
         public Caller? Holder { get; set; }
+
+        public bool HasCalled => Volatile.Read(ref _calls) > 0;
 
         /// <summary>How many were counted, with this one: where one connection carries many at a time.</summary>
         public int CountCall() => Interlocked.Increment(ref _calls);

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
 using Paxi.Node.Rest;
 using Prometheus;
 
@@ -14,6 +15,9 @@ namespace Paxi.Node.Monitoring;
 internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises promises, StoreCensus stores, RequestTimes requests, string? journal)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+
+    /// <summary>Null without TLS.</summary>
+    public TlsFiles? Tls { get; init; }
 
     public async Task WriteAsync(Stream body, CancellationToken cancellation)
     {
@@ -36,6 +40,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         }
 
         AddDisk(page);
+        AddCertificates(page);
         await page.Registry.CollectAndExportAsTextAsync(body, cancellation);
         await requests.Registry.CollectAndExportAsTextAsync(body, cancellation);
     }
@@ -95,6 +100,18 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         }
     }
 
+    private void AddCertificates(Page page)
+    {
+        var now = DateTimeOffset.UtcNow;
+        foreach (var file in (Tls?.Expiries() ?? []).GroupBy(static one => one.Setting))
+        {
+            page.FileGauge("paxi_certificate_expiry_timestamp_seconds", "When the first certificate of a file expires",
+                file.Key, file.Min(static one => one.NotAfter).ToUnixTimeSeconds());
+            page.FileGauge("paxi_certificate_expiring", "1 while a certificate of a file expires soon or has expired",
+                file.Key, file.Any(one => one.WarnAfter <= now) ? 1 : 0);
+        }
+    }
+
     private async Task<ReplicaStatus?> AskAsync(CancellationToken cancellation)
     {
         try
@@ -123,6 +140,10 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
                 Metrics.WithCustomRegistry(Registry).CreateGauge(name, help, Labels).WithLabels(replica).Set(known);
             }
         }
+
+        public void FileGauge(string name, string help, string file, long value) =>
+            Metrics.WithCustomRegistry(Registry).CreateGauge(name, help, [.. Labels, "file"])
+                .WithLabels(replica, file).Set(value);
 
         public void Counter(string name, string help, long? value)
         {

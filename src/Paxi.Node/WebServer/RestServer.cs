@@ -1,10 +1,13 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
+using Paxi.Actors.Security;
 
 namespace Paxi.Node.Rest;
 
@@ -49,7 +52,7 @@ internal static class RestServer
         endpoint.Protocols = protocols;
         if (security.Access.IsOn)
         {
-            var strangers = new Strangers(security.Limits, security.Refused);
+            var strangers = new Strangers(security.Limits, security.Refused, protocols == HttpProtocols.Http2);
             endpoint.Use(next => connection => strangers.ServeAsync(connection, next));
         }
 
@@ -64,6 +67,22 @@ internal static class RestServer
                     return new(tls.ServerOptions(requireClientCertificate: false, why => security.Refused.Report(peer, why)));
                 },
             });
+            endpoint.Use(next => connection =>
+            {
+                AdmitByCertificate(connection, security.Access);
+                return next(connection);
+            });
+        }
+    }
+
+    /// <summary>A user's certificate authenticates the connection, even if its first request comes much later.</summary>
+    private static void AdmitByCertificate(ConnectionContext connection, AccessRules rules)
+    {
+        if (connection.Features.Get<Strangers.Visit>() is { } visit
+            && connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
+            && rules.Identify(null, certificate) is { Name: not Caller.AnonymousName, Rights: not Rights.None })
+        {
+            visit.Admit();
         }
     }
 }

@@ -1,26 +1,34 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Security;
 
 /// <summary>What the files of <see cref="TlsFiles"/> held at one time. Nothing is disposed: connections may still use it.</summary>
 /// <param name="Own">This machine's certificate with its key and chain; null when none is named.</param>
-/// <param name="Authority">The roots that are believed; null for the system's.</param>
+/// <param name="Authority">
+/// The trusted CAs; null for the system's. If it has a root, only its roots are trust anchors, and the others help to
+/// build chains. If it has none, each of its intermediate CAs is a trust anchor.
+/// </param>
 internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Certificate2Collection? Authority)
 {
+    private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain;
+
     /// <exception cref="ConfigurationException">A file holds something else, or a part of it.</exception>
     public static TlsCertificates Parse(TlsPaths paths, TlsContent content) => new(
         paths.Certificate is null ? null : Parsed(
             $"certificate = {paths.Certificate}", "a PEM chain whose key is paxi.tls.key, or PKCS#12, with its paxi.tls.password",
-            () => ParseOwn(paths, content)),
-        paths.Authority is null ? null : Parsed($"authority = {paths.Authority}", "certificates as PEM", () => ParsePem(content.Authority)));
+            () => CertificateReader.ReadOwn(paths, content)),
+        paths.Authority is null ? null : Parsed(
+            $"authority = {paths.Authority}", "certificates as PEM",
+            () => CertificateReader.ReadPem(content.Authority)));
 
-    /// <summary>Why a peer's certificate is not believed, as a part of a line.</summary>
+    /// <summary>Why a peer's certificate is not trusted, as a part of a line; null when it is trusted.</summary>
+    /// <param name="chain">Built with <see cref="Policy"/>.</param>
+    /// <param name="errors">What the platform found.</param>
     /// <param name="host">That was dialled.</param>
-    public static string Objection(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
+    public string? Objection(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
     {
         if (certificate is null)
         {
@@ -28,8 +36,22 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
         }
 
         var status = chain?.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status) ?? default;
-        return $"its certificate {certificate.Subject} " + (
-            (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 ? "is not from paxi.tls.authority"
+        var listed = (status & NoRoot) == 0 ? null : FindListedIssuer(chain!);
+        if (listed is not null && !Authority!.Any(IsRoot))
+        {
+            // The platform trusts only roots, but it has checked the rest of the chain. OpenSSL leaves out one thing:
+            // the validity period of the last certificate in a chain without a root.
+            var now = DateTime.UtcNow;
+            var isCurrent = listed.NotBefore.ToUniversalTime() <= now && now <= listed.NotAfter.ToUniversalTime();
+            status = (status & ~NoRoot) | (isCurrent ? default : X509ChainStatusFlags.NotTimeValid);
+            errors &= status == default ? ~SslPolicyErrors.RemoteCertificateChainErrors : errors;
+        }
+
+        return errors == SslPolicyErrors.None ? null : $"its certificate {certificate.Subject} " + (
+            (status & NoRoot) != 0 && listed is not null
+                ? $"is from {listed.Subject}, whose root is missing from paxi.tls.authority; "
+                    + "add that root, or list no root at all"
+            : (status & (NoRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 ? "is not from paxi.tls.authority"
             : status.HasFlag(X509ChainStatusFlags.NotTimeValid) ? "has expired or is not valid yet"
             : status.HasFlag(X509ChainStatusFlags.NotValidForUsage) ? "is not for this use: a replica's needs serverAuth and clientAuth"
             : errors == SslPolicyErrors.RemoteCertificateNameMismatch ? $"does not name {host}"
@@ -61,59 +83,13 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
         }
     }
 
-    private static SslStreamCertificateContext ParseOwn(TlsPaths paths, TlsContent content)
-    {
-        if (content.Certificate.AsSpan().IndexOf("-----BEGIN"u8) < 0)
-        {
-            var all = X509CertificateLoader.LoadPkcs12Collection(content.Certificate, paths.Password);
-            var keyed = all.FirstOrDefault(static one => one.HasPrivateKey) ?? throw new CryptographicException("it holds no key");
-            return SslStreamCertificateContext.Create(keyed, all, offline: true);
-        }
+    private static bool IsRoot(X509Certificate2 certificate) =>
+        certificate.SubjectName.RawData.AsSpan().SequenceEqual(certificate.IssuerName.RawData);
 
-        var chain = ParsePem(content.Certificate);
-        var text = Encoding.UTF8.GetString(content.Certificate);
-        var key = paths.Key is null ? text : Encoding.UTF8.GetString(content.Key);
-        var own = WithKey(paths, text, key);
-        if (OperatingSystem.IsWindows())
-        {
-            // Its TLS takes no key that is in memory alone.
-            own = X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null);
-        }
-
-        return SslStreamCertificateContext.Create(own, chain, offline: true);
-    }
-
-    private static X509Certificate2 WithKey(TlsPaths paths, string certificate, string key)
-    {
-        var setting = paths.Key is null ? $"paxi.tls.certificate = {paths.Certificate}" : $"paxi.tls.key = {paths.Key}";
-        if (!key.Contains("PRIVATE KEY", StringComparison.Ordinal))
-        {
-            throw new ConfigurationException(paths.Key is null
-                ? $"{setting}: its key is missing; name it by paxi.tls.key or --key"
-                : $"{setting}: it holds no private key as PEM");
-        }
-
-        var isEncrypted = key.Contains("ENCRYPTED PRIVATE KEY", StringComparison.Ordinal);
-        try
-        {
-            return isEncrypted
-                ? X509Certificate2.CreateFromEncryptedPem(certificate, key, paths.Password)
-                : X509Certificate2.CreateFromPem(certificate, key);
-        }
-        catch (Exception fault) when (fault is CryptographicException or ArgumentException)
-        {
-            throw new ConfigurationException($"{setting}: the key in it is not that of the certificate {paths.Certificate}, or not whole"
-                + (isEncrypted ? ", or paxi.tls.password does not open it" : ""), fault);
-        }
-    }
-
-    private static X509Certificate2Collection ParsePem(byte[] bytes)
-    {
-        var all = new X509Certificate2Collection();
-        all.ImportFromPem(Encoding.UTF8.GetString(bytes));
-        // What is begun and not ended is passed over without a word.
-        return all.Count > 0 && all.Count == bytes.AsSpan().Count("-----BEGIN CERTIFICATE"u8)
-            ? all
-            : throw new CryptographicException(all.Count == 0 ? "it holds no whole certificate" : "a certificate in it is not whole");
-    }
+    /// <summary>The first issuer in the chain that is, byte for byte, a CA of <see cref="Authority"/>.</summary>
+    private X509Certificate2? FindListedIssuer(X509Chain chain) => chain.ChainElements.Skip(1)
+        .Select(element => Authority?.FirstOrDefault(
+            listed => listed.RawDataMemory.Span.SequenceEqual(element.Certificate.RawDataMemory.Span)))
+        .FirstOrDefault(static listed => listed is not null
+            && listed.Extensions.OfType<X509BasicConstraintsExtension>().Any(static one => one.CertificateAuthority));
 }

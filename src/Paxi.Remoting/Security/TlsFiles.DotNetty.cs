@@ -66,9 +66,13 @@ public sealed partial class TlsFiles
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(host is null ? ClientUse : ServerUse));
         chain.ChainPolicy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
         var errors = certificate is null ? SslPolicyErrors.RemoteCertificateNotAvailable
-            : !chain.Build(certificate) ? SslPolicyErrors.RemoteCertificateChainErrors
-            : host is not null && !certificate.MatchesHostname(host.Trim('[', ']')) ? SslPolicyErrors.RemoteCertificateNameMismatch
-            : SslPolicyErrors.None;
-        return errors == SslPolicyErrors.None ? null : TlsCertificates.Objection(certificate, chain, errors, host);
+            : chain.Build(certificate) ? SslPolicyErrors.None
+            : SslPolicyErrors.RemoteCertificateChainErrors;
+        if (host is not null && certificate?.MatchesHostname(host.Trim('[', ']')) == false)
+        {
+            errors |= SslPolicyErrors.RemoteCertificateNameMismatch;
+        }
+
+        return now.Objection(certificate, chain, errors, host);
     }
 }

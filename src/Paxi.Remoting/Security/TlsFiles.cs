@@ -67,7 +67,8 @@ public sealed partial class TlsFiles
             AllowTlsResume = false,
             AllowRenegotiation = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                (certificate is null && !requireClientCertificate) || IsValid(certificate, chain, errors, null, refused),
+                (certificate is null && !requireClientCertificate)
+                || Accepts(now.Objection(certificate, chain, errors, null), refused),
         };
     }
 
@@ -85,8 +86,21 @@ public sealed partial class TlsFiles
             CertificateChainPolicy = now.Policy(),
             AllowTlsResume = false,
             AllowRenegotiation = false,
-            RemoteCertificateValidationCallback = (_, certificate, chain, errors) => IsValid(certificate, chain, errors, host, refused),
+            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+                Accepts(now.Objection(certificate, chain, errors, host), refused),
         };
+    }
+
+    /// <summary>Reads the files, and lists the own certificate, its intermediate CAs and the trusted CAs.</summary>
+    public IReadOnlyList<CertificateExpiry> Expiries()
+    {
+        var now = Current();
+        X509Certificate2[] own = now.Own is { } chain ? [chain.TargetCertificate, .. chain.IntermediateCertificates] : [];
+        return
+        [
+            .. own.Select(static one => CertificateExpiry.Of("certificate", one)),
+            .. (now.Authority ?? []).Select(static one => CertificateExpiry.Of("authority", one)),
+        ];
     }
 
     /// <summary>What the files hold now, or held when they were last usable.</summary>
@@ -125,13 +139,13 @@ public sealed partial class TlsFiles
         return kept;
     }
 
-    private static bool IsValid(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host, Action<string>? refused)
+    private static bool Accepts(string? objection, Action<string>? refused)
     {
-        if (errors != SslPolicyErrors.None)
+        if (objection is not null)
         {
-            refused?.Invoke(TlsCertificates.Objection(certificate, chain, errors, host));
+            refused?.Invoke(objection);
         }
 
-        return errors == SslPolicyErrors.None;
+        return objection is null;
     }
 }

@@ -49,7 +49,10 @@ internal sealed partial class HoconScanner
         value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).ReplaceLineEndings("\\n");
 
     private static string Bare(string value) =>
-        value.Length > 0 && value.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' or '/') ? value : $"\"{Escape(value)}\"";
+        value.Length > 0 && !value.Contains("//", StringComparison.Ordinal)
+        && value.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' or '_' or '/')
+            ? value
+            : $"\"{Escape(value)}\"";
 
     /// <summary>An optional variable that is not set: as a whole value it takes its key away, so that an earlier value stays; within a value it is nothing.</summary>
     private void DropStatement()

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 
 namespace Paxi.Actors.Configuration;
 
@@ -81,6 +82,7 @@ internal sealed partial class HoconScanner
         {
             case '#':
             case '/' when Follows("//"):
+                RequireWholeSecret(next == '#' ? "#" : "//");
                 _index = EndOfLine();
                 break;
             case var _ when _isClosed && !char.IsWhiteSpace(next):
@@ -121,6 +123,22 @@ internal sealed partial class HoconScanner
                 break;
         }
     }
+
+    /// <summary>A token in Base64 may contain <c>//</c>. Its first letters alone would be easy to guess.</summary>
+    private void RequireWholeSecret(string comment)
+    {
+        var after = _index + comment.Length;
+        var isInsideWord = _index > 0 && !char.IsWhiteSpace(_text[_index - 1]) && _text[_index - 1] is not ('"' or '}')
+            && after < _text.Length && !char.IsWhiteSpace(_text[after]);
+        if (isInsideWord && SecretKey().Match(Statement) is { Success: true, Groups: [_, var key] })
+        {
+            throw Wrong(_line, $"the {key.Value} contains {comment}, which begins a comment and cuts it short; "
+                + "put it in double quotes");
+        }
+    }
+
+    [GeneratedRegex("""^(?:[^=:]*\.)?"?(token|password)"?\s*[=:]""", RegexOptions.CultureInvariant)]
+    private static partial Regex SecretKey();
 
     private void Copy() => _output.Append(_text[_index++]);
 

@@ -50,12 +50,17 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
             CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
 
+    /// <summary>Sent to the peer in the answer to its handshake, for its log; null for nothing.</summary>
+    public string? Notice { get; init; }
+
     /// <summary>An address of the transport as it stands in paths.</summary>
     public static string Whole(Address address) => address.WithProtocol($"akka.{address.Protocol}").ToString();
 
     public override bool Write(ByteString payload) => _connection.Write(
         AkkaMessage.Find(payload.Memory) is { } message
             ? (message with { Recipient = _addresses.Claimed + AkkaMessage.PathOf(message.Recipient) }).ToFrame()
+            : Notice is not null && AkkaHandshake.Find(payload.Memory) is { } handshake
+            ? (handshake with { Cookie = Notice }).ToFrame()
             : payload);
 
     [Obsolete("As the base says; Akka still calls it.")]

@@ -44,6 +44,10 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
 
     public Places Strangers { get; } = new(MaxStrangers, MaxStrangersOfOne);
 
+    /// <summary>Whether the sender of this handshake says that it is a replica. It only selects a message.</summary>
+    public static bool IsFromReplica(ReadOnlyMemory<byte> frame, Address own) =>
+        PeerInfo.Find(frame) is { IsClient: false } && AkkaHandshake.Find(frame)?.Origin.System == own.System;
+
     /// <summary>Null for a peer that is not let in; its socket is closed then.</summary>
     /// <param name="socket">Just accepted.</param>
     /// <param name="own">The transport's address.</param>
@@ -94,7 +98,8 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
             {
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);
-                await TurnAwayAsync(stream, filter, own, handshake.Origin, end.Token).ConfigureAwait(false);
+                var needed = IsFromReplica(frame, own) ? Rights.Replicate : Rights.Read;
+                await TurnAwayAsync(stream, filter, needed, own, handshake.Origin, end.Token).ConfigureAwait(false);
                 return null;
             }
 
@@ -183,9 +188,10 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
     }
 
     /// <summary>A caller without any right stays a stranger, but is told why: its commands fail at once and for certain.</summary>
-    private async Task TurnAwayAsync(Stream stream, ClientFilter filter, Address own, Address claimed, CancellationToken end)
+    private async Task TurnAwayAsync(
+        Stream stream, ClientFilter filter, Rights needed, Address own, Address claimed, CancellationToken end)
     {
-        var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(Rights.Read));
+        var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(needed));
         await WriteFrameAsync(stream, answer.ToFrame(), end).ConfigureAwait(false);
         try
         {

@@ -8,6 +8,7 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Remoting;
@@ -72,10 +73,19 @@ public sealed partial class SocketTransport
         }
 
         Keep(connection);
-        return !_trust.IsCaller(entrant.Caller, entrant.Handshake) ? connection : new ClientConnection(
-            connection, new ClientFilter(System, _access, entrant.Caller, peer, entrant.Tls?.RemoteCertificate),
-            remote.WithSystem(FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}")),
-            entrant.Handshake.Origin);
+        if (!_trust.IsCaller(entrant.Caller, entrant.Handshake))
+        {
+            return connection;
+        }
+
+        var filter = new ClientFilter(System, _access, entrant.Caller, peer, entrant.Tls?.RemoteCertificate);
+        var alias = FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}");
+        return new ClientConnection(connection, filter, remote.WithSystem(alias), entrant.Handshake.Origin)
+        {
+            Notice = Reception.IsFromReplica(entrant.Frame.Memory, _address!) && !entrant.Caller.May(Rights.Replicate)
+                ? filter.Refusal(Rights.Replicate)
+                : null,
+        };
 
         void Closed(SocketConnection closed)
         {
@@ -149,6 +159,7 @@ public sealed partial class SocketTransport
             var connection = Keep(new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
             {
                 Tls = tls,
+                ReadsOnOwnThread = _access.IsClientAlone && probe is null && !SocketDefaults.CompletesInline,
                 Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
                 AnsweredNoFrame = () => _access.Obstacle = OtherProtocol(peer),
                 Cluster = probe is null
@@ -214,8 +225,26 @@ public sealed partial class SocketTransport
     }
 
     /// <summary>In TLS 1.3 the handshake is over for who dials before its certificate is looked at.</summary>
-    private string? ObstacleIn(ByteString? first, string peer) =>
-        first is null ? _trust.Tls is null ? null : $"{peer} closed the connection at once; it may refuse paxi.tls.certificate, and says why in its log"
-        : AkkaHandshake.Find(first.Memory) is { Cookie: { Length: > 0 } warning } ? Refused.Line($"{peer} says: {warning}")
-        : null;
+    private string? ObstacleIn(ByteString? first, string peer)
+    {
+        if (first is null)
+        {
+            return _trust.Tls is null ? null
+                : $"{peer} closed the connection at once; it may refuse paxi.tls.certificate, and says why in its log";
+        }
+
+        if (AkkaHandshake.Find(first.Memory) is not { Cookie: { Length: > 0 } refusal })
+        {
+            return null;
+        }
+
+        var line = Refused.Line($"{peer} says: {refusal}");
+        if (!_access.IsClientAlone)
+        {
+            // A client reports it with each command that fails. A replica has only its log.
+            _warnings.Warn(line);
+        }
+
+        return line;
+    }
 }

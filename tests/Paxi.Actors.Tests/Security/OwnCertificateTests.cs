@@ -1,3 +1,6 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
@@ -57,6 +60,91 @@ public sealed class OwnCertificateTests : IDisposable
 
         string ErrorWith(string? key) => Assert.Throws<ConfigurationException>(
             () => TestAuthority.Files(new PaxiTlsOptions { Certificate = own.Certificate, Key = key })).Message;
+    }
+
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    public void Files_with_byte_order_marks_are_read_also_when_concatenated(string encoding)
+    {
+        using var other = new TestAuthority();
+        var own = _authority.Issue("own");
+        foreach (var path in (string[])[own.Certificate!, own.Key!, own.Authority!, other.Root])
+        {
+            File.WriteAllText(path, File.ReadAllText(path) + "\r\n", Encoding.GetEncoding(encoding));
+        }
+
+        File.WriteAllBytes(own.Authority!, [.. File.ReadAllBytes(other.Root), .. File.ReadAllBytes(own.Authority!)]);
+
+        Assert.Null(TestAuthority.Files(own).NewOwnWarning(Hosts));
+    }
+
+    [Theory]
+    [InlineData("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\n", "openssl pkcs8 -topk8")]
+    [InlineData("OPENSSH PRIVATE KEY", "", "ssh-keygen -p -m PKCS8")]
+    [InlineData("SOMETHING", "", "openssl pkey -inform DER")]
+    public void A_key_in_another_format_is_told_how_to_convert(string label, string headers, string command)
+    {
+        var own = _authority.Issue("own");
+        File.WriteAllText(own.Key!, $"-----BEGIN {label}-----\n{headers}AAAA\n-----END {label}-----\n");
+
+        var error = Assert.Throws<ConfigurationException>(() => TestAuthority.Files(own));
+
+        Assert.Contains(command, error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_key_of_another_type_is_named()
+    {
+        var own = _authority.Issue("own");
+        using var signer = ECDsa.Create();
+        var name = new X500DistinguishedName("CN=own");
+        var edwards = new PublicKey(new Oid("1.3.101.112"), null, new AsnEncodedData(new byte[32]));
+        using var certificate = new CertificateRequest(name, edwards, HashAlgorithmName.SHA256).Create(
+            name, X509SignatureGenerator.CreateForECDsa(signer), DateTimeOffset.UnixEpoch, DateTimeOffset.UtcNow, [1]);
+        File.WriteAllText(own.Certificate!, certificate.ExportCertificatePem());
+
+        var error = Assert.Throws<ConfigurationException>(() => TestAuthority.Files(own));
+
+        Assert.Contains("a key of type Ed25519, which is not supported", error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(5, 1)]
+    [InlineData(90, 18)]
+    [InlineData(3650, 30)]
+    public void The_notice_before_expiry_depends_on_the_validity_period(int validDays, int noticeDays)
+    {
+        using var key = ECDsa.Create();
+        var end = DateTimeOffset.UnixEpoch.AddDays(validDays);
+        using var certificate = new CertificateRequest("CN=a", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UnixEpoch, end);
+
+        var expiry = Actors.Security.CertificateExpiry.Of("authority", certificate);
+
+        Assert.Equal((end, end.AddDays(-noticeDays)), (expiry.NotAfter, expiry.WarnAfter));
+    }
+
+    [Theory]
+    [InlineData("reader")]
+    [InlineData("unlisted")]
+    [Trait("Category", "processes")]
+    public async Task A_replica_that_may_not_replicate_is_told_so(string name)
+    {
+        const string Rules = """
+            paxi.access.users {
+              replicas { certificate = replica, may = [replicate] }
+              reader { certificate = reader, may = [read] }
+            }
+            """;
+        int[] ports = [.. TestKit.FreePorts.Take(2)];
+        await using var first = new SecureNode(_authority.Issue("replica"), Rules, ports).WithReplica();
+        await using var second = new SecureNode(_authority.Issue(name), Rules, ports, index: 1).WithReplica();
+
+        await second.SaysAsync("lacks the right replicate");
+
+        var line = second.Lines("lacks the right replicate")[0];
+        Assert.StartsWith($"127.0.0.1:{ports[0]} says: ", line, StringComparison.Ordinal);
     }
 
     [Fact]

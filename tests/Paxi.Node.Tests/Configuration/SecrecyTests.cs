@@ -58,5 +58,29 @@ public sealed class SecrecyTests : CommandLineSpec
     public void An_error_of_syntax_quotes_no_secret(string text) =>
         Assert.DoesNotContain("s3cr3t", Assert.Throws<ConfigurationException>(() => Load(text)).ToString(), StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("paxi.access.token = s3cr3t//s3cr3t=")]
+    [InlineData("paxi.access.users.a { token: s3cr3t#s3cr3t, may = [read] }")]
+    [InlineData("paxi.tls { \"password\" =\n s3cr3t//s3cr3t\n }")]
+    public void A_secret_that_a_comment_cuts_short_is_refused_and_not_printed(string text)
+    {
+        var error = Assert.Throws<ConfigurationException>(() => Load(text));
+
+        Assert.Contains("begins a comment and cuts it short", error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("s3cr3t", error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("\"a//b\"//comment", "a//b")]
+    [InlineData("ab //comment", "ab")]
+    [InlineData("ab# comment", "ab")]
+    [InlineData("${SECRECY_TOKEN}#comment", "a//b")]
+    public void A_token_beside_a_comment_is_read_completely(string value, string token)
+    {
+        Environment.SetEnvironmentVariable("SECRECY_TOKEN", "a//b");
+
+        Assert.Equal(token, Load($"paxi.access.token = {value}").Section.GetString("access.token"));
+    }
+
     private PaxiSettings Load(string text) => PaxiSettings.Load(Write("own.hocon", text), new SettingsOverrides { Zones = 1, Nodes = 1 });
 }

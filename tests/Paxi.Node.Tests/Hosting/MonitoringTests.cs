@@ -1,7 +1,12 @@
 using System.Globalization;
 using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Security;
+using Paxi.Node.Hosting;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Tests.Samples;
 using Xunit;
@@ -21,6 +26,54 @@ public sealed partial class MonitoringTests
         "paxi_journal_damaged_total", "paxi_journal_repairs_total",
     ];
 
+    /// <summary>The same, for those that only a replica with <c>paxi.tls</c> serves.</summary>
+    private static readonly string[] PromisedWithTls =
+        ["paxi_certificate_expiry_timestamp_seconds", "paxi_certificate_expiring"];
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_certificate_that_expires_soon_is_in_the_metrics()
+    {
+        await using var cluster = new TestCluster(1, "journal = memory");
+        var (path, end) = (Path.Combine(cluster.Directory, "own.pem"), DateTimeOffset.UtcNow.AddDays(3));
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using var own = new CertificateRequest("CN=own", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(end.AddDays(-90), end);
+        await File.WriteAllLinesAsync(path, [own.ExportCertificatePem(), key.ExportPkcs8PrivateKeyPem()]);
+        var written = await File.ReadAllTextAsync(cluster.ConfigurationFile);
+        await File.WriteAllTextAsync(cluster.ConfigurationFile, written.Replace("akka.tcp", "akka.ssl.tcp"));
+        var files = new SettingsOverrides { Certificate = path, Authority = path, Data = cluster.Data };
+        await cluster.StartAsync(PaxiSettings.Load(cluster.ConfigurationFile, files), 1);
+
+        var lines = (await cluster.GetAsync(1, "metrics")).Split('\n');
+
+        foreach (var file in (string[])["certificate", "authority"])
+        {
+            var labels = $"{{replica=\"1.1\",file=\"{file}\"}}";
+            Assert.Contains($"{PromisedWithTls[0]}{labels} {end.ToUnixTimeSeconds()}", lines);
+            Assert.Contains($"{PromisedWithTls[1]}{labels} 1", lines);
+        }
+    }
+
+    [Theory]
+    [InlineData(69.5, null)]
+    [InlineData(70.5, "expires at 1970-04-11 00:00:00Z, within 30 days")]
+    [InlineData(99.5, "within a day")]
+    [InlineData(100.5, "expired at 1970-04-11 00:00:00Z")]
+    public void The_log_warns_before_a_certificate_expires(double day, string? said)
+    {
+        var start = DateTimeOffset.UnixEpoch;
+        CertificateExpiry[] expiries =
+        [
+            new("authority", "CN=later", start.AddDays(101), start.AddDays(71)),
+            new("authority", "CN=root", start.AddDays(100), start.AddDays(70)),
+        ];
+
+        var warning = CertificateWatch.ExpiryWarnings(expiries, start.AddDays(day)).SingleOrDefault();
+
+        Assert.Matches(said is null ? "^$" : $"^paxi.tls.authority: the certificate CN=root .*{said}", warning ?? "");
+    }
+
     [Fact]
     [Trait("Category", "processes")]
     public async Task What_the_docs_name_is_served_and_follows_the_deployment()
@@ -38,7 +91,7 @@ public sealed partial class MonitoringTests
         string[] pages = ["monitor.md", "monitor/dashboard.json", "monitor/alerts.yml"];
         var named = pages.SelectMany(static page => Name().Matches(File.ReadAllText(Path.Combine(ReadmeTests.Root(), "docs", page))))
             .Select(static match => match.Groups[1].Value).Distinct();
-        Assert.Equal(Promised.Order(), named.Order());
+        Assert.Equal(Promised.Concat(PromisedWithTls).Order(), named.Order());
         Assert.All(Promised, name => Assert.Matches($@"\n{name}(_count)?[{{ ]", text));
         Assert.Equal((1, 1, 2), (Value(text, "paxi_ready"), Value(text, "paxi_leader_known"), Value(text, "paxi_keys")));
         Assert.Contains("_count{replica=\"1.1\",port=\"rest\",operation=\"write\",outcome=\"done\"} 2\n", text, StringComparison.Ordinal);

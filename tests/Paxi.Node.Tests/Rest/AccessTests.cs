@@ -3,7 +3,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using System.Text.RegularExpressions;
-using System.Threading.Channels;
 using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
@@ -219,27 +218,4 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
 
     private Task<RawAnswer> SendAsync(string? token, string method, string target, string? body = null) =>
         server.SendAsync(method, target, body, token is null ? "" : $"Authorization: Bearer {token}\r\n", _port);
-
-    /// <summary>Timers that go off when the test says so.</summary>
-    private sealed class Alarms : TimeProvider
-    {
-        private readonly ConcurrentQueue<TimerCallback> _due = new();
-
-        public Channel<TimeSpan> Set { get; } = Channel.CreateUnbounded<TimeSpan>();
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            _due.Enqueue(callback);
-            Set.Writer.TryWrite(dueTime);
-            return base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, period);
-        }
-
-        public void Ring()
-        {
-            while (_due.TryDequeue(out var callback))
-            {
-                callback(null);
-            }
-        }
-    }
 }
