@@ -1,8 +1,10 @@
+using Paxi.Actors.Journal;
 using Paxi.Actors.Scheduling;
 using Paxi.Bench.Cli;
 using Paxi.Node.Cli;
 
 SocketDefaults.Prefer();
+RocksDbLibrary.IgnoreCurrentDirectory();
 var (output, error, root) = (StandardStreams.Output(), StandardStreams.Error(), BenchCommandLine.Create());
 // Commands and libraries print for people to Console.Out. With --json, standard output belongs to the object.
 Console.SetOut(StandardStreams.Writer(BenchCommandLine.PrintsJsonAlone(root, args) ? error : output));

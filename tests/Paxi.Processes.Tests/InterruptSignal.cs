@@ -17,12 +17,12 @@ internal static partial class InterruptSignal
     private const int ActionWords = 64;
 
     /// <summary>For the processes that are started from now on. A handler stays as it is: no child inherits it.</summary>
-    public static void StopIgnoring()
+    public static void StopIgnoring(int signal = Number)
     {
         var action = new nint[ActionWords];
-        if (!OperatingSystem.IsWindows() && ReadAction(Number, 0, action) == 0 && action[0] == Ignored)
+        if (!OperatingSystem.IsWindows() && ReadAction(signal, 0, action) == 0 && action[0] == Ignored)
         {
-            _ = SetHandler(Number, Default);
+            _ = SetHandler(signal, Default);
         }
     }
 

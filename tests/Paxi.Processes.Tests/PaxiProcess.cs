@@ -52,7 +52,7 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
     /// <summary>The program <c>paxi-bench</c>.</summary>
     public static PaxiProcess StartBench(params IEnumerable<string> arguments) => StartProgram("paxi-bench.dll", arguments);
 
-    private static PaxiProcess StartProgram(string assembly, IEnumerable<string> arguments)
+    public static PaxiProcess StartProgram(string assembly, IEnumerable<string> arguments)
     {
         var process = new PaxiProcess(assembly, arguments);
         InterruptSignal.StopIgnoring();

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Text;
 using Paxi.Tests;
 using Xunit;
@@ -24,6 +25,62 @@ public sealed class ServiceTests
         await service.UntilToldAsync("STOPPING=1");
         Assert.Equal(0, await service.ExitStatusAsync());
         Assert.False(File.Exists(service.ReadyFile));
+    }
+
+    [LinuxFact]
+    public async Task SIGHUP_stops_it_gracefully_and_is_logged()
+    {
+        // The tests may run under nohup.
+        InterruptSignal.StopIgnoring(signal: 1);
+        await using var cluster = new ProcessCluster(1);
+        using var service = new Service(cluster, "server", "--id", "1.1");
+        await service.UntilToldAsync("READY=1");
+
+        using var signal = Process.Start("/bin/sh", ["-c", $"kill -HUP {service.Id}"]);
+
+        await service.UntilToldAsync("STOPPING=1");
+        Assert.Equal(129, await service.ExitStatusAsync());
+        Assert.Contains("received SIGHUP", await service.Errors, StringComparison.Ordinal);
+    }
+
+    [LinuxFact]
+    public async Task It_does_not_load_RocksDB_from_the_current_directory()
+    {
+        await using var cluster = new ProcessCluster(1);
+        foreach (var library in Directory.GetFiles(Path.Combine(
+            AppContext.BaseDirectory, "runtimes", $"linux-{RuntimeInformation.ProcessArchitecture}".ToLowerInvariant(),
+            "native"), "librocksdb*"))
+        {
+            File.Copy(library, Path.Combine(cluster.Directory, Path.GetFileName(library)));
+        }
+
+        using var service = new Service(cluster, "server", "--id", "1.1");
+        await service.UntilToldAsync("READY=1");
+
+        var mapped = (await File.ReadAllLinesAsync($"/proc/{service.Id}/maps"))
+            .Where(static line => line.Contains("librocksdb", StringComparison.Ordinal)).ToList();
+        Assert.NotEmpty(mapped);
+        Assert.DoesNotContain(mapped, line => line.Contains(cluster.Directory, StringComparison.Ordinal));
+        Assert.Equal(cluster.Directory, new DirectoryInfo($"/proc/{service.Id}/cwd").LinkTarget);
+    }
+
+    [Fact]
+    public async Task Without_RocksDB_it_ends_with_one_line_and_status_2()
+    {
+        await using var cluster = new ProcessCluster(1);
+        var program = Directory.CreateDirectory(Path.Combine(cluster.Directory, "program")).FullName;
+        foreach (var file in Directory.GetFiles(AppContext.BaseDirectory).Where(
+            static file => Path.GetExtension(file) is ".dll" or ".json"))
+        {
+            File.Copy(file, Path.Combine(program, Path.GetFileName(file)));
+        }
+
+        string[] arguments = ["server", "--id", "1.1", "--config", cluster.ConfigurationFile, "--data", cluster.Data];
+        await using var process = PaxiProcess.StartProgram(Path.Combine(program, "paxi.dll"), arguments);
+
+        Assert.Equal(2, await process.ExitStatusAsync(TimeSpan.FromMinutes(2)));
+        Assert.Contains("the RocksDB library cannot be loaded", Assert.Single(process.Errors), StringComparison.Ordinal);
+        Assert.False(Directory.Exists(cluster.Data));
     }
 
     [SmallDiskFact]
@@ -62,6 +119,7 @@ public sealed class ServiceTests
             string[] arguments = [Path.Combine(AppContext.BaseDirectory, "paxi.dll"), .. verb, "--config", cluster.ConfigurationFile];
             var start = new ProcessStartInfo("dotnet", [.. arguments, "--data", cluster.Data])
             {
+                WorkingDirectory = cluster.Directory,
                 RedirectStandardOutput = true,
                 RedirectStandardError = true,
                 Environment = { ["NOTIFY_SOCKET"] = socket, ["PAXI_READY_FILE"] = ReadyFile, ["PAXI_EXIT_ON_FAILURE"] = "1" },

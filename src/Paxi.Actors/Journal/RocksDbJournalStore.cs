@@ -19,7 +19,7 @@ public sealed class RocksDbJournalStore : IJournalStore
     private readonly JournalDirectory _directory;
     private readonly SyncedMark _mark;
     private readonly RocksDb _database;
-    private readonly WriteOptions _synced = new WriteOptions().SetSync(true);
+    private readonly WriteOptions _synced;
     private readonly JournalWriter _writer;
     private readonly BlobCollection _blobs;
     private readonly List<Iterator> _readers = [];
@@ -35,6 +35,8 @@ public sealed class RocksDbJournalStore : IJournalStore
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         ArgumentNullException.ThrowIfNull(identity);
+        RocksDbLibrary.Load();
+        _synced = new WriteOptions().SetSync(true);
         _tag = new KeyValuePair<string, object?>("replica", identity.Replica.ToString());
         _directory = JournalDirectory.Open(directory, identity);
         try

@@ -43,6 +43,8 @@ internal static class RocksDbTuning
             .SetParanoidChecks(true)
             // Overwriting an old log file instead of growing a new one saves the file system's own log a write per sync (a third of the time of a sync).
             // It forces the recovery that takes damage for the end of the log; that it was not the end, the mark of synced commits tells.
+            // Recycling is safe only while every sequence number goes through the log: never ingest files or disable
+            // the log for a write, or recovery may stop early.
             .SetWalRecoveryMode(Recovery.PointInTime)
             .SetRecycleLogFileNum(RecycledLogs)
             // This bounds the log too: with one column family it is cut whenever a buffer is flushed.

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
 using Paxi.Bench.Processes;
 using Paxi.Node.Cli;
 
@@ -89,7 +90,7 @@ internal static class BenchCommandLine
             error.WriteLine($"{name}: {problem.Message}; see {name} --help");
             return ExitStatus.Usage;
         }
-        catch (ConfigurationException problem)
+        catch (Exception problem) when (problem is ConfigurationException or JournalException)
         {
             error.WriteLine($"{name}: {problem.Message.ReplaceLineEndings(" ")}");
             return ExitStatus.Usage;

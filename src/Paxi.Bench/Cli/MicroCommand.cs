@@ -5,6 +5,7 @@ using BenchmarkDotNet.Jobs;
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
+using Paxi.Actors.Journal;
 using Paxi.Bench.Micro;
 using Paxi.Node.Cli;
 
@@ -40,6 +41,12 @@ internal static class MicroCommand
 
             json?.WriteLine(Json(chosen.Select(static entry => new JsonObject { ["name"] = entry.Name, ["description"] = entry.What })));
             return ExitStatus.Good;
+        }
+
+        if (types.Contains(typeof(JournalBenchmark)))
+        {
+            // BenchmarkDotNet would bury a failure in its report.
+            RocksDbLibrary.Load();
         }
 
         var job = Job.ShortRun.WithToolchain(new InProcessEmitToolchain(logOutput: true));

@@ -16,15 +16,20 @@ namespace Paxi.Node.Hosting;
 /// </summary>
 internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
 {
+    private const string SocketProblem = "NOTIFY_SOCKET cannot be written";
+
+    private const string ReadyFileProblem = "PAXI_READY_FILE cannot be written, so a health check that reads it fails; "
+        + "set it to a writable path, or run a read-only container with --tmpfs /tmp";
+
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private readonly string? _socket = Variable("NOTIFY_SOCKET");
     private readonly string? _readyFile = Variable("PAXI_READY_FILE");
     private readonly bool _exitsOnFailure = Variable("PAXI_EXIT_ON_FAILURE") == "1";
+    private readonly HashSet<string> _warned = [];
     private CancellationTokenSource? _end;
     private Task _watching = Task.CompletedTask;
     private string? _told;
-    private bool _hasWarned;
 
     /// <summary>Whether the end has come because a replica has failed.</summary>
     public bool HasFailed { get; private set; }
@@ -46,8 +51,8 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     {
         await _end!.CancelAsync();
         await _watching;
-        Try(() => Mark(isReady: false));
-        Try(() => Notify("STOPPING=1\nSTATUS=stopping"));
+        Try(() => Mark(isReady: false), ReadyFileProblem);
+        Try(() => Notify("STOPPING=1\nSTATUS=stopping"), SocketProblem);
     }
 
     public async ValueTask DisposeAsync()
@@ -87,8 +92,9 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
 
             var whyNot = all.Select(status => status is null ? "busy" : ReplicaHealth.WhyNot(status, needsLeader))
                 .FirstOrDefault(static why => why is not null);
-            Try(() => Mark(whyNot is null));
-            Try(() => Notify(whyNot is null ? "READY=1\nSTATUS=ready" : $"STATUS={whyNot.ReplaceLineEndings(" ")}"));
+            Try(() => Mark(whyNot is null), ReadyFileProblem);
+            var state = whyNot is null ? "READY=1\nSTATUS=ready" : $"STATUS={whyNot.ReplaceLineEndings(" ")}";
+            Try(() => Notify(state), SocketProblem);
             await Task.Delay(Interval, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         }
     }
@@ -118,7 +124,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
     }
 
     /// <summary>A supervisor that cannot be told never decides about a replica.</summary>
-    private void Try(Action tell)
+    private void Try(Action tell, string problem)
     {
         try
         {
@@ -126,10 +132,9 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or SocketException or ArgumentException)
         {
-            if (!_hasWarned)
+            if (_warned.Add(problem))
             {
-                _hasWarned = true;
-                output.Error($"warning: NOTIFY_SOCKET or PAXI_READY_FILE cannot be written: {fault.Message.ReplaceLineEndings(" ")}");
+                output.Error($"warning: {problem}: {fault.Message.ReplaceLineEndings(" ")}");
             }
         }
     }

@@ -56,7 +56,7 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
         }
 
         return IsForeignPage(request) ? "a page of another site changes nothing here; use paxi or curl"
-            : IsKnown(request.Host.Host) ? null
+            : IsKnown(request.Host.Host) || IsOwnPageOverHttps(request) ? null
             : "a browser changes nothing here under a name that is not in the configuration; "
                 + "use the replica's address, paxi or curl";
     }
@@ -84,6 +84,14 @@ internal sealed class BrowserGuard(IEnumerable<string> names)
         var origin = request.Headers.Origin.ToString();
         return origin.Length > 0 && !origin.EndsWith($"://{request.Host.Value}", StringComparison.OrdinalIgnoreCase);
     }
+
+    /// <summary>
+    /// As behind a proxy that terminates TLS. Such a name cannot be rebound: the browser has checked that whoever
+    /// received this request has a certificate for it.
+    /// </summary>
+    private static bool IsOwnPageOverHttps(HttpRequest request) =>
+        request.Headers[Site] == "same-origin"
+        && request.Headers.Origin.ToString().StartsWith("https://", StringComparison.Ordinal);
 
     private static bool IsSentUnasked(HttpRequest request) =>
         string.IsNullOrWhiteSpace(request.ContentType) || IsOneOf(SentUnasked, request.ContentType)

@@ -58,6 +58,20 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
     }
 
     [Theory]
+    [InlineData("Origin: https://proxy.example\r\nSec-Fetch-Site: same-origin\r\n", 200)]
+    [InlineData("Origin: https://proxy.example\r\n", 403)]
+    [InlineData("Origin: http://proxy.example\r\nSec-Fetch-Site: same-origin\r\n", 403)]
+    [InlineData("Origin: https://other.example\r\nSec-Fetch-Site: cross-site\r\n", 403)]
+    public async Task The_page_behind_a_proxy_changes_something_only_over_https(string headers, int code)
+    {
+        server.Replica.Take();
+        var answer = await server.ExchangeAsync(
+            $"POST /crash?t=1 HTTP/1.1\r\nHost: proxy.example\r\n{headers}Content-Length: 0\r\nConnection: close\r\n\r\n");
+
+        Assert.Equal((code, code == 200 ? 1 : 0), (answer.Code, server.Replica.Take().Count));
+    }
+
+    [Theory]
     [InlineData("127.0.0.1:8080", 200)]
     [InlineData("[::1]:8080", 200)]
     [InlineData("localhost:8080", 200)]

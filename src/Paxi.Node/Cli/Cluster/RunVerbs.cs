@@ -54,7 +54,8 @@ internal static class RunVerbs
             var settings = overrides is { Zones: null, Nodes: null } && SampleConfiguration.Applies(config)
                 ? SampleConfiguration.CheckData(SampleConfiguration.Load(overrides))
                 : await Files.LoadAsync(() => PaxiSettings.Load(config, overrides), cancellation);
-            return await NodeHost.RunUpAsync(settings, shared.Log.Open(context, parsed), cancellation);
+            var output = shared.Log.Open(context, parsed);
+            return await Hangup.StopsAsync(output, stop => NodeHost.RunUpAsync(settings, output, stop), cancellation);
         });
         return verb;
     }
@@ -68,9 +69,14 @@ internal static class RunVerbs
         verb.Add(id);
         var credentials = new CredentialOptions();
         shared.AddTo(verb, [.. join.All, .. credentials.All]);
-        verb.SetAction((parsed, cancellation) => join.RunAsync(
-            parsed, parsed.GetRequiredValue(id), parsed.GetValue(shared.Config), credentials.Read(parsed, shared.Read(parsed)),
-            shared.Log.Open(context, parsed), cancellation));
+        verb.SetAction((parsed, cancellation) =>
+        {
+            var (self, config) = (parsed.GetRequiredValue(id), parsed.GetValue(shared.Config));
+            var overrides = credentials.Read(parsed, shared.Read(parsed));
+            var output = shared.Log.Open(context, parsed);
+            return Hangup.StopsAsync(
+                output, stop => join.RunAsync(parsed, self, config, overrides, output, stop), cancellation);
+        });
         return verb;
     }
 

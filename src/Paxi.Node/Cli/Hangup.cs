@@ -1,0 +1,40 @@
+using System.Runtime.InteropServices;
+using Paxi.Node.Hosting;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>
+/// SIGHUP stops replicas gracefully, as SIGTERM does. Under <c>nohup</c> the runtime leaves the signal ignored.
+/// </summary>
+internal static class Hangup
+{
+    /// <summary>128 + SIGHUP. It is not 0, so that a supervisor restarts a replica that was meant to reload.</summary>
+    private const int Status = 129;
+
+    /// <param name="run">Runs the replicas until its token is cancelled, and returns the exit status.</param>
+    public static async Task<int> StopsAsync(
+        NodeConsole output, Func<CancellationToken, Task<int>> run, CancellationToken cancellation)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var registration = PosixSignalRegistration.Create(PosixSignal.SIGHUP, signal =>
+        {
+            signal.Cancel = true;
+            received.TrySetResult();
+        });
+        var running = run(stop.Token);
+        if (await Task.WhenAny(running, received.Task) == running)
+        {
+            return await running;
+        }
+
+        // The output may be blocked, or gone with the terminal. That must not keep the replicas running.
+        var logged = Task.Run(
+            () => output.Error("warning: received SIGHUP, stopping; certificates are reloaded without a signal"),
+            CancellationToken.None);
+        await stop.CancelAsync();
+        await Task.WhenAll(running, logged).WaitAsync(PaxiCommandLine.StopTimeout, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return Status;
+    }
+}
