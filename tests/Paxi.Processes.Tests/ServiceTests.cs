@@ -79,7 +79,7 @@ public sealed class ServiceTests
         await using var process = PaxiProcess.StartProgram(Path.Combine(program, "paxi.dll"), arguments);
 
         Assert.Equal(2, await process.ExitStatusAsync(TimeSpan.FromMinutes(2)));
-        Assert.Contains("the RocksDB library cannot be loaded", Assert.Single(process.Errors), StringComparison.Ordinal);
+        Assert.Contains("RocksDB library cannot be loaded", Assert.Single(process.Errors), StringComparison.Ordinal);
         Assert.False(Directory.Exists(cluster.Data));
     }
 

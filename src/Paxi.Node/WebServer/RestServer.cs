@@ -75,7 +75,7 @@ internal static class RestServer
         }
     }
 
-    /// <summary>A user's certificate authenticates the connection, even if its first request comes much later.</summary>
+    /// <summary>A user's certificate authenticates the connection before its first request.</summary>
     private static void AdmitByCertificate(ConnectionContext connection, AccessRules rules)
     {
         if (connection.Features.Get<Strangers.Visit>() is { } visit

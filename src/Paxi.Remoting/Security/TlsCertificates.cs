@@ -41,7 +41,9 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
         {
             // The platform trusts only roots, but it has checked the rest of the chain. OpenSSL leaves out one thing:
             // the validity period of the last certificate in a chain without a root.
+#pragma warning disable RS0030 // Certificates expire in real time.
             var now = DateTime.UtcNow;
+#pragma warning restore RS0030
             var isCurrent = listed.NotBefore.ToUniversalTime() <= now && now <= listed.NotAfter.ToUniversalTime();
             status = (status & ~NoRoot) | (isCurrent ? default : X509ChainStatusFlags.NotTimeValid);
             errors &= status == default ? ~SslPolicyErrors.RemoteCertificateChainErrors : errors;

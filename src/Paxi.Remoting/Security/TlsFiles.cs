@@ -95,7 +95,9 @@ public sealed partial class TlsFiles
     public IReadOnlyList<CertificateExpiry> Expiries()
     {
         var now = Current();
-        X509Certificate2[] own = now.Own is { } chain ? [chain.TargetCertificate, .. chain.IntermediateCertificates] : [];
+        X509Certificate2[] own = now.Own is { } chain
+            ? [chain.TargetCertificate, .. chain.IntermediateCertificates]
+            : [];
         return
         [
             .. own.Select(static one => CertificateExpiry.Of("certificate", one)),

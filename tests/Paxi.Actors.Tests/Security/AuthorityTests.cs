@@ -63,7 +63,8 @@ public sealed class AuthorityTests : IDisposable
         var (expired, last) = (Ca("expired", _root, days: -1), Ca("last", _root, pathLength: 0));
         var (tooDeep, user) = (Ca("below", last), Issue("user", _issuing, 9, []));
         var forMail = new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.4")], false);
-        var permitsOnlyTen = new X509Extension("2.5.29.30", Convert.FromHexString("300EA00C300A87080A000000FF000000"), true);
+        var permitsOnlyTen = new X509Extension(
+            "2.5.29.30", Convert.FromHexString("300EA00C300A87080A000000FF000000"), true);
         var constrained = Issue("constrained", _root, 9, [Constraints(null), permitsOnlyTen]);
 
         await AssertAsync("has expired", [_issuing], Leaf(_issuing, days: -1));

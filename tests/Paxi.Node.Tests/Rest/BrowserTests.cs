@@ -66,7 +66,8 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
     {
         server.Replica.Take();
         var answer = await server.ExchangeAsync(
-            $"POST /crash?t=1 HTTP/1.1\r\nHost: proxy.example\r\n{headers}Content-Length: 0\r\nConnection: close\r\n\r\n");
+            $"POST /crash?t=1 HTTP/1.1\r\nHost: proxy.example\r\n{headers}"
+            + "Content-Length: 0\r\nConnection: close\r\n\r\n");
 
         Assert.Equal((code, code == 200 ? 1 : 0), (answer.Code, server.Replica.Take().Count));
     }
