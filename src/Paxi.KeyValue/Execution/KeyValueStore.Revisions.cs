@@ -18,6 +18,9 @@ public sealed partial class KeyValueStore
     /// <summary>All 0 until revisions begin.</summary>
     internal StorePulse Pulse => _revised is null ? default : Executor.Pulse;
 
+    /// <inheritdoc cref="RangeScanner.SortWork"/>
+    internal long SortWork => Executor.SortWork;
+
     /// <summary>
     /// Called after each command that changed <see cref="Pulse"/>, and after each restore; on the thread that executes, so it must
     /// be cheap and must not call the store, but for that.

@@ -13,6 +13,12 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     /// </summary>
     private readonly Dictionary<(long Revision, KeyRange Range), long> _counts = [];
 
+    private readonly CreationIndexes _indexes = new(store);
+    private long _sorted;
+
+    /// <summary>The keys and changes that sorted scans have read. It is not part of the state.</summary>
+    public long SortWork => _sorted + _indexes.Work;
+
     public void Execute(Scan scan)
     {
         var revision = RevisionOf(scan);
@@ -23,6 +29,9 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
         effort.Result.Bool(false);
         effort.Result.Bool(hasMore);
     }
+
+    /// <summary>Drops what was derived from the writes of a transaction that was rolled back.</summary>
+    public void Undo() => _indexes.Clear();
 
     private static bool Passes(Scan scan, in KeyFacts facts) =>
         facts.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || facts.Mod <= scan.MaxModRevision)
@@ -97,6 +106,12 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     private bool WriteSorted(Scan scan, long revision, long count)
     {
         effort.Visit(scan.SortBy == EntryField.Value ? StoreLimits.HeavyVisit * count : count);
+        if (revision == RangeWalk.Now && _indexes.TryFindFirst(scan, count, out var first, out var hasMore))
+        {
+            return first is { } key && TryWrite(scan, key, key.StateIn(store), 0) && hasMore;
+        }
+
+        _sorted += count;
         var candidates = new List<(Found Key, Rank Rank)>();
         for (var walk = new RangeWalk(store, scan.Range, revision); walk.TryNext(out var found);)
         {

@@ -31,6 +31,9 @@ internal sealed class StoreExecutor
 
     public StorePulse Pulse => new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind);
 
+    /// <inheritdoc cref="RangeScanner.SortWork"/>
+    public long SortWork => _scanner.SortWork;
+
     /// <exception cref="InvalidCommandException">It is refused, and had no effect.</exception>
     public void Execute(StoreCommand command, IBufferWriter<byte> result)
     {
@@ -93,6 +96,7 @@ internal sealed class StoreExecutor
         catch (InvalidCommandException)
         {
             _store.Undo();
+            _scanner.Undo();
             throw;
         }
     }
