@@ -57,8 +57,12 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     private async Task<StoreResult> SendAsync(StoreCommand command, CancellationToken cancellation) =>
         ResultOf(await AskAsync(command, cancellation).ConfigureAwait(false));
 
-    private Task<Reply> AskAsync(StoreCommand command, CancellationToken cancellation) =>
-        client.SendAsync(command with { Timeout = settings.TimeoutSettings.OperationTimeout }, cancellation).WaitAsync(cancellation);
+    /// <summary>With priority, because the application may use the same client for its own traffic.</summary>
+    private Task<Reply> AskAsync(StoreCommand command, CancellationToken cancellation)
+    {
+        var sent = command with { Timeout = settings.TimeoutSettings.OperationTimeout, HasPriority = true };
+        return client.SendAsync(sent, cancellation).WaitAsync(cancellation);
+    }
 
     private StoreResult ResultOf(Reply reply) => reply.Outcome switch
     {

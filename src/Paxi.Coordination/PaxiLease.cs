@@ -58,9 +58,20 @@ public sealed class PaxiLease : Lease
     /// <inheritdoc cref="Acquire()"/>
     /// <param name="leaseLostCallback">
     /// Called once if the lease is lost, but not for a release. It takes the place of the callback of an earlier call.
+    /// It runs on a dedicated thread, so a starved thread pool does not delay it.
     /// </param>
-    public override Task<bool> Acquire(Action<Exception> leaseLostCallback) =>
-        Enqueue(timeout => AcquireAsync(leaseLostCallback, timeout));
+    public override Task<bool> Acquire(Action<Exception> leaseLostCallback)
+    {
+        if (leaseLostCallback is null)
+        {
+            return Acquire();
+        }
+
+        var call = new TaskCompletionSource<Task>();
+        var acquired = Enqueue(timeout => AcquireAsync(reason => Tell(leaseLostCallback, reason, call.Task), timeout));
+        call.SetResult(acquired);
+        return acquired;
+    }
 
     /// <summary>
     /// True when this owner does not hold the lease afterwards, also if it did not before, or by an <see cref="Acquire()"/> that
@@ -77,7 +88,8 @@ public sealed class PaxiLease : Lease
     internal Task CloseAsync() => Enqueue(_ =>
     {
         _isClosed = true;
-        return LoseAsync(_tenure, new LeaseException($"lease {Settings.LeaseName} is lost: its actor system has terminated"));
+        _tenure?.Lose(new LeaseException($"lease {Settings.LeaseName} is lost: its actor system has terminated"));
+        return Task.FromResult(true);
     });
 
     private static void Check(string key, TimeSpan time)
@@ -127,13 +139,13 @@ public sealed class PaxiLease : Lease
 
         if (_tenure is { } held)
         {
-            if (held.IsValid)
+            if (held.TrySetCallback(onLost))
             {
-                held.OnLost = onLost ?? held.OnLost;
                 return true;
             }
 
-            await LoseAsync(held, held.Overdue()).ConfigureAwait(false);
+            held.Lose(held.Overdue());
+            _tenure = null;
         }
 
         await RevokeAsync(timeout).ConfigureAwait(false);
@@ -145,9 +157,9 @@ public sealed class PaxiLease : Lease
                 return false;
             }
 
-            var tenure = new Tenure(_key, Settings, _grant, sent, MachineTime.Instance) { OnLost = onLost };
-            _tenure = tenure.IsValid ? tenure : throw tenure.Overdue();
-            _ = KeepAsync(tenure);
+            var tenure = new Tenure(_key, Settings, _grant, sent, MachineTime.Instance);
+            _tenure = tenure.TrySetCallback(onLost) ? tenure : throw tenure.Overdue();
+            _ = tenure.KeepAsync();
             return true;
         }
         finally
@@ -183,7 +195,8 @@ public sealed class PaxiLease : Lease
 
     private async Task<bool> ReleaseAsync(CancellationToken timeout)
     {
-        EndTenure();
+        _tenure?.Dispose();
+        _tenure = null;
         await RevokeAsync(timeout).ConfigureAwait(false);
 
         // What an earlier process of this name has left. Once this one has written, a key of its name is a later process's.
@@ -204,39 +217,13 @@ public sealed class PaxiLease : Lease
         }
     }
 
-    private async Task KeepAsync(Tenure tenure)
-    {
-        var reason = await tenure.KeepAsync().ConfigureAwait(false);
-
-        // By the queue, since no callback may come before the task of its Acquire has ended.
-        await Enqueue(_ => LoseAsync(tenure, reason)).ConfigureAwait(false);
-    }
-
-    /// <summary>The grant is left to run out: that is the time in which the owner stops.</summary>
-    private Task<bool> LoseAsync(Tenure? tenure, LeaseException reason)
-    {
-        var isCurrent = tenure is not null && tenure == _tenure;
-        if (isCurrent)
-        {
-            EndTenure();
-            _ = Task.Run(() => Tell(tenure!.OnLost, reason));
-        }
-
-        return Task.FromResult(isCurrent);
-    }
-
-    private void EndTenure()
-    {
-        var tenure = _tenure;
-        _tenure = null;
-        tenure?.Dispose();
-    }
-
-    private void Tell(Action<Exception>? onLost, LeaseException reason)
+    /// <param name="call">Gives the task of the <c>Acquire</c> that set the callback, which must end first.</param>
+    private void Tell(Action<Exception> onLost, Exception reason, Task<Task> call)
     {
         try
         {
-            onLost?.Invoke(reason);
+            Task.WaitAny(call.Result);
+            onLost(reason);
         }
         catch (Exception fault)
         {

@@ -12,61 +12,80 @@ internal sealed class Tenure(LeaseKey key, LeaseSettings settings, long grant, l
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Timers stand still with a suspended machine, so the clock is looked at this often.</summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
-
     // The last fifth is for those who hear of the loss to stop, and for clocks that differ in speed.
     private readonly TimeSpan _validity = settings.TimeoutSettings.HeartbeatTimeout * 0.8;
     private readonly CancellationTokenSource _ended = new();
+    private readonly Lock _gate = new();
     private long _sent = sent;
+    private Action<Exception>? _onLost;
 
-    public Action<Exception>? OnLost { get; set; }
+    /// <summary>Why the last renewal failed; null if it did not.</summary>
+    private volatile Exception? _cause;
 
-    public bool IsValid => Left > TimeSpan.Zero;
+    public bool IsValid => !_ended.IsCancellationRequested && Left > TimeSpan.Zero;
 
-    private TimeSpan Left => _validity - time.GetElapsedTime(Interlocked.Read(ref _sent));
+    /// <summary>The time until it is lost, unless it is renewed.</summary>
+    public TimeSpan Left => _validity - time.GetElapsedTime(Interlocked.Read(ref _sent));
 
-    /// <summary>Ends the renewals, and leaves the grant as it is.</summary>
-    public void Dispose() => _ended.Cancel();
-
-    public LeaseException Overdue(Exception? cause = null) =>
-        new LeaseTimeoutException($"lease {settings.LeaseName} is lost: Paxi has not renewed it for {_validity}", cause);
-
-    /// <summary>Renews until the lease is lost, and tells why; or until this is disposed of.</summary>
-    public async Task<LeaseException> KeepAsync()
+    /// <summary>Returns false if it is no longer valid. Otherwise the callback replaces the earlier one.</summary>
+    /// <param name="onLost">Runs on a thread of its own, and must not throw. Null keeps the earlier one.</param>
+    public bool TrySetCallback(Action<Exception>? onLost)
     {
-        using var overdue = CancellationTokenSource.CreateLinkedTokenSource(_ended.Token);
-        await using (time.CreateTimer(Look, null, LookInterval, LookInterval).ConfigureAwait(false))
-        {
-            return await RenewAsync(overdue).ConfigureAwait(false);
-        }
-
-        void Look(object? _)
+        lock (_gate)
         {
             if (!IsValid)
             {
-                overdue.Cancel();
+                return false;
             }
+
+            _onLost = onLost ?? _onLost;
+            return true;
         }
     }
 
-    private async Task<LeaseException> RenewAsync(CancellationTokenSource overdue)
+    /// <summary>Ends the renewals without the callback, and leaves the grant as it is.</summary>
+    public void Dispose() => End();
+
+    /// <summary>Ends the renewals and calls the callback, unless it has ended. The grant is left to run out.</summary>
+    public void Lose(LeaseException reason)
     {
+        if (End() is { } onLost)
+        {
+            new Thread(() => onLost(reason)) { IsBackground = true, Name = "paxi lease lost" }.UnsafeStart();
+        }
+    }
+
+    /// <summary>Returns whether it has ended, now or before.</summary>
+    public bool EndIfOverdue()
+    {
+        if (Left <= TimeSpan.Zero)
+        {
+            Lose(Overdue());
+        }
+
+        return _ended.IsCancellationRequested;
+    }
+
+    public LeaseException Overdue() => new LeaseTimeoutException(
+        $"lease {settings.LeaseName} is lost: Paxi has not renewed it for {_validity}", _cause);
+
+    /// <summary>Renews until the lease is lost or this is disposed of.</summary>
+    public async Task KeepAsync()
+    {
+        TenureWatchdog.Add(this);
         var interval = settings.TimeoutSettings.HeartbeatInterval;
         var retry = interval < RetryInterval ? interval : RetryInterval;
-        Exception? cause = null;
-        while (!overdue.IsCancellationRequested && Left is { Ticks: > 0 } left)
+        while (IsValid)
         {
-            overdue.CancelAfter(left);
             try
             {
-                var pause = cause is null ? interval - (_validity - left) : retry;
-                await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, overdue.Token).ConfigureAwait(false);
+                var pause = _cause is null ? interval - (_validity - Left) : retry;
+                await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, _ended.Token).ConfigureAwait(false);
                 var now = time.GetTimestamp();
-                if (!await key.RenewAsync(grant, overdue.Token).ConfigureAwait(false))
+                if (!await key.RenewAsync(grant, _ended.Token).ConfigureAwait(false))
                 {
-                    Interlocked.Exchange(ref _sent, now - ((long)(_validity.TotalSeconds + 1) * time.TimestampFrequency));
-                    return new LeaseException($"lease {settings.LeaseName} is lost: its key has ended, or was deleted or written");
+                    Lose(new LeaseException(
+                        $"lease {settings.LeaseName} is lost: its key has ended, or was deleted or written"));
                 }
 
                 // Who was told that it is not held must not be told otherwise without acquiring it.
@@ -75,14 +94,24 @@ internal sealed class Tenure(LeaseKey key, LeaseSettings settings, long grant, l
                     Interlocked.Exchange(ref _sent, now);
                 }
 
-                cause = null;
+                _cause = null;
             }
             catch (Exception fault)
             {
-                cause = overdue.IsCancellationRequested ? cause : fault;
+                _cause = _ended.IsCancellationRequested ? _cause : fault;
             }
         }
+    }
 
-        return Overdue(cause);
+    /// <summary>Returns the callback to the first caller alone.</summary>
+    private Action<Exception>? End()
+    {
+        lock (_gate)
+        {
+            _ = _ended.CancelAsync();
+            var onLost = _onLost;
+            _onLost = null;
+            return onLost;
+        }
     }
 }

@@ -4,17 +4,34 @@ using Paxi.Actors.Store;
 
 namespace Paxi.DistributedLock;
 
-/// <summary>A lock that is held until this is disposed of, or lost.</summary>
+/// <summary>
+/// A lock that is held until this is disposed of, or lost. A handle that is garbage collected without being disposed
+/// of cancels <see cref="HandleLostToken"/> and releases its lock.
+/// </summary>
 public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandle
 {
-    // The lock's own token is also cancelled by a release, which is no loss to DistributedLock.
-    private readonly CancellationTokenSource _lost;
+    /// <summary>Only for an application's own <see cref="IHeldLock"/>, whose token a release cancels too.</summary>
+    private readonly CancellationTokenSource? _linked;
     private IHeldLock? _held;
 
     internal PaxiDistributedLockHandle(IHeldLock held)
     {
         (_held, Fence, IsHeld) = (held, held.Fence, held.IsHeld);
-        _lost = CancellationTokenSource.CreateLinkedTokenSource(held.Lost);
+        _linked = held is HeldLock ? null : CancellationTokenSource.CreateLinkedTokenSource(held.Lost);
+    }
+
+    /// <summary>Releases the lock of an abandoned handle.</summary>
+    ~PaxiDistributedLockHandle()
+    {
+        if (_held is { } held)
+        {
+            _ = Task.Run(() =>
+            {
+                // Work that has kept only the token must stop before another process can get the lock.
+                (held as HeldLock)?.Lose();
+                return held.DisposeAsync().AsTask();
+            });
+        }
     }
 
     /// <summary>
@@ -31,25 +48,38 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
     {
         get
         {
+            var held = _held;
+            ObjectDisposedException.ThrowIf(held is null, this);
+
             // Asking the lock looks at the clock, which is right also when the process has just woken from a pause.
-            if (_held is { Lost.IsCancellationRequested: true })
+            if (held is HeldLock own)
             {
-                _ = _lost.CancelAsync();
+                return own.LostUnreleased;
             }
 
-            return _lost.Token;
+            if (held.Lost.IsCancellationRequested)
+            {
+                _ = _linked!.CancelAsync();
+            }
+
+            return _linked!.Token;
         }
     }
 
     /// <inheritdoc cref="DisposeAsync"/>
-    public void Dispose() => BlockingCall.Run(() => DisposeAsync().AsTask());
+    public void Dispose()
+    {
+        GC.SuppressFinalize(this);
+        BlockingCall.Run(() => DisposeAsync().AsTask());
+    }
 
     /// <summary>Releases the lock. If the store cannot be reached, the lock ends with its time to live.</summary>
     public async ValueTask DisposeAsync()
     {
+        GC.SuppressFinalize(this);
         if (Interlocked.Exchange(ref _held, null) is { } held)
         {
-            _lost.Dispose();
+            _linked?.Dispose();
             await held.DisposeAsync().ConfigureAwait(false);
         }
     }

@@ -81,6 +81,30 @@ public sealed class DistributedLockTests(ReplicaFixture replica) : IClassFixture
     }
 
     [Fact]
+    public async Task TheTokenIsCancelledWithoutTheThreadPool()
+    {
+        await using var handle = await _locks.CreateLock("direct").AcquireAsync();
+        var onPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        handle.HandleLostToken.Register(() => onPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+        await replica.Client.DeleteRangeAsync(KeyRange.Prefix("locks/direct/"));
+        Assert.False(await onPool.Task.WaitAsync(Eventually.Patience));
+    }
+
+    [Fact]
+    public async Task AnAbandonedHandleCancelsItsTokenAndReleasesItsLock()
+    {
+        var locks = new PaxiDistributedLockProvider(replica.Client, new() { TimeToLive = TimeSpan.FromHours(1) });
+        var lost = await Task.Run(() => locks.AcquireLock("abandoned").HandleLostToken);
+        await Eventually.TrueAsync(async () =>
+        {
+            GC.Collect();
+            await using var next = await locks.TryAcquireLockAsync("abandoned");
+            return next is not null;
+        });
+        Assert.True(lost.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task EveryNameIsALockOfItsOwn()
     {
         var tall = new string('ü', 5000);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Cluster.Hosting;
@@ -117,12 +118,37 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
         var settings = Lease("ann", section: "heartbeat-timeout = 10h, heartbeat-interval = 1h").Settings;
         var time = new SuspendedTime();
         using var tenure = new Tenure(new LeaseKey(replica.Client, Key, settings), settings, grant: 1, time.GetTimestamp(), time);
+        Assert.True(tenure.TrySetCallback(_lost.SetResult));
         var keeping = tenure.KeepAsync();
         Assert.True(tenure.IsValid);
 
         time.Slept = TimeSpan.FromHours(8);
         Assert.False(tenure.IsValid);
-        Assert.IsType<LeaseTimeoutException>(await keeping.WaitAsync(Eventually.Patience));
+        Assert.IsType<LeaseTimeoutException>(await _lost.Task.WaitAsync(Eventually.Patience));
+        await keeping.WaitAsync(Eventually.Patience);
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task ALossIsReportedWithoutTheThreadPoolWhileAnotherCallbackBlocks()
+    {
+        const string Section = "heartbeat-timeout = 3s, heartbeat-interval = 100ms";
+        var line = new Line(replica.Client);
+        var ann = Lease("ann", line, Section);
+        var other = LeaseProvider.Get(Start(line, Section)).GetLease(_name + "-other", "lease", "ann");
+        var onPool = new ConcurrentQueue<bool>();
+        Assert.True(await ann.Acquire(Block) && await other.Acquire(Block));
+        line.Intercept = _ => new TaskCompletionSource<Reply>().Task;
+        await Eventually.TrueAsync(() => onPool.Count == 2);
+        _lost.SetCanceled();
+        Assert.Equal([false, false], onPool);
+        Assert.False(ann.CheckLease() || other.CheckLease());
+
+        void Block(Exception reason)
+        {
+            onPool.Enqueue(Thread.CurrentThread.IsThreadPoolThread);
+            Task.WaitAny(_lost.Task);
+        }
     }
 
     [Fact]

@@ -21,6 +21,9 @@ internal sealed class HeldLock : ILeadership
 
     public CancellationToken Lost => _lease.Lost;
 
+    /// <inheritdoc cref="HeldLease.LostUnreleased"/>
+    public CancellationToken LostUnreleased => _lease.LostUnreleased;
+
     public Condition IsHeld => Condition.CreatedAt(Key, Fence);
 
     /// <summary>A waiter whose lease is lost, as in an outage, goes to the end of the line with a new one.</summary>
@@ -92,6 +95,9 @@ internal sealed class HeldLock : ILeadership
             throw Deposed();
         }
     }
+
+    /// <summary>Reports the lock as lost and stops renewing it. Disposing of it then releases it at once.</summary>
+    public void Lose() => _store.Leases.Lose(_lease);
 
     public ValueTask DisposeAsync() => _lease.DisposeAsync();
 

@@ -64,6 +64,13 @@ internal sealed class LockLine(StoreClient store, string name)
     /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchLease"/>: its key is gone.</exception>
     public async Task<Place> WaitAsync(Place place, CancellationToken cancellation)
     {
+        if (place.IsFirst)
+        {
+            return place;
+        }
+
+        using var waiter = store.Waiters.Add(name, place.Own.CreateRevision);
+        await waiter.Earliest.WaitAsync(cancellation).ConfigureAwait(false);
         while (!place.IsFirst)
         {
             (place, var before) = await LookAsync(place.Own, cancellation).ConfigureAwait(false);

@@ -41,16 +41,20 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     /// <summary>Bodies of the commands that wait or are under way, in bytes; further commands fail as overloaded.</summary>
     public const long MaxPendingBytes = 128 << 20;
 
+    /// <summary>The same bound for the session of each other lane.</summary>
+    private const long MaxLaneBytes = 16 << 20;
+
     /// <summary>Deadlines and retries may be late by this.</summary>
     private static readonly TimeSpan Granularity = TimeSpan.FromMilliseconds(10);
 
     private readonly ClientSettings _settings;
     private readonly IClientTransport _transport;
     private readonly Random _random;
-    private readonly ClientSession?[] _sessions = new ClientSession?[4];
+    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[4, 4];
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Sink _sink;
+    private ClientSession[] _sessions = [];
     private long _timerAt = long.MaxValue;
     private bool _flushQueued;
     private bool _isBeginning;
@@ -118,7 +122,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         foreach (var session in _sessions)
         {
-            session?.Stop(Replies.Stopped);
+            session.Stop(Replies.Stopped);
         }
     }
 
@@ -163,7 +167,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         var commands = 0;
         foreach (var session in _sessions)
         {
-            commands += session is null ? 0 : session.Waiting + session.Outstanding;
+            commands += session.Waiting + session.Outstanding;
         }
 
         return commands <= 1;
@@ -176,22 +180,47 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             return;
         }
 
+        command.Accept(_settings, now);
+        var session = SessionOf(ClientLane.Ordinary, command.Mode);
+
         // What fills the client may be waiting for the beginning.
-        if (IsOverloaded(command) && command.Command is not BeginRevisions)
+        var isOverloaded = IsOverloaded(command) && command.Command is not BeginRevisions;
+        if (isOverloaded)
         {
             FlushAll(now);
-            if (IsOverloaded(command))
-            {
-                _ended[(int)Outcome.Failed]++;
-                command.End(Replies.Failed(Replies.Overloaded));
-                return;
-            }
+            isOverloaded = IsOverloaded(command);
         }
 
-        command.Accept(_settings, now);
-        ref var session = ref _sessions[(int)command.Mode];
-        session ??= new ClientSession(command.Mode, _settings, _sink, _random, first: 0);
+        // A session takes room at the replicas and a write to open, so a lane gets one only when it needs it.
+        if (command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog))
+        {
+            session = SessionOf(command.Lane, command.Mode, session.Target);
+            isOverloaded = session.Waiting + session.Parked >= _settings.MaxWaiting
+                || session.Bytes + command.Body.Length > MaxLaneBytes;
+        }
+
+        if (isOverloaded)
+        {
+            _ended[(int)Outcome.Failed]++;
+            command.End(Replies.Failed(Replies.Overloaded));
+            return;
+        }
+
         session.Add(command);
+    }
+
+    /// <param name="first">The replica that a new session asks first; null for the first of the settings.</param>
+    private ClientSession SessionOf(ClientLane lane, ReadMode mode, ReplicaId? first = null)
+    {
+        ref var session = ref _byLaneAndMode[(int)lane, (int)mode];
+        if (session is null)
+        {
+            var position = first is { } replica ? _settings.Replicas.IndexOf(replica) : 0;
+            session = new ClientSession(mode, _settings, _sink, _random, position);
+            _sessions = [.. _byLaneAndMode.OfType<ClientSession>()];
+        }
+
+        return session;
     }
 
     private void TakeBeginning(Reply begun, long now)
@@ -199,15 +228,15 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         _isBeginning = false;
         foreach (var session in _sessions)
         {
-            session?.TakeBeginning(begun, now);
+            session.TakeBeginning(begun, now);
         }
     }
 
-    private void Cancel(PendingCommand command)
+    private static void Cancel(PendingCommand command)
     {
-        if (command.IsAccepted)
+        if (command.Session is { } session)
         {
-            _sessions[(int)command.Mode]!.Cancel(command);
+            session.Cancel(command);
         }
         else
         {
@@ -222,8 +251,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         var bytes = 0L;
         foreach (var session in _sessions)
         {
-            waiting += session is null ? 0 : session.Waiting + session.Parked;
-            bytes += session?.Bytes ?? 0;
+            waiting += session.Waiting + session.Parked;
+            bytes += session.Bytes;
         }
 
         return waiting >= _settings.MaxWaiting || bytes + command.Body.Length > MaxPendingBytes;
@@ -246,7 +275,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         foreach (var session in _sessions)
         {
-            if (session?.Id == id)
+            if (session.Id == id)
             {
                 return session;
             }
@@ -259,7 +288,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         foreach (var session in _sessions)
         {
-            session?.Flush(now);
+            session.Flush(now);
         }
     }
 
@@ -268,7 +297,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         _timerAt = long.MaxValue;
         foreach (var session in _sessions)
         {
-            if (session is not null && session.Due <= now)
+            if (session.Due <= now)
             {
                 session.Sweep(now);
             }
@@ -284,7 +313,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         var due = long.MaxValue;
         foreach (var session in _sessions)
         {
-            due = Math.Min(due, session?.Due ?? long.MaxValue);
+            due = Math.Min(due, session.Due);
         }
 
         if (due > _timerAt - Granularity.Ticks || due == long.MaxValue)
@@ -299,14 +328,13 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private RoleStatus Status()
     {
-        var log = _sessions[(int)ReadMode.Log];
-        var sessions = _sessions.OfType<ClientSession>().ToArray();
+        var log = _byLaneAndMode[(int)ClientLane.Ordinary, (int)ReadMode.Log];
         return new RoleStatus("client",
         [
             new("session", log is null ? "none" : log.IsOpen ? "open" : "opening"),
             new("asks", (log?.Target ?? _settings.Replicas[0]).ToString()),
-            new("waiting", Text(sessions.Sum(session => session.Waiting))),
-            new("outstanding", Text(sessions.Sum(session => session.Outstanding))),
+            new("waiting", Text(_sessions.Sum(session => session.Waiting))),
+            new("outstanding", Text(_sessions.Sum(session => session.Outstanding))),
             new("done", Text(_ended[(int)Outcome.Done])),
             new("failed", Text(_ended[(int)Outcome.Failed])),
             new("unknown", Text(_ended[(int)Outcome.Unknown])),

@@ -20,8 +20,11 @@ namespace Paxi.Actors.Clients;
 /// <param name="yields">Whether to go through the pool's queue; a simulated world has no pool.</param>
 internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoSerializationVerificationNeeded, IRunnable
 {
-    /// <summary>How many commands may lie here; further ones fail as overloaded.</summary>
+    /// <summary>How many commands may lie here; further ordinary ones fail as overloaded.</summary>
     public const int Capacity = 1 << 18;
+
+    /// <summary>Further room for the commands of the other lanes.</summary>
+    private const int Reserve = 1 << 16;
 
     private readonly ConcurrentQueue<PendingCommand> _queue = new();
 
@@ -37,7 +40,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoS
     /// <summary>From any thread.</summary>
     public void Add(PendingCommand command)
     {
-        if (Volatile.Read(ref _count) >= Capacity)
+        if (Volatile.Read(ref _count) >= (command.Lane == ClientLane.Ordinary ? Capacity : Capacity + Reserve))
         {
             command.End(Replies.Failed(Replies.Overloaded));
             return;

@@ -64,6 +64,9 @@ internal sealed partial class ClientSession
     /// <summary>Bodies of all of them, in bytes.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>Whether one more command would wait for the window, or follow at least a full block.</summary>
+    public bool HasBacklog => Waiting >= _window.Room || Bytes >= MaxBlockBytes;
+
     /// <summary>The replica that it asks now.</summary>
     public ReplicaId Target => _settings.Replicas[_target];
 
@@ -73,6 +76,7 @@ internal sealed partial class ClientSession
     /// <summary>Takes a command in; <see cref="Flush"/> sends it.</summary>
     public void Add(PendingCommand command)
     {
+        command.Session = this;
         _waiting.Enqueue(command);
         Bytes += command.Body.Length;
         WakeAt(command.Deadline);

@@ -8,6 +8,13 @@ namespace Paxi.Actors.Clients;
 /// <param name="limit">The largest span.</param>
 internal sealed class CommandWindow(int limit)
 {
+    /// <summary>
+    /// No command is added while the bodies under way have this many bytes. All sessions of a client share a connection
+    /// and the replicas' queues, so this bounds what a lease renewal can find ahead of itself.
+    /// </summary>
+    public const int MaxBytes = 8 << 20;
+
+    private long _bytes;
     private PendingCommand?[] _slots = new PendingCommand?[Math.Min(64, Capacity(limit))];
 
     /// <summary>Everything below was answered or given up.</summary>
@@ -18,7 +25,10 @@ internal sealed class CommandWindow(int limit)
 
     public int Count { get; private set; }
 
-    public bool IsFull => Next - Lowest >= limit;
+    /// <summary>How many more commands fit.</summary>
+    public long Room => limit - (Next - Lowest);
+
+    public bool IsFull => Room <= 0 || _bytes >= MaxBytes;
 
     /// <summary>Gives the command the next number.</summary>
     public void Add(PendingCommand command)
@@ -37,6 +47,7 @@ internal sealed class CommandWindow(int limit)
         _slots[Index(Next)] = command;
         Next++;
         Count++;
+        _bytes += command.WindowBytes = command.Body.Length;
     }
 
     /// <summary>The command of that number if it is under way.</summary>
@@ -52,6 +63,7 @@ internal sealed class CommandWindow(int limit)
 
         _slots[Index(command.Sequence)] = null;
         Count--;
+        _bytes -= command.WindowBytes;
         while (Lowest < Next && _slots[Index(Lowest)] is null)
         {
             Lowest++;
@@ -62,7 +74,7 @@ internal sealed class CommandWindow(int limit)
     public void Reset()
     {
         Array.Clear(_slots);
-        (Lowest, Next, Count) = (1, 1, 0);
+        (Lowest, Next, Count, _bytes) = (1, 1, 0, 0);
     }
 
     private static int Capacity(int limit) => (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)limit);

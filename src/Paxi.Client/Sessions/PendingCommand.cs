@@ -49,11 +49,25 @@ internal sealed class PendingCommand
     /// <summary>How it is answered; <see cref="ReadMode.Log"/> for all that writes.</summary>
     public ReadMode Mode { get; private set; }
 
+    public ClientLane Lane => Command switch
+    {
+        RenewLeases => ClientLane.Renewals,
+        ReadChanges => ClientLane.Watches,
+        StoreCommand { HasPriority: true } => ClientLane.Priority,
+        _ => ClientLane.Ordinary,
+    };
+
+    /// <summary>The session that it was added to; null before.</summary>
+    public ClientSession? Session { get; set; }
+
     /// <summary>In ticks of the scheduler's monotonic clock.</summary>
     public long Deadline { get; set; } = long.MaxValue;
 
     /// <summary>0 while it has none.</summary>
     public long Sequence { get; set; }
+
+    /// <summary>What it counts in the <see cref="CommandWindow"/>. Its body may grow while it is there.</summary>
+    public int WindowBytes { get; set; }
 
     /// <summary>The number of the message in which it was last sent.</summary>
     public long Request { get; set; }
@@ -88,8 +102,6 @@ internal sealed class PendingCommand
     /// <summary>It waits for revisions to begin.</summary>
     public bool IsParked { get; set; }
 
-    public bool IsAccepted { get; private set; }
-
     public bool IsOver { get; private set; }
 
     /// <summary>The command that opens a session: a body of no bytes.</summary>
@@ -107,7 +119,6 @@ internal sealed class PendingCommand
         var isReadOnly = KeyValueCodec.IsReadOnly(Command!);
         Mode = isReadOnly ? Command!.Mode ?? settings.ReadMode : ReadMode.Log;
         IsRead = isReadOnly && (Mode != ReadMode.Log || Command is not Invoke);
-        IsAccepted = true;
         Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks;
     }
 

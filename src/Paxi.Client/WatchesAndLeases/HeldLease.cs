@@ -4,6 +4,7 @@ namespace Paxi.Actors.Store;
 internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive) : ILease
 {
     private readonly CancellationTokenSource _lost = new();
+    private readonly CancellationTokenSource _lostUnreleased = new();
     private long _lostAt;
     private Task? _revoked;
 
@@ -11,20 +12,19 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive)
 
     public TimeSpan TimeToLive => timeToLive;
 
-    public CancellationToken Lost
-    {
-        get
-        {
-            if (store.Now >= LostAt)
-            {
-                store.Leases.Lose(this);
-            }
+    public CancellationToken Lost => Checked(_lost);
 
-            return _lost.Token;
-        }
-    }
+    /// <summary>Like <see cref="Lost"/>, but disposing of the lease does not cancel it.</summary>
+    public CancellationToken LostUnreleased => Checked(_lostUnreleased);
 
-    public bool IsLost => _lost.IsCancellationRequested;
+    /// <summary>The sources of the two tokens.</summary>
+    public CancellationTokenSource[] Signals => [_lost, _lostUnreleased];
+
+    /// <summary>It is no longer renewed. Only the <see cref="LeaseRenewer"/> uses this, under its lock.</summary>
+    public bool HasEnded { get; set; }
+
+    /// <summary>It was disposed of before it was lost. Only the <see cref="LeaseRenewer"/> uses this.</summary>
+    public bool IsReleased { get; set; }
 
     public long LostAt => Volatile.Read(ref _lostAt);
 
@@ -39,12 +39,20 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive)
     /// <summary>A grant or renewal that was sent then is done. The last tenth is for late timers and clocks that drift.</summary>
     public void Confirm(long sentAt) => Volatile.Write(ref _lostAt, sentAt + (timeToLive.Ticks / 10 * 9));
 
-    /// <summary>The token says so at once; its callbacks, which are the user's, run on the thread pool.</summary>
-    public void TellLost() => _ = _lost.CancelAsync();
-
     public ValueTask DisposeAsync()
     {
-        store.Leases.Lose(this);
+        store.Leases.Release(this);
+        _ = _lost.CancelAsync();
         return new ValueTask(_revoked ??= store.TidyAsync(new RevokeLease(id)));
+    }
+
+    private CancellationToken Checked(CancellationTokenSource source)
+    {
+        if (store.Now >= LostAt)
+        {
+            store.Leases.Lose(this);
+        }
+
+        return source.Token;
     }
 }

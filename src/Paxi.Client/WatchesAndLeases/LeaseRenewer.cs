@@ -26,37 +26,71 @@ internal sealed class LeaseRenewer(StoreClient store)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         var sentAt = store.Now;
-        var granted = await store.DoAsync<LeaseResult>(new GrantLease(timeToLive), cancellation).ConfigureAwait(false);
+        var grant = new GrantLease(timeToLive) { HasPriority = true };
+        var granted = await store.DoAsync<LeaseResult>(grant, cancellation).ConfigureAwait(false);
         var lease = new HeldLease(store, granted.Id, granted.TimeToLive);
         lock (_gate)
         {
             Confirm(lease, sentAt);
         }
 
+        if (store.Closed.IsCancellationRequested)
+        {
+            Lose(lease);
+        }
+
         return lease;
     }
 
+    /// <summary>Stops renewing the lease and cancels its tokens, unless it was released.</summary>
     public void Lose(HeldLease lease)
     {
         lock (_gate)
         {
-            Unschedule(lease);
-            lease.TellLost();
-            if (_due.Count == 0)
+            if (lease.IsReleased)
             {
-                _sooner.Set();
+                return;
             }
+
+            End(lease);
+        }
+
+        Signal([lease]);
+    }
+
+    /// <summary>Stops renewing a lease that its holder gives up.</summary>
+    public void Release(HeldLease lease)
+    {
+        lock (_gate)
+        {
+            lease.IsReleased |= !lease.HasEnded;
+            End(lease);
         }
     }
 
     public void LoseAll()
     {
+        List<HeldLease> all;
         lock (_gate)
         {
-            foreach (var lease in _due.Values.SelectMany(static leases => leases).ToList())
-            {
-                Lose(lease);
-            }
+            all = [.. _due.Values.SelectMany(static leases => leases)];
+            all.ForEach(End);
+        }
+
+        Signal(all);
+    }
+
+    /// <summary>Called outside the lock, because callbacks may dispose of leases.</summary>
+    private static void Signal(List<HeldLease> lost) =>
+        LossSignals.Cancel(lost.SelectMany(static lease => lease.Signals));
+
+    private void End(HeldLease lease)
+    {
+        lease.HasEnded = true;
+        Unschedule(lease);
+        if (_due.Count == 0)
+        {
+            _sooner.Set();
         }
     }
 
@@ -68,12 +102,6 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     private void Schedule(HeldLease lease, long time)
     {
-        if (store.Closed.IsCancellationRequested)
-        {
-            Lose(lease);
-            return;
-        }
-
         Unschedule(lease);
         if (!_due.TryGetValue(time, out var leases))
         {
@@ -103,9 +131,17 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     private void Run()
     {
-        var renew = new List<HeldLease>();
-        while (TakeDue(renew) is { } wakesAt)
+        var (renew, lost) = (new List<HeldLease>(), new List<HeldLease>());
+        while (true)
         {
+            var next = TakeDue(renew, lost);
+            Signal(lost);
+            lost.Clear();
+            if (next is not { } wakesAt)
+            {
+                return;
+            }
+
             foreach (var some in renew.Chunk(RenewLeases.MaxIds))
             {
                 _ = RenewAsync(some);
@@ -122,7 +158,7 @@ internal sealed class LeaseRenewer(StoreClient store)
     }
 
     /// <returns>When the next is due; null when no lease is left.</returns>
-    private long? TakeDue(List<HeldLease> renew)
+    private long? TakeDue(List<HeldLease> renew, List<HeldLease> lost)
     {
         lock (_gate)
         {
@@ -135,7 +171,8 @@ internal sealed class LeaseRenewer(StoreClient store)
                 {
                     if (lease.LostAt <= now)
                     {
-                        lease.TellLost();
+                        lease.HasEnded = true;
+                        lost.Add(lease);
                     }
                     else
                     {
@@ -172,15 +209,22 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     private void Settle(HeldLease[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)
     {
+        var lost = new List<HeldLease>();
         lock (_gate)
         {
             var now = store.Now;
             for (var at = 0; at < leases.Length; at++)
             {
                 var lease = leases[at];
-                if (lease.IsLost || timesToLive?[at] < lease.TimeToLive)
+                if (lease.HasEnded)
                 {
-                    Lose(lease);
+                    continue;
+                }
+
+                if (timesToLive?[at] < lease.TimeToLive)
+                {
+                    End(lease);
+                    lost.Add(lease);
                 }
                 else if (timesToLive is null)
                 {
@@ -192,5 +236,7 @@ internal sealed class LeaseRenewer(StoreClient store)
                 }
             }
         }
+
+        Signal(lost);
     }
 }

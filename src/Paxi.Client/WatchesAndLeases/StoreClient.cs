@@ -30,6 +30,8 @@ internal sealed class StoreClient
 
     public LeaseRenewer Leases { get; }
 
+    public LocalWaiters Waiters { get; } = new();
+
     /// <summary>The client has stopped, or was disposed of.</summary>
     public CancellationToken Closed => _closed.Token;
 
@@ -108,12 +110,15 @@ internal sealed class StoreClient
         return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw Ending(command, reply, cancellation);
     }
 
-    /// <summary>Sends a command that may be done twice until it is done or refused, however long that takes.</summary>
+    /// <summary>
+    /// Sends a command that may be done twice, with priority, until it is done or refused, however long that takes.
+    /// </summary>
     /// <param name="doubted">Is told of each attempt whose outcome is unknown: a refusal says nothing of those.</param>
     public async Task<T> InsistAsync<T>(StoreCommand command, CancellationToken cancellation, Action<Reply>? doubted = null)
         where T : StoreResult
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Closed);
+        command = command with { HasPriority = true };
         Reply? unknown = null;
         for (var failures = 0; ; failures++)
         {
@@ -148,6 +153,7 @@ internal sealed class StoreClient
     public async Task TidyAsync(StoreCommand command)
     {
         using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(5), Time);
+        command = command with { HasPriority = true };
         for (var failures = 0; !patience.IsCancellationRequested; failures++)
         {
             if (!IsPassing(await SendAsync(command, patience.Token).ConfigureAwait(false)))

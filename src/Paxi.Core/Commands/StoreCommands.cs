@@ -3,7 +3,14 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>A command that knows of revisions or leases. Its result is <see cref="Reply.Store"/>.</summary>
-public abstract record StoreCommand : Command;
+public abstract record StoreCommand : Command
+{
+    /// <summary>
+    /// Whether it overtakes the ordinary commands that are queued in the client. Locks set it on their commands.
+    /// <see cref="RenewLeases"/> and <see cref="ReadChanges"/> always overtake. Replicas treat all commands alike.
+    /// </summary>
+    public bool HasPriority { get; init; }
+}
 
 /// <summary>A command that may stand by itself or in a <see cref="Conditional"/>.</summary>
 public abstract record StoreOperation : StoreCommand;

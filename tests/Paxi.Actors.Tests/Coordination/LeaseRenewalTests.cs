@@ -96,6 +96,31 @@ public sealed class LeaseRenewalTests : IDisposable
     }
 
     [Fact]
+    public async Task All_tokens_are_cancelled_although_every_callback_blocks()
+    {
+        var leases = await Task.WhenAll(Enumerable.Range(0, 12).Select(_ => _store.Client.GrantLeaseAsync(Ten)));
+        var tokens = leases.Select(static lease => lease.Lost).ToList();
+        var release = new TaskCompletionSource();
+        tokens.ForEach(token => token.Register(release.Task.Wait));
+        _store.Dispose();
+        var cancelled = tokens.Count(static token => token.IsCancellationRequested);
+        release.SetResult();
+        Assert.Equal(tokens.Count, cancelled);
+    }
+
+    [Fact]
+    public async Task A_callback_that_throws_keeps_no_other_lease_from_being_lost()
+    {
+        var (one, other) = (await _store.Client.GrantLeaseAsync(Ten), await _store.Client.GrantLeaseAsync(Ten));
+        var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        one.Lost.Register(static () => throw new InvalidOperationException());
+        other.Lost.Register(called.SetResult);
+        _store.Clock.Advance(9);
+        await called.Task.WaitAsync(UnsteadyClient.Patience);
+        Assert.True(one.Lost.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task Disposing_of_it_ends_its_keys_and_the_end_of_the_client_loses_it()
     {
         var (one, other) = (await _store.Client.GrantLeaseAsync(Ten), await _store.Client.GrantLeaseAsync(Ten));

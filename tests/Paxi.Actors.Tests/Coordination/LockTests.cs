@@ -59,6 +59,21 @@ public sealed class LockTests : IDisposable
     }
 
     [Fact]
+    public async Task Every_command_of_a_holder_and_a_waiter_overtakes_the_ordinary_ones()
+    {
+        var holder = await Client.AcquireLockAsync("job");
+        var waiter = await EnqueuedAsync(() => Client.ElectAsync("job", "0", cancellation: Soon));
+        await holder.DisposeAsync();
+        await using (var leader = await waiter)
+        {
+            await leader.ProclaimAsync("1");
+        }
+
+        Assert.All(
+            _store.Sent.Cast<StoreCommand>(), static sent => Assert.True(sent.HasPriority || sent is ReadChanges));
+    }
+
+    [Fact]
     public async Task Cancelling_while_nobody_knows_whether_the_key_was_written_leaves_none()
     {
         using var impatience = new CancellationTokenSource();

@@ -30,6 +30,8 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
 
     public IPaxiClient Client => this;
 
+    public long SortWork => _store.SortWork;
+
     public HandClock Clock { get; } = new();
 
     public ConcurrentQueue<Command> Sent { get; } = new();

@@ -1,0 +1,21 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Clients;
+
+/// <summary>
+/// The kinds of commands that must not wait for each other in a client. While the ordinary commands have a backlog,
+/// each other kind uses a session of its own, with its own queue and window.
+/// </summary>
+internal enum ClientLane : byte
+{
+    Ordinary,
+
+    /// <summary><see cref="RenewLeases"/>.</summary>
+    Renewals,
+
+    /// <summary><see cref="ReadChanges"/>.</summary>
+    Watches,
+
+    /// <summary>Other commands with <see cref="StoreCommand.HasPriority"/>.</summary>
+    Priority,
+}
