@@ -8,6 +8,7 @@ namespace Paxi.Processes.Tests;
 internal sealed partial class PaxiProcess : IAsyncDisposable
 {
     private const int MaxLines = 1000;
+    private const int Terminate = 15;
     private const int Continue = 18;
     private const int Stop = 19;
 
@@ -18,9 +19,9 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
     private readonly ConcurrentQueue<string> _output = new();
     private readonly ConcurrentQueue<string> _errors = new();
 
-    private PaxiProcess(string assembly, IEnumerable<string> arguments)
+    private PaxiProcess(string program, IEnumerable<string> arguments)
     {
-        var start = new ProcessStartInfo(Environment.ProcessPath is { } host && Path.GetFileNameWithoutExtension(host) == "dotnet" ? host : "dotnet")
+        var start = new ProcessStartInfo(program)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
@@ -30,7 +31,6 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
         start.Environment["DOTNET_TieredPGO"] = "0";
         // A large first generation, which the test host may have, is fresh memory to fault in for each of them.
         start.Environment.Remove("DOTNET_GCgen0size");
-        start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, assembly));
         foreach (var argument in arguments)
         {
             start.ArgumentList.Add(argument);
@@ -47,14 +47,24 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
 
     public bool HasExited => _process.HasExited;
 
+    private static string Host =>
+        Environment.ProcessPath is { } host && Path.GetFileNameWithoutExtension(host) == "dotnet" ? host : "dotnet";
+
     public static PaxiProcess Start(params IEnumerable<string> arguments) => StartProgram("paxi.dll", arguments);
 
     /// <summary>The program <c>paxi-bench</c>.</summary>
     public static PaxiProcess StartBench(params IEnumerable<string> arguments) => StartProgram("paxi-bench.dll", arguments);
 
-    public static PaxiProcess StartProgram(string assembly, IEnumerable<string> arguments)
+    /// <summary>Runs a Bash script, in which <c>"$@"</c> is <c>paxi</c> with these arguments.</summary>
+    public static PaxiProcess StartInScript(string script, params IEnumerable<string> arguments) => StartFile(
+        "bash", ["-c", script, "bash", Host, Path.Combine(AppContext.BaseDirectory, "paxi.dll"), .. arguments]);
+
+    public static PaxiProcess StartProgram(string assembly, IEnumerable<string> arguments) =>
+        StartFile(Host, [Path.Combine(AppContext.BaseDirectory, assembly), .. arguments]);
+
+    private static PaxiProcess StartFile(string program, IEnumerable<string> arguments)
     {
-        var process = new PaxiProcess(assembly, arguments);
+        var process = new PaxiProcess(program, arguments);
         InterruptSignal.StopIgnoring();
         process._process.Start();
         process._process.BeginOutputReadLine();
@@ -92,6 +102,8 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
 
     /// <summary>Ctrl-C.</summary>
     public void SendInterrupt() => Signal(InterruptSignal.Number);
+
+    public void SendTerminate() => Signal(Terminate);
 
     /// <summary>SIGSTOP: it stands still, as a machine does that is paused.</summary>
     public void Pause() => Signal(Stop);

@@ -74,32 +74,12 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     }
 
     [Fact]
-    [Trait("Category", "processes")]
-    public async Task Lock_runs_a_command_with_its_fence_and_returns_its_status()
+    public async Task Lock_runs_no_command_while_another_holds_the_lock()
     {
-        var ran = await RunAsync(
-            "lock", "job", "--json", "--", "sh", "-c", "echo $PAXI_LOCK_FENCE > \"$0\"; exit 7", PathOf("fence"));
-        Assert.Equal((7, $"{ran.Json.GetProperty("fence")}\n"), (ran.Status, await File.ReadAllTextAsync(PathOf("fence"))));
-        Assert.Contains(
-            "COMMAND must be a program", await ErrorOfAsync("lock", "job", "--", PathOf("none")), StringComparison.Ordinal);
-
         await using var held = await Client.TryAcquireLockAsync("job");
         Assert.Equal("paxi lock: not acquired: another holds 'job'\n", (await RunAsync("lock job --try -- true")).Error);
         Assert.Equal(1, (await RunAsync("lock job --timeout 0.05 -- true")).Status);
         Assert.Equal(1, await Client.CountAsync(KeyRange.All));
-    }
-
-    [Fact]
-    [Trait("Category", "processes")]
-    public async Task The_command_and_its_children_are_ended_when_the_lock_is_lost()
-    {
-        var running = RunAsync(
-            "lock", "job", "--", "sh", "-c", "sleep 120 & echo $! > \"$0.new\"; mv \"$0.new\" \"$0\"; wait", PathOf("child"));
-        await UntilAsync(() => File.Exists(PathOf("child")));
-        await Client.DeleteRangeAsync(KeyRange.All);
-        Assert.Equal(3, (await running).Status);
-        var child = (await File.ReadAllTextAsync(PathOf("child"))).TrimEnd();
-        await UntilAsync(() => !File.Exists($"/proc/{child}/exe") || new FileInfo($"/proc/{child}/exe").LinkTarget is null);
     }
 
     [Fact]

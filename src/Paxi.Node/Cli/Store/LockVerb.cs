@@ -26,7 +26,8 @@ internal static class LockVerb
             Notes =
             [
                 "The command finds PAXI_LOCK_FENCE, greater than that of every earlier holder, and PAXI_LOCK_KEY in its environment.",
-                "Signals are passed on to it. When the lock is lost it is killed, with its children.",
+                "On Linux, the lock is held until the command and all its descendants have ended.",
+                "Signals are forwarded to them, and they are killed when the lock is lost.",
                 "Without a command it prints the fence and the key, and holds the lock until Ctrl-C.",
                 "Exit status: the command's; else 0 released, 1 not acquired, 2 the command cannot be started, 3 lost, 130 interrupted while waiting.",
             ],
@@ -44,17 +45,20 @@ internal static class LockVerb
 
             var options = new LockOptions { Value = parsed.GetValue(value) ?? "" };
             options = options with { TimeToLive = parsed.GetValue(timeToLive) ?? options.TimeToLive };
-            return StoreCall.RunAsync(
-                context, common, parsed, cluster,
-                call => RunAsync(call, wanted, options, parsed.GetValue(once), words, cancellation), cancellation);
+            return StoreCall.RunAsync(context, common, parsed, cluster, LockAsync, cancellation);
+
+            async Task<int> LockAsync(StoreCall call)
+            {
+                using var locked = new LockedCommand(context.InShell, cancellation);
+                return await RunAsync(call, wanted, options, parsed.GetValue(once), words, locked);
+            }
         });
         return verb;
     }
 
     private static async Task<int> RunAsync(
-        StoreCall call, string name, LockOptions options, bool triesOnce, string[] words, CancellationToken cancellation)
+        StoreCall call, string name, LockOptions options, bool triesOnce, string[] words, LockedCommand command)
     {
-        using var command = new LockedCommand(cancellation);
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(command.Interrupted);
         patience.CancelAfter(call.Timeout ?? Timeout.InfiniteTimeSpan);
         IHeldLock? held;

@@ -1,8 +1,8 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Paxi.Actors.Store;
+using Paxi.Node.Cli.Processes;
 
 namespace Paxi.Node.Cli.Coordination;
 
@@ -11,17 +11,18 @@ namespace Paxi.Node.Cli.Coordination;
 /// </summary>
 internal sealed class LockedCommand : IDisposable
 {
-    /// <summary>For what a command has printed last; a child that it has left behind may keep the pipe open for ever.</summary>
-    private static readonly TimeSpan LastOutput = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _interrupted;
     private readonly PosixSignalRegistration[] _signals;
-    private Process? _child;
+    private readonly bool _isInShell;
+    private IRunningCommand? _child;
     private bool _isDisposed;
 
-    public LockedCommand(CancellationToken cancellation)
+    public LockedCommand(bool isInShell, CancellationToken cancellation)
     {
+        _isInShell = isInShell;
         _interrupted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         PosixSignal[] signals = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
         _signals = [.. signals.Select(signal => PosixSignalRegistration.Create(signal, Take))];
@@ -31,24 +32,27 @@ internal sealed class LockedCommand : IDisposable
     public CancellationToken Interrupted => _interrupted.Token;
 
     /// <param name="keepsOutput">Whether standard output is not the command's: what it prints then goes to standard error.</param>
-    /// <returns>Its exit status; null when the lock was lost before that was seen.</returns>
+    /// <returns>Its exit status; null when the lock was lost before it and its descendants had ended.</returns>
     /// <exception cref="UsageException">It cannot be started.</exception>
     public async Task<int?> RunAsync(string[] words, IHeldLock held, bool keepsOutput)
     {
         using var child = Start(words, held, keepsOutput);
-        var passing = keepsOutput ? child.StandardOutput.BaseStream.CopyToAsync(Console.OpenStandardError()) : Task.CompletedTask;
         try
         {
-            await child.WaitForExitAsync(held.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task ended = child.Ended;
+            await ended.WaitAsync(held.Lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!held.Lost.IsCancellationRequested)
             {
-                await passing.WaitAsync(LastOutput).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                return child.ExitCode;
+                return await child.Ended;
             }
 
-            // No time to tidy up: another may hold the lock in a moment. And a shell that is asked to end leaves its children behind.
-            KillTree(child);
-            await child.WaitForExitAsync();
+            // There is no time for a graceful stop, because another process may hold the lock in a moment.
+            while (!ended.IsCompleted)
+            {
+                child.Kill();
+                await ended.WaitAsync(KillInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             return null;
         }
         finally
@@ -70,29 +74,19 @@ internal sealed class LockedCommand : IDisposable
         }
     }
 
-    private static void KillTree(Process child)
+    private IRunningCommand Start(string[] words, IHeldLock held, bool keepsOutput)
     {
-        try
-        {
-            child.Kill(entireProcessTree: true);
-        }
-        catch (Exception fault) when (fault is Win32Exception or AggregateException)
-        {
-            // It has become another user's, as under sudo. Only the fence holds it off now.
-        }
-    }
-
-    private Process Start(string[] words, IHeldLock held, bool keepsOutput)
-    {
-        var start = new ProcessStartInfo(words[0], words.Skip(1)) { RedirectStandardOutput = keepsOutput };
-        start.Environment["PAXI_LOCK_FENCE"] = held.Fence.ToString(CultureInfo.InvariantCulture);
-        start.Environment["PAXI_LOCK_KEY"] = held.Key;
+        var environment = InheritedState.Variables();
+        environment["PAXI_LOCK_FENCE"] = held.Fence.ToString(CultureInfo.InvariantCulture);
+        environment["PAXI_LOCK_KEY"] = held.Key;
         lock (_gate)
         {
             Interrupted.ThrowIfCancellationRequested();
             try
             {
-                return _child = Process.Start(start)!;
+                return _child = OperatingSystem.IsWindows()
+                    ? new WindowsCommand(words, environment, keepsOutput)
+                    : new UnixCommand(words, environment, keepsOutput, resetsTerminal: _isInShell);
             }
             catch (Win32Exception fault)
             {
@@ -107,9 +101,9 @@ internal sealed class LockedCommand : IDisposable
         signal.Cancel = true;
         lock (_gate)
         {
-            if (_child is { HasExited: false })
+            if (_child is { Ended.IsCompleted: false })
             {
-                Posix.PassOn(_child.Id, signal.Signal);
+                _child.Forward(signal.Signal);
             }
             else if (!_isDisposed)
             {

@@ -14,26 +14,6 @@ internal static partial class Posix
         return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.Found & ErrorOrHangUp) != 0;
     }
 
-    /// <summary>Passes a signal on to a child, unless the terminal has sent it to both.</summary>
-    public static void PassOn(int child, PosixSignal signal)
-    {
-        if (OperatingSystem.IsWindows() || (signal is PosixSignal.SIGINT or PosixSignal.SIGQUIT && ForegroundGroup(0) == OwnGroup()))
-        {
-            return;
-        }
-
-        _ = Kill(child, signal switch { PosixSignal.SIGHUP => 1, PosixSignal.SIGINT => 2, PosixSignal.SIGQUIT => 3, _ => 15 });
-    }
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int Kill(int process, int signal);
-
-    [LibraryImport("libc", EntryPoint = "tcgetpgrp")]
-    private static partial int ForegroundGroup(int descriptor);
-
-    [LibraryImport("libc", EntryPoint = "getpgrp")]
-    private static partial int OwnGroup();
-
     [LibraryImport("libc", EntryPoint = "poll")]
     private static partial int Poll(ref PollEntry entry, nuint count, int milliseconds);
 

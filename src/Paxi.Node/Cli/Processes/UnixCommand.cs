@@ -1,0 +1,165 @@
+using System.ComponentModel;
+using System.Runtime.InteropServices;
+
+namespace Paxi.Node.Cli.Processes;
+
+/// <summary>
+/// A command on Linux or macOS. It stays in the process group of this process, so the terminal and the shell's job
+/// control treat both as one job. On Linux this process becomes a subreaper: orphaned descendants become its children,
+/// also from another session, so it can wait for them and find them. It must start no other child meanwhile.
+/// </summary>
+internal sealed class UnixCommand : IRunningCommand
+{
+    private readonly Lock _gate = new();
+    private readonly bool _tracksDescendants = ProcessTree.IsVisible;
+
+    /// <summary>
+    /// Descendants from before the command, such as <c>tee</c> in <c>exec paxi lock ... &gt; &gt;(tee log)</c>.
+    /// Waiting for that one would never end.
+    /// </summary>
+    private readonly HashSet<int> _unrelated = [];
+    private readonly byte[] _childSignalAction;
+    private readonly byte[]? _terminal;
+    private readonly int _id;
+    private volatile bool _hasExited;
+
+    /// <param name="resetsTerminal">Whether this process has changed the terminal, as its shell does.</param>
+    /// <exception cref="Win32Exception">It cannot be started.</exception>
+    public UnixCommand(string[] words, Dictionary<string, string> environment, bool outputToError, bool resetsTerminal)
+    {
+        // The runtime's handler takes every exit status if this is process 1 or was started with SIGCHLD ignored.
+        _childSignalAction = Libc.SetChildSignalAction(null);
+        if (resetsTerminal && InheritedState.Terminal is { } original)
+        {
+            _terminal = Libc.ReadTerminal();
+            Libc.WriteTerminal(original);
+        }
+
+        try
+        {
+            if (_tracksDescendants)
+            {
+                _unrelated = [.. ProcessTree.Descendants(_unrelated)];
+                Libc.SetSubreaper(true);
+            }
+
+            _id = Start(words, [.. environment.Select(static entry => $"{entry.Key}={entry.Value}")], outputToError);
+        }
+        catch (Win32Exception)
+        {
+            Dispose();
+            throw;
+        }
+
+        Ended = Task.Factory.StartNew(
+            Wait, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    }
+
+    public Task<int> Ended { get; }
+
+    public void Forward(PosixSignal signal)
+    {
+        var number = signal switch
+        {
+            PosixSignal.SIGHUP => Libc.SigHup,
+            PosixSignal.SIGINT => Libc.SigInt,
+            PosixSignal.SIGQUIT => Libc.SigQuit,
+            _ => Libc.SigTerm,
+        };
+        if (number is not (Libc.SigInt or Libc.SigQuit) || !Libc.IsInForeground())
+        {
+            Processes().ForEach(id => Libc.Signal(id, number));
+        }
+        else if (_hasExited)
+        {
+            // The terminal has signaled our group. While the command runs, it decides what Ctrl-C means for the rest.
+            Processes().FindAll(static id => !Libc.IsInOwnGroup(id)).ForEach(id => Libc.Signal(id, number));
+        }
+    }
+
+    public void Kill()
+    {
+        if (_tracksDescendants)
+        {
+            Processes().ForEach(static id => Libc.Signal(id, Libc.SigKill));
+        }
+        else if (!_hasExited)
+        {
+            ProcessTree.KillAttached(_id);
+        }
+    }
+
+    public void Dispose()
+    {
+        if (_tracksDescendants)
+        {
+            Libc.SetSubreaper(false);
+        }
+
+        if (_terminal is not null)
+        {
+            Libc.WriteTerminal(_terminal);
+        }
+
+        Libc.SetChildSignalAction(_childSignalAction);
+    }
+
+    /// <summary>Follows the rules of <c>execvp</c>.</summary>
+    private static int Start(string[] words, string[] environment, bool outputToError)
+    {
+        var error = Libc.NoSuchFile;
+        foreach (var file in CommandPath.Candidates(words[0]))
+        {
+            error = Libc.Spawn(file, words, environment, outputToError, out var id);
+            if (error == Libc.NotExecutableFormat)
+            {
+                // A script without a "#!" line.
+                error = Libc.Spawn("/bin/sh", ["sh", "--", file, .. words[1..]], environment, outputToError, out id);
+            }
+
+            if (error == 0)
+            {
+                return id;
+            }
+
+            if (error is not (Libc.NoSuchFile or Libc.PermissionDenied))
+            {
+                break;
+            }
+        }
+
+        throw new Win32Exception(error);
+    }
+
+    private List<int> Processes()
+    {
+        lock (_gate)
+        {
+            return _tracksDescendants ? ProcessTree.Descendants(_unrelated) : _hasExited ? [] : [_id];
+        }
+    }
+
+    private int Wait()
+    {
+        var exitStatus = 0;
+        while (Libc.Wait(_tracksDescendants ? Libc.AnyChild : _id) is var (id, status))
+        {
+            if (id == _id && !_hasExited)
+            {
+                (exitStatus, _hasExited) = (status, true);
+            }
+
+            // Without unrelated children, the kernel says when none is left, which no scan of /proc can miss.
+            lock (_gate)
+            {
+                _unrelated.Remove(id);
+                if (_hasExited && _unrelated.Count > 0 && Processes().Count == 0)
+                {
+                    break;
+                }
+            }
+        }
+
+        return exitStatus;
+    }
+}

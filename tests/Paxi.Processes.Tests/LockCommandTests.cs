@@ -1,0 +1,155 @@
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Store;
+using Paxi.Tests;
+using Xunit;
+
+namespace Paxi.Processes.Tests;
+
+/// <summary>How <c>paxi lock</c> starts its command, and how long it holds the lock.</summary>
+public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassFixture<LockCommandTests.Replica>
+{
+    /// <summary>Starts an orphan in a new session, which writes its ID and runs until the file "stop" exists.</summary>
+    private const string Daemon =
+        "(setsid sh -c 'echo $$ >id; mv id daemon; until [ -e stop ] || [ ! -e daemon ]; do sleep 0.05; done' &)";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private readonly string _name = Guid.NewGuid().ToString("N");
+
+    private string Folder => Path.Combine(replica.Cluster.Directory, _name);
+
+    [LinuxFact]
+    public async Task The_command_is_found_by_PATH_alone()
+    {
+        const string Files = """
+            mkdir first second; echo 'echo local' >job; echo 'echo plain' >first/job; echo 'echo found $1' >second/job
+            chmod +x job second/job; PATH=$PWD/first:$PWD/second:$PATH
+            """;
+        Assert.Equal((0, "found it"), await RunAsync($"{Files}; \"$@\" -- job it"));
+        Assert.Equal((0, "local"), await RunAsync("\"$@\" -- ./job"));
+        var (status, output) = await RunAsync("\"$@\" -- job 2>&1");
+        Assert.Equal(2, status);
+        Assert.Contains("COMMAND must be a program", output, StringComparison.Ordinal);
+    }
+
+    [LinuxFact]
+    public async Task No_signal_is_blocked_and_only_what_nohup_ignores_stays_ignored()
+    {
+        const string Show = "\"$@\" -- grep -E '^Sig(Blk|Ign)' /proc/self/status";
+        Assert.Equal(
+            (0, "SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000"),
+            await RunAsync($"env --default-signal --block-signal=USR1 {Show}"));
+        Assert.Equal(
+            (0, "SigBlk:\t0000000000000000\nSigIgn:\t0000000000000001"),
+            await RunAsync($"env --default-signal nohup {Show}"));
+    }
+
+    [LinuxFact]
+    public async Task The_environment_is_the_callers_with_the_fence_and_the_key()
+    {
+        const string Compare =
+            "diff <(env | sort) <(\"$@\" -- env | sort) | grep '^[<>]' | grep -v ' _=' | cut -d= -f1";
+        const string Added = "> PAXI_LOCK_FENCE\n> PAXI_LOCK_KEY";
+        const string Private = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
+        Assert.Equal((0, Added), await RunAsync($"unset {Private}; {Compare}"));
+        Assert.Equal((0, Added), await RunAsync($"export {Private}=1; {Compare}"));
+    }
+
+    [LinuxFact]
+    public async Task Standard_input_and_the_exit_status_are_passed_on()
+    {
+        Assert.Equal((127, "in"), await RunAsync("echo in | \"$@\" -- sh -c 'cat; exit 127'"));
+        Assert.Equal((137, ""), await RunAsync("env --ignore-signal=CHLD \"$@\" -- sh -c 'kill -9 $$'"));
+
+        var (status, output) = await RunAsync("\"$@\" --json -- sh -c 'echo $PAXI_LOCK_FENCE; exit 7' 2>fence");
+        var fence = JsonElement.Parse(output).GetProperty("fence");
+        Assert.Equal((7, $"{fence}\n"), (status, await File.ReadAllTextAsync(Path.Combine(Folder, "fence"))));
+    }
+
+    [LinuxTheory]
+    [InlineData("")]
+    [InlineData("> >(cat)")]
+    public async Task The_lock_is_held_until_an_orphan_in_another_session_has_ended(string unrelatedChild)
+    {
+        await using var holder = await StartWithDaemonAsync("echo $$ >command; exit 5", unrelatedChild);
+        var command = await IdAsync("command");
+        await replica.Cluster.UntilAsync("the command has ended", () => Task.FromResult(!Exists(command)));
+        Assert.Equal(1, (await RunAsync("\"$@\" --try -- true")).Status);
+
+        await File.WriteAllTextAsync(Path.Combine(Folder, "stop"), "");
+        Assert.Equal(5, await holder.ExitStatusAsync(Timeout));
+        Assert.Equal(0, await replica.Client.CountAsync(KeyRange.Prefix(_name)));
+    }
+
+    [LinuxFact]
+    public async Task SIGTERM_reaches_all_descendants()
+    {
+        await using var holder = await StartWithDaemonAsync("while :; do sleep 0.05; done");
+        holder.SendTerminate();
+        Assert.Equal(128 + 15, await holder.ExitStatusAsync(Timeout));
+        Assert.False(Exists(await IdAsync("daemon")));
+    }
+
+    [LinuxTheory]
+    [InlineData("exit")]
+    [InlineData("while :; do (sleep 120 &); sleep 0.05; done")]
+    public async Task A_lost_lock_kills_all_descendants(string command)
+    {
+        await using var holder = await StartWithDaemonAsync(command);
+        await replica.Client.DeleteRangeAsync(KeyRange.Prefix(_name));
+
+        // This also waits until no process has the output open.
+        Assert.Equal(3, await holder.ExitStatusAsync(Timeout));
+        Assert.False(Exists(await IdAsync("daemon")));
+    }
+
+    private static bool Exists(string id) => Directory.Exists($"/proc/{id}");
+
+    private PaxiProcess Start(string script) => PaxiProcess.StartInScript(
+        $"cd '{Directory.CreateDirectory(Folder).FullName}'; {script}",
+        "lock", _name, "--config", replica.Cluster.ConfigurationFile);
+
+    private async Task<(int Status, string Output)> RunAsync(string script)
+    {
+        await using var process = Start(script);
+        return (await process.ExitStatusAsync(Timeout), string.Join('\n', process.Output));
+    }
+
+    private async Task<PaxiProcess> StartWithDaemonAsync(string command, string redirection = "")
+    {
+        Directory.CreateDirectory(Folder);
+        await File.WriteAllTextAsync(Path.Combine(Folder, "job"), $"{Daemon}\n{command}\n");
+        var holder = Start($"exec \"$@\" -- sh job {redirection}");
+        await IdAsync("daemon");
+        return holder;
+    }
+
+    private async Task<string> IdAsync(string file)
+    {
+        var path = Path.Combine(Folder, file);
+        await replica.Cluster.UntilAsync(
+            $"{file} is written", () => Task.FromResult(new FileInfo(path) is { Exists: true, Length: > 0 }));
+        return (await File.ReadAllTextAsync(path)).TrimEnd();
+    }
+
+    public sealed class Replica : IAsyncLifetime
+    {
+        internal ProcessCluster Cluster { get; } = new(1);
+
+        internal PaxiClient Client { get; private set; } = null!;
+
+        public async Task InitializeAsync()
+        {
+            await Cluster.StartAllAsync();
+            Client = PaxiClient.Connect(PaxiSettings.Load(Cluster.ConfigurationFile, SettingsOverrides.None));
+        }
+
+        public async Task DisposeAsync()
+        {
+            await Client.DisposeAsync();
+            await Cluster.DisposeAsync();
+        }
+    }
+}
