@@ -70,7 +70,7 @@ internal sealed class LockLine(StoreClient store, string name)
         }
 
         using var waiter = store.Waiters.Add(name, place.Own.CreateRevision);
-        await waiter.Earliest.WaitAsync(cancellation).ConfigureAwait(false);
+        await waiter.WaitUntilEarliestAsync(cancellation).ConfigureAwait(false);
         while (!place.IsFirst)
         {
             (place, var before) = await LookAsync(place.Own, cancellation).ConfigureAwait(false);

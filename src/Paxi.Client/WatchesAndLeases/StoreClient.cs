@@ -22,6 +22,7 @@ internal sealed class StoreClient
         (_send, Time, _origin) = (send, time, time.GetTimestamp());
         Watches = new WatchPoller(this);
         Leases = new LeaseRenewer(this);
+        Waiters = new LocalWaiters(time);
     }
 
     public TimeProvider Time { get; }
@@ -30,7 +31,7 @@ internal sealed class StoreClient
 
     public LeaseRenewer Leases { get; }
 
-    public LocalWaiters Waiters { get; } = new();
+    public LocalWaiters Waiters { get; }
 
     /// <summary>The client has stopped, or was disposed of.</summary>
     public CancellationToken Closed => _closed.Token;

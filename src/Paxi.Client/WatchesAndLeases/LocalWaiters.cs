@@ -1,3 +1,5 @@
+using Paxi.Actors.Clients;
+
 namespace Paxi.Actors.Store;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace Paxi.Actors.Store;
 /// an earlier one still waits, so only the earliest reads and watches the store. Otherwise each poll for changes would
 /// carry a range for every waiter.
 /// </summary>
-internal sealed class LocalWaiters
+internal sealed class LocalWaiters(TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, SortedSet<Waiter>> _byName = [];
@@ -22,7 +24,7 @@ internal sealed class LocalWaiters
                 _byName[name] = waiters = new SortedSet<Waiter>(Waiter.ByPosition);
             }
 
-            var waiter = new Waiter(this, name, (createRevision, _arrivals++));
+            var waiter = new Waiter(this, name, (createRevision, _arrivals++), new Signal(time));
             waiters.Add(waiter);
             waiters.Min!.Wake();
             return waiter;
@@ -47,18 +49,31 @@ internal sealed class LocalWaiters
     }
 
     /// <param name="position">Waits with the same lease share a key, so their arrival decides between them.</param>
-    internal sealed class Waiter(LocalWaiters owner, string name, (long Revision, long Arrival) position) : IDisposable
+    internal sealed class Waiter(LocalWaiters owner, string name, (long Revision, long Arrival) position, Signal signal)
+        : IDisposable
     {
         private readonly (long Revision, long Arrival) _position = position;
-        private readonly TaskCompletionSource _earliest = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public static Comparer<Waiter> ByPosition { get; } =
             Comparer<Waiter>.Create(static (left, right) => left._position.CompareTo(right._position));
 
         /// <summary>Completes when no earlier waiter of this client is left.</summary>
-        public Task Earliest => _earliest.Task;
+        public async Task WaitUntilEarliestAsync(CancellationToken cancellation)
+        {
+            using var waking = cancellation.UnsafeRegister(static signal => ((Signal)signal!).Set(), signal);
+            if (BlockingCall.IsActive)
+            {
+                signal.Wait(Timeout.InfiniteTimeSpan);
+            }
+            else
+            {
+                await signal.WaitAsync(Timeout.InfiniteTimeSpan, CancellationToken.None).ConfigureAwait(false);
+            }
 
-        public void Wake() => _earliest.TrySetResult();
+            cancellation.ThrowIfCancellationRequested();
+        }
+
+        public void Wake() => signal.Set();
 
         public void Dispose() => owner.Remove(name, this);
     }
