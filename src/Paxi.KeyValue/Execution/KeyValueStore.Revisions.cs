@@ -34,7 +34,7 @@ public sealed partial class KeyValueStore
     /// <param name="range">The keys to read.</param>
     /// <param name="maxBytes">The memory that all open ranges may take together. Above it, the largest fails.</param>
     /// <returns>Null if revisions have not begun.</returns>
-    public FrozenRange? Freeze(KeyRange range, long maxBytes) => _revised?.Frozen.Open(range, maxBytes);
+    internal FrozenRange? Freeze(KeyRange range, long maxBytes) => _revised?.Frozen.Open(range, maxBytes);
 
     private void ExecuteRevised(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {

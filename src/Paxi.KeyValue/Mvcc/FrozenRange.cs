@@ -5,20 +5,20 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>A key with its newest value, and its lease or 0.</summary>
-public readonly record struct FrozenEntry(string Key, ReadOnlyMemory<byte> Value, long Lease);
+internal readonly record struct FrozenEntry(string Key, ReadOnlyMemory<byte> Value, long Lease);
 
 /// <summary>Some keys of a <see cref="FrozenRange"/>. A page may be empty.</summary>
 /// <param name="Revision">The same for all pages of a range.</param>
 /// <param name="Entries">Keys that no other page has.</param>
 /// <param name="IsInOrder">False if later pages may have smaller keys.</param>
-public sealed record FrozenPage(long Revision, IReadOnlyList<FrozenEntry> Entries, bool IsInOrder);
+internal sealed record FrozenPage(long Revision, IReadOnlyList<FrozenEntry> Entries, bool IsInOrder);
 
 /// <summary>
 /// The keys of a range at one revision, read once while commands go on. It does not use the history: before an unread
 /// key changes for the first time, its value is copied. It is no part of the replicated state, and does not delay the
 /// replica's snapshots. Use it only on the thread that executes commands.
 /// </summary>
-public sealed class FrozenRange : IDisposable
+internal sealed class FrozenRange : IDisposable
 {
     /// <summary>The memory that a copy takes in addition to its key and value.</summary>
     private const int CopyOverhead = 96;
