@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.IO.Compression;
 using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
@@ -72,6 +73,32 @@ public sealed class BackupTests
 
         await RunAsync(young, "restore", stopped);
         Assert.Equal("100", await young.GetAsync(0, "/account"));
+    }
+
+    /// <summary>Only the program's runtime configuration makes .NET report the cut, so this needs a process.</summary>
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(8, 2)]
+    public async Task An_export_is_refused_if_gzip_lacks_its_checksum(int cutBytes, int status)
+    {
+        using var packed = new MemoryStream();
+        await using (var gzip = new GZipStream(packed, CompressionMode.Compress))
+        {
+            gzip.Write("{\"paxi_export\":1,\"revision\":2}\n{\"end\":true,\"count\":0}\n"u8);
+        }
+
+        var file = Path.GetTempFileName();
+        try
+        {
+            await File.WriteAllBytesAsync(file, packed.ToArray()[..^cutBytes]);
+            await using var paxi = PaxiProcess.Start("restore", file, "--verify");
+            Assert.Equal(status, await paxi.ExitStatusAsync(TimeSpan.FromMinutes(2)));
+            Assert.All(paxi.Errors, static line => Assert.Contains("gzip data", line, StringComparison.Ordinal));
+        }
+        finally
+        {
+            File.Delete(file);
+        }
     }
 
     private static byte[] Text(int number) => System.Text.Encoding.UTF8.GetBytes($"{number}");

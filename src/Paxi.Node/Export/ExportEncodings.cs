@@ -23,7 +23,7 @@ internal static class ExportEncodings
             }
             catch (InvalidDataException fault)
             {
-                throw new InvalidDataException("its gzip data is damaged", fault);
+                throw new InvalidDataException("its gzip data is damaged or cut", fault);
             }
         }
 

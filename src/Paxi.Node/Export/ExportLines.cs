@@ -132,7 +132,7 @@ internal sealed class ExportLines(Stream source) : IDisposable
         catch (Exception fault) when (fault is InvalidDataException or DecoderFallbackException)
         {
             var layer = fault is InvalidDataException ? "gzip data" : "UTF-16 text";
-            throw new InvalidDataException($"its {layer} is damaged after line {Number}", fault);
+            throw new InvalidDataException($"its {layer} is damaged or cut after line {Number}", fault);
         }
 
         return _unread.Length > kept;
