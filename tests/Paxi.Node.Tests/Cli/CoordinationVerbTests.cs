@@ -1,7 +1,10 @@
+using System.Reflection;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Protocols;
@@ -172,6 +175,40 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         Assert.Equal("paxi backup: not written: standard output: it is closed", error.ToString().TrimEnd());
     }
 
+    [Fact]
+    public async Task An_export_to_a_broken_pipe_fails_if_the_pipe_is_named_as_a_file()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return;
+        }
+
+        using var pipe = new Hosting.TriggerStream(static () => throw new IOException("Broken pipe"));
+        using var error = new StringWriter();
+        var context = new CliContext(pipe, error, Stream.Null, false, static () => 80) { OpenCluster = _ => Cluster };
+        Assert.Equal(1, await PaxiCommandLine.RunAsync(["export", "/dev/stdout"], context));
+        Assert.StartsWith("paxi export: not written: standard output: ", error.ToString(), StringComparison.Ordinal);
+        Assert.Equal(0, await PaxiCommandLine.RunAsync(["export"], context));
+    }
+
+    [Theory]
+    [InlineData("leader")]
+    [InlineData("any")]
+    public async Task A_backup_relies_on_no_clock_whatever_the_read_mode_is(string mode)
+    {
+        var file = Write("mode.hocon", $"{await File.ReadAllTextAsync(ConfigurationFile)}\npaxi.read = {mode}");
+        var client = DispatchProxy.Create<IPaxiClient, ScanRecorder>();
+        var recorder = (ScanRecorder)client;
+        recorder.Inner = Client;
+        await using var cluster = new FakeCluster(PaxiSettings.Load(file, SettingsOverrides.None)) { Store = client };
+        var context = new CliContext(Stream.Null, TextWriter.Null, Stream.Null, false, static () => 80)
+        {
+            OpenCluster = _ => cluster,
+        };
+        Assert.Equal(0, await PaxiCommandLine.RunAsync(["backup", PathOf("backup")], context));
+        Assert.Equal([ReadMode.Log], recorder.Scans.Select(static scan => scan.Mode ?? ReadMode.Log).Distinct());
+    }
+
     [Theory]
     [InlineData("get k --count", "--count needs --prefix")]
     [InlineData("get k --prefix --file -", "--prefix and --file are given")]
@@ -205,6 +242,20 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
         var ran = await RunAsync(line);
         Assert.True(ran.Status == 0, ran.Error);
         return ran.Out;
+    }
+
+    /// <summary>Passes every call on to a client, and keeps the scans.</summary>
+    public class ScanRecorder : DispatchProxy
+    {
+        internal IPaxiClient? Inner { get; set; }
+
+        internal List<Scan> Scans { get; } = [];
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            Scans.AddRange(args!.OfType<Scan>());
+            return targetMethod!.Invoke(Inner, args);
+        }
     }
 
     public sealed class OneReplica : IAsyncLifetime

@@ -151,8 +151,7 @@ internal static class BackupVerbs
         {
             using var listed = await ListUnlessScannedAsync(call, cluster.Settings, cancellation);
             hasQuorum = listed is null;
-            var mode = cluster.Settings.ReadMode == ReadMode.Any ? ReadMode.Log : cluster.Settings.ReadMode;
-            var scan = new Scan(KeyRange.All) { Timeout = call.Timeout, Mode = mode };
+            var scan = new Scan(KeyRange.All) { Timeout = call.Timeout };
             var frozen = new FrozenDownload(cluster, call.Client, first);
             var summary = await target.WriteAsync(file => listed is null
                 ? new RevisionExport(call.Client, frozen.ReadAsync, file, isSealed: true).WriteAsync(scan, cancellation)

@@ -28,9 +28,8 @@ internal static class ExportVerbs
         common.AddTo(verb, prefix);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
         {
-            var path = parsed.GetValue(file) is { } given && (given == "" || !Files.IsStandardOutput(given))
-                ? given
-                : null;
+            var given = parsed.GetValue(file) ?? "-";
+            var path = given == "" || !Files.IsStandardOutput(given) ? given : null;
             if (path is "" || (path is null && common.IsJson(parsed)))
             {
                 throw new UsageException(
@@ -46,7 +45,7 @@ internal static class ExportVerbs
             return StoreCall.RunAsync(context, common, parsed, cluster, call =>
             {
                 var frozen = new FrozenDownload(cluster, call.Client, common.IdOf(parsed));
-                return ExportAsync(context, call, frozen.ReadAsync, range, path, cancellation);
+                return ExportAsync(context, call, frozen.ReadAsync, range, path, isNamed: given != "-", cancellation);
             }, cancellation);
         });
         return verb;
@@ -93,14 +92,16 @@ internal static class ExportVerbs
             : $"FILE must be a whole {kind}; {ValueText.Escape(path)}: {Files.Reason(problem)}");
 
     /// <param name="path">Null for standard output.</param>
+    /// <param name="isNamed">Whether a file was named. Only otherwise may a reader stop early, as head does.</param>
     private static async Task<int> ExportAsync(
-        CliContext context, StoreCall call, FrozenSource frozen, KeyRange range, string? path,
+        CliContext context, StoreCall call, FrozenSource frozen, KeyRange range, string? path, bool isNamed,
         CancellationToken cancellation)
     {
         try
         {
             using var file = path is null ? null : await Files.LoadAsync(() => new ReplacedFile(path), cancellation);
-            var summary = await new RevisionExport(call.Client, frozen, file?.Stream ?? context.Bytes, isSealed: false)
+            var target = file?.Stream ?? (isNamed ? context.StrictBytes() : context.Bytes);
+            var summary = await new RevisionExport(call.Client, frozen, target, isSealed: false)
                 .WriteAsync(new Scan(range) { Timeout = call.Timeout }, cancellation);
             file?.Commit();
             var leased = summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which an import leaves out";
@@ -114,7 +115,7 @@ internal static class ExportVerbs
         }
         catch (Exception problem) when (Files.IsOfThePath(problem))
         {
-            return call.NotDone(Outcome.Failed, "not written", $"{path}: {Files.Reason(problem)}");
+            return call.NotDone(Outcome.Failed, "not written", $"{path ?? "standard output"}: {Files.Reason(problem)}");
         }
     }
 
