@@ -12,9 +12,6 @@ namespace Paxi.Node.Cli;
 /// <summary>The program <c>paxi</c>: all verbs, parsed by System.CommandLine, with help and errors of our own.</summary>
 internal static class PaxiCommandLine
 {
-    /// <summary>For the orderly end of a node after a signal: it leaves the cluster.</summary>
-    public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
-
     private static readonly ParserConfiguration Parsing = new()
     {
         // A key or value may begin with @ or -: neither response files nor bundles of letters.
@@ -25,7 +22,7 @@ internal static class PaxiCommandLine
     private static readonly InvocationConfiguration Invocation = new()
     {
         EnableDefaultExceptionHandler = false,
-        ProcessTerminationTimeout = StopTimeout,
+        ProcessTerminationTimeout = Hangup.StopTimeout,
     };
 
     private static readonly InvocationConfiguration Uninterrupted = new() { EnableDefaultExceptionHandler = false, ProcessTerminationTimeout = null };

@@ -8,6 +8,9 @@ namespace Paxi.Node.Cli;
 /// </summary>
 internal static class Hangup
 {
+    /// <summary>For the orderly end of a node after a signal: it leaves the cluster.</summary>
+    public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(15);
+
     /// <summary>128 + SIGHUP. It is not 0, so that a supervisor restarts a replica that was meant to reload.</summary>
     private const int Status = 129;
 
@@ -33,7 +36,7 @@ internal static class Hangup
             () => output.Error("warning: received SIGHUP, stopping; certificates are reloaded without a signal"),
             CancellationToken.None);
         await stop.CancelAsync();
-        await Task.WhenAll(running, logged).WaitAsync(PaxiCommandLine.StopTimeout, CancellationToken.None)
+        await Task.WhenAll(running, logged).WaitAsync(StopTimeout, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Status;
     }
