@@ -110,8 +110,9 @@ groups:
           summary: "Replica {{ $labels.replica }} found damage in its journal. Check its disk, and that it has completed the repair."
 
       - alert: PaxiStoreFull
-        expr: paxi_store_bytes > 0.8 * 8 * 2 ^ 30
+        # The protocols that have revisions also stop at 8 GiB, whatever the quota is.
+        expr: paxi_quota_used_bytes > 0.8 * paxi_quota_bytes or (paxi_store_bytes > 0.8 * 8 * 2 ^ 30 and paxi_revision)
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The store of replica {{ $labels.replica }} nears 8 GiB, where most protocols refuse writes."
+          summary: "The store of replica {{ $labels.replica }} has reached 80 % of the size at which writes are refused."

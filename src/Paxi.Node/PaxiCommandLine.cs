@@ -99,7 +99,7 @@ internal static class PaxiCommandLine
 
     public static RootCommand Create(CliContext context)
     {
-        var root = new RootCommand("Replication protocols as actors: a strongly consistent key-value store, and a laboratory to compare and break them.");
+        var root = new RootCommand("Replication protocols as actors, and a strongly consistent store.");
         root.Options.Clear();
         root.Options.Add(new HelpOption("--help", "-h") { Action = new HelpAction(context) });
         root.Options.Add(new VersionOption { Action = new VersionAction(context) });
@@ -107,7 +107,7 @@ internal static class PaxiCommandLine
         [
             .. RunVerbs.Create(context), .. StoreVerbs.Create(context), ShellVerb.Create(context, new ShellCommands(Create, RunAsync)), .. StatusVerbs.Create(context), .. HistoryVerbs.Create(context),
             .. MemberVerbs.Create(context), .. FaultVerbs.Create(context), .. ProofVerbs.Create(context),
-            BackupVerbs.Backup(context), BackupVerbs.Restore(context),
+            BackupVerbs.Backup(context), BackupVerbs.Restore(context), QuotaVerb.Create(context),
         ])
         {
             if (verb.InShell || !context.InShell)

@@ -52,6 +52,10 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
 
     public static PaxiProcess Start(params IEnumerable<string> arguments) => StartProgram("paxi.dll", arguments);
 
+    /// <param name="heapBytes">The limit of its heap; null for none.</param>
+    public static PaxiProcess StartWithHeap(long? heapBytes, params IEnumerable<string> arguments) =>
+        StartFile(Host, [Path.Combine(AppContext.BaseDirectory, "paxi.dll"), .. arguments], heapBytes);
+
     /// <summary>The program <c>paxi-bench</c>.</summary>
     public static PaxiProcess StartBench(params IEnumerable<string> arguments) => StartProgram("paxi-bench.dll", arguments);
 
@@ -62,9 +66,14 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
     public static PaxiProcess StartProgram(string assembly, IEnumerable<string> arguments) =>
         StartFile(Host, [Path.Combine(AppContext.BaseDirectory, assembly), .. arguments]);
 
-    private static PaxiProcess StartFile(string program, IEnumerable<string> arguments)
+    private static PaxiProcess StartFile(string program, IEnumerable<string> arguments, long? heapBytes = null)
     {
         var process = new PaxiProcess(program, arguments);
+        if (heapBytes is { } limit)
+        {
+            process._process.StartInfo.Environment["DOTNET_GCHeapHardLimit"] = $"{limit:x}";
+        }
+
         InterruptSignal.StopIgnoring();
         process._process.Start();
         process._process.BeginOutputReadLine();

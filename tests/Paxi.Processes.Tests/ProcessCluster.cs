@@ -67,6 +67,9 @@ internal sealed class ProcessCluster : IAsyncDisposable
     /// <summary>Where each replica serves REST, zone by zone.</summary>
     public IReadOnlyList<Uri> Rest { get; }
 
+    /// <summary>The limit of the heap of each first voter; null for none.</summary>
+    public long? HeapBytes { get; init; }
+
     public int Count => _replicas.Length;
 
     /// <summary>The first so many are in the configuration from the start; the others join.</summary>
@@ -82,7 +85,8 @@ internal sealed class ProcessCluster : IAsyncDisposable
     public int[] Zone(int zone) => [.. Enumerable.Range((zone - 1) * _nodes, _nodes)];
 
     public void Start(int index) => _replicas[index] = index < _voters
-        ? PaxiProcess.Start("server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data)
+        ? PaxiProcess.StartWithHeap(
+            HeapBytes, "server", "--id", Id(index), "--config", ConfigurationFile, "--data", Data)
         : PaxiProcess.Start("server", "--id", Id(index), "--config", WholeConfigurationFile, "--data", Data, "--join", _seed);
 
     /// <summary>Starts one of the first voters with more options.</summary>

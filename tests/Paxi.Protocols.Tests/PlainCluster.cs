@@ -51,7 +51,10 @@ internal sealed class PlainCluster : IDisposable
     public SimulatedNode this[ReplicaId id] => _nodes[id];
 
     /// <summary>Runs until the command is acknowledged, and no longer.</summary>
-    public void Do(ReplicaId at, Command command)
+    public void Do(ReplicaId at, Command command) => Assert.Equal(Outcome.Done, Send(at, command).Outcome);
+
+    /// <summary>Runs until the command ends, and no longer.</summary>
+    public Reply Send(ReplicaId at, Command command)
     {
         if (!_clients.TryGetValue(at, out var client))
         {
@@ -62,11 +65,13 @@ internal sealed class PlainCluster : IDisposable
                 ClientActor.Props(settings, _network.AttachClient(name, host, at.Zone), _world.Random.Fork(name)));
         }
 
-        Assert.Equal(Outcome.Done, Assert.IsType<Reply>(Ask(at, client, command)).Outcome);
+        return Assert.IsType<Reply>(Ask(at, client, command));
     }
 
-    public void Checkpoint(ReplicaId id) => Assert.IsType<CheckpointRequest>(
-        Ask(id, _nodes[id].System.ActorSystem.ActorSelection("/user/replica"), new CheckpointRequest()));
+    public void Checkpoint(ReplicaId id) => Assert.IsType<CheckpointRequest>(AskReplica(id, new CheckpointRequest()));
+
+    public object? AskReplica(ReplicaId id, object message) =>
+        Ask(id, _nodes[id].System.ActorSystem.ActorSelection("/user/replica"), message);
 
     public JournalReplay Replay(ReplicaId id) => JournalReplay.Run(
         _protocol, _nodes[id].Store, AgreedSettings.Of(_protocol, _settings).Identity(id, _protocol.Name));

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Replicas;
 /// <summary>
 /// The part of the gateway that looks at single commands: it lets them in, refuses them, or has them wait a moment until it
 /// knows which. A replica has one: <see cref="StoreGates.StoreGate"/> with the key-value store, else
-/// <see cref="OwnMachines.CommandGate"/>.
+/// <see cref="OwnMachines.CommandGate"/>. Where there is a quota, <see cref="Quotas.QuotaGate"/> comes before it.
 /// </summary>
 /// <param name="pass">Takes what is let in.</param>
 /// <param name="answer">Takes the refusals of a block.</param>

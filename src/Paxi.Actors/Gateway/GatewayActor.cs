@@ -5,6 +5,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.StoreGates;
 using Paxi.Actors.Telemetry;
 
@@ -34,6 +35,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Null where the protocol, or its session table, takes copies.</summary>
     private readonly FirstCopies? _copies;
+
+    /// <summary>Null where there is no quota.</summary>
+    private readonly QuotaGate? _quota;
     private ReplicaId? _leader;
     private Ballot _ballot;
     private long _taken;
@@ -52,7 +56,13 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _gate = context.Watch is { } watch
             ? new CommandGate(context, watch, this, Context, Take, KeepOut)
             : new StoreGate(context, protocol, this, Context, Take, KeepOut);
-        _replies = new ReplyRouter(context, transport, _served, Context, _gate.Take);
+        _quota = context.DefaultQuota is { } quota
+            ? new QuotaGate(context, protocol, quota, this, Context, _gate.Take, KeepOut)
+            : null;
+        _replies = new ReplyRouter(context, transport, _served, Context, _gate.Take)
+        {
+            Answered = _quota is null ? null : _quota.Take,
+        };
         _forwarder = new Forwarder(context, _served, _replies, Context.System.Scheduler);
     }
 
@@ -69,7 +79,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         return Akka.Actor.Props.Create(() => new GatewayActor(context, protocol, transport));
     }
 
-    protected override void PreStart() => _gate.Start();
+    protected override void PreStart()
+    {
+        _gate.Start();
+        _quota?.Start();
+    }
 
     protected override void PostStop() => _served.Interrupt();
 
@@ -115,6 +129,15 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case LeaderChanged changed:
                 Follow(changed);
                 break;
+            case QuotaNote or QuotaDue:
+                _quota?.Take((IGateMessage)message);
+                break;
+            case ChangeQuota change:
+                Sender.Tell(_quota?.Cluster.Change(change) ?? new QuotaChanged("this replica has no quota"));
+                break;
+            case Journal.Persisted { Token: ChangeQuota change }:
+                _quota?.Cluster.OnPersisted(change);
+                break;
             case IGateMessage note:
                 _gate.Take(note);
                 break;
@@ -156,7 +179,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
         _replies.Sample(batch);
         _served.Take(batch, batch.Mode);
-        _gate.Take(batch);
+        (_quota ?? _gate).Take(batch);
     }
 
     private void KeepOut(IncomingBatch batch, ResultBlock refusals)
@@ -364,6 +387,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         new("dropped", _dropped.ToString(CultureInfo.InvariantCulture)),
         new("held", _held.Commands.ToString(CultureInfo.InvariantCulture)),
         .. _gate.Status,
+        .. _quota?.Status ?? [],
     ]);
 
     /// <summary>The links have brought the last request of this epoch: tell who waits, and stop.</summary>

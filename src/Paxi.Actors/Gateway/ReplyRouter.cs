@@ -18,6 +18,9 @@ internal sealed class ReplyRouter(
     /// <summary>Null while nobody looks.</summary>
     private ClientSampler? _sampler;
 
+    /// <summary>Sees every answer to a client of this replica.</summary>
+    public Action<IClientReply>? Answered { get; init; }
+
     /// <summary>From now on the answers of the session go there.</summary>
     public void Expect(ulong session, Origin origin) => _origins.Put(session, origin);
 
@@ -99,6 +102,7 @@ internal sealed class ReplyRouter(
             return;
         }
 
+        Answered?.Invoke(reply);
         _sampler?.Answer(reply);
         transport.Reply(client, reply);
     }

@@ -159,6 +159,7 @@ public sealed partial class PaxiExtension : IExtension
             Registry = WireRegistry.Of(options.Protocol),
             StateMachine = machine,
             OwnMachine = options.StateMachine?.Invoke() is { } own and not KeyValueStore ? own : null,
+            MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });
     }

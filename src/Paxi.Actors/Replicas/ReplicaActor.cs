@@ -4,6 +4,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
 
@@ -105,6 +106,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(null, Ballot.Zero));
+                break;
+            case ChangeQuota change when _state == ReplicaState.Running:
+                Context.Child(KernelRoles.Gateway).Forward(change);
+                break;
+            case ChangeQuota:
+                Sender.Tell(new QuotaChanged("the replica is not running"));
                 break;
             case KeysQuery keys:
                 ListKeys(keys);
@@ -281,6 +288,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         var isNext = _next is not null;
         (_reason, _next) = ("", null);
         _starts++;
+        _start.Usage.RolesStart();
         var links = new ReplicaLinks(_start.Self, _links, _start.Registry, _starts);
         var context = MakeContext(_random.Fork($"start-{_starts}"), links, isNext);
         context = _start.OwnMachine is { } own ? context.WatchedBy((isNext ? _context?.Watch : null) ?? NewWatch(own))
@@ -341,8 +349,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         Store = _start.Store,
         Journal = _journal!,
         Settings = _start.Settings,
-        StateMachine = _start.StateMachine,
-        StateMachineOf = _start.StateMachineOf!,
+        StateMachine = () => _start.Usage.Attach(_start.StateMachine()),
+        StateMachineOf = _start.StateMachineOf is { } ofLog ? log => _start.Usage.Attach(ofLog(log)) : null!,
+        Usage = _start.Usage,
+        DefaultQuota = _start.OwnMachine is null ? StoreQuota.DefaultOf(_start.Settings, _start.MemoryBytes) : null,
         Random = random.Fork,
         Observer = _start.Observer,
         UnderRepair = _underRepair,

@@ -5,6 +5,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -64,6 +65,15 @@ public sealed record ReplicaStart
     /// With it the replica keeps to its version and compares its state with that of the others. Null for the key-value store.
     /// </summary>
     public IStateMachine? OwnMachine { get; init; }
+
+    /// <summary>
+    /// The bytes of heap that this replica may use, from which the default quota of its store follows. With null it has
+    /// a quota only if <c>store.quota</c> gives a size.
+    /// </summary>
+    public long? MemoryBytes { get; init; }
+
+    /// <summary>Follows the stores that the roles create; one for each replica.</summary>
+    public StoreUsage Usage { get; init; } = new();
 
     /// <summary>Where all chance of this replica comes from.</summary>
     public required ulong Seed { get; init; }

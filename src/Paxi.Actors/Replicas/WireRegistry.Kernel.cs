@@ -1,5 +1,6 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StoreGates;
 
@@ -18,6 +19,7 @@ public sealed partial class WireRegistry
         RefusalWire.Register(registry);
         ConsentNote.Register(registry);
         protocol.RegisterMessages(registry);
+        QuotaNote.Register(registry);
         return registry;
     }
 }

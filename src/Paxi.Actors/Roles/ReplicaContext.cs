@@ -8,6 +8,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
 
@@ -126,6 +127,12 @@ public sealed record ReplicaContext
     /// <summary>Null with a state machine of the user's.</summary>
     internal StoreWatch? StoreWatch { get; init; }
 
+    /// <summary>Shared by all starts of the roles.</summary>
+    internal StoreUsage Usage { get; init; } = new();
+
+    /// <summary>In bytes, while no operator has set a quota; null where the replica has none.</summary>
+    internal long? DefaultQuota { get; init; }
+
     /// <summary>Makes the sessions around a state machine; replaced where other rules than exactly-once are wanted.</summary>
     public Func<IStateMachine, SessionLimits, ReplicatedState> ReplicatedState { get; init; } = static (machine, limits) => new ReplicatedState(machine, limits);
 
@@ -137,6 +144,14 @@ public sealed record ReplicaContext
 
     /// <summary>Sees what the roles do; for the checks of a simulation and for metrics.</summary>
     public IReplicaObserver Observer { get; init; } = NullObserver.Instance;
+
+    /// <summary>
+    /// Counts a table of the protocol towards the quota until the roles stop. The key-value stores are counted already.
+    /// </summary>
+    /// <param name="bytes">
+    /// The memory that the table takes. The gateway calls it for every request, so it should only read a counter.
+    /// </param>
+    public void CountTowardsQuota(Func<long> bytes) => Usage.Attach(bytes);
 
     /// <summary>The role actor of that name, on this replica.</summary>
     /// <exception cref="KeyNotFoundException">The protocol has no such role.</exception>

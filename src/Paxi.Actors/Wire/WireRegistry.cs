@@ -13,7 +13,8 @@ public delegate T WireDecoder<out T>(ref WireReader reader, ReplicaId from) wher
 public sealed partial class WireRegistry
 {
     /// <summary>A type with a binary form of its own.</summary>
-    /// <param name="tag">1 to 255, unique in the registry: below 32 the kernel's, from 32 on the protocol's.</param>
+    /// <param name="tag">1 to 255, unique in the registry: below 32 the kernel's, from 32 on the protocol's.
+    /// The kernel also takes the highest one that the protocol leaves free, so count upwards.</param>
     /// <param name="role">The role actor that takes it on arrival.</param>
     public void Register<T>(byte tag, string role, WireEncoder<T> encode, WireDecoder<T> decode) where T : class, IWireMessage =>
         Add(new Entry(typeof(T), tag, role, (message, writer) => encode((T)message, writer),

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
@@ -77,6 +78,7 @@ internal static class Errors
     /// <summary>It certainly had no effect; Unavailable where sending it again may help.</summary>
     private static RpcException OfFailure(string line) =>
         line.Contains("overloaded", StringComparison.Ordinal) ? Of(StatusCode.ResourceExhausted, "etcdserver: too many requests")
+        : line.StartsWith($"refused: {StoreQuota.Refusal}", StringComparison.Ordinal) ? Of(StoreFault.Full, line)
         : line.StartsWith("denied", StringComparison.Ordinal) ? PermissionDenied
         : line.StartsWith("refused", StringComparison.Ordinal) ? Of(StatusCode.FailedPrecondition, $"paxi: {line}")
         : line.StartsWith("invalid", StringComparison.Ordinal) ? Invalid($"paxi: {line}")

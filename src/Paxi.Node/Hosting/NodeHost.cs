@@ -65,7 +65,9 @@ public static class NodeHost
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
-        var nodes = replicas.Select((replica, index) => new ReplicaNode(deployment, replica, stores[index], arrival, output)).ToList();
+        var nodes = replicas.Select((replica, index) =>
+            new ReplicaNode(deployment, replica, stores[index], arrival, output) { ReplicasInProcess = replicas.Count })
+            .ToList();
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {

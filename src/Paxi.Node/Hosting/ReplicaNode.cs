@@ -17,6 +17,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Backups;
@@ -45,7 +46,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly ReplicaAddress _self;
     private readonly IJournalStore _store;
     private readonly NodeObserver _observer;
-    private readonly StoreCensus _census;
+    private readonly StoreUsage _usage = new();
     private readonly RequestTimes _requests;
     private readonly WebApplication _host;
     private readonly RestSecurity _security;
@@ -79,7 +80,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _observer = new NodeObserver(self.Id, ballot => output.Line($"{self.Id} leads with ballot {ballot}"));
         _observer.EpochBegan += OnEpoch;
         NodeMetrics.Start();
-        (_census, _requests) = (new StoreCensus(deployment.StateMachine), new RequestTimes(self.Id));
+        _requests = new RequestTimes(self.Id);
         _hasFile = arrival?.Told is null;
         _kept = new KeptHandout(deployment.Settings, self, output);
         // A copy of a data directory that runs at another address must not go to the replicas of the original.
@@ -118,6 +119,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
     }
 
     public ReplicaId Id => _self.Id;
+
+    /// <summary>How many replicas share the memory of this process.</summary>
+    public int ReplicasInProcess { get; init; } = 1;
 
     /// <summary>The epoch in which the replica acts.</summary>
     public Epoch Epoch => _observer.Epoch ?? _first ?? new Epoch(1, _deployment.Quorums.Members);
@@ -192,7 +196,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Told = _arrival.Told is not null && _roster.Now is { Epoch: not null } now ? now : _arrival.Told,
         };
         var store = _store.IsVolatile ? _store : NodeStores.Open(_deployment, [_self])[0];
-        return new ReplicaNode(_deployment, _self, store, arrival, output) { _hadVote = _hadVote };
+        return new ReplicaNode(_deployment, _self, store, arrival, output)
+        {
+            _hadVote = _hadVote,
+            ReplicasInProcess = ReplicasInProcess,
+        };
     }
 
     public async ValueTask DisposeAsync()
@@ -321,7 +329,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Store = _store,
             Transport = transport,
             Registry = WireRegistry.Of(_deployment.Protocol),
-            StateMachine = _census.Create,
+            StateMachine = _deployment.StateMachine,
+            Usage = _usage,
+            MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Observer = _observer,
         });
@@ -338,7 +348,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
         var metrics = new ReplicaMetrics(
-            access, _deployment.Protocol.Promises, _census, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self))
+            access, _deployment.Protocol.Promises, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self))
         {
             Tls = settings.Tls,
         };
@@ -346,7 +356,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Handout = new HandoutEndpoint(() => _roster.Now);
         var identity = AgreedSettings.Of(_deployment.Protocol, settings.Section).Identity(_self.Id, settings.Algorithm);
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
-        var frozen = new FrozenStore(system, local, () => _census.Stores);
+        var frozen = new FrozenStore(system, local, () => _usage.Stores);
         _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
         _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
         _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now)
@@ -370,7 +380,6 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     private void OnEpoch(Epoch epoch)
     {
-        _census.RolesStart();
         _rosterActor!.Tell(epoch, ActorRefs.NoSender);
         var hasVote = epoch.Voters.Contains(_self.Id);
         if (_hadVote && !hasVote && !epoch.IsJoint)

@@ -12,7 +12,7 @@ namespace Paxi.Node.Monitoring;
 /// tell, or its protocol does not have, is left out. Dashboards and alerts rest on the names: none may change.
 /// </summary>
 /// <param name="journal">Its directory; null for one in memory.</param>
-internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises promises, StoreCensus stores, RequestTimes requests, string? journal)
+internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises promises, RequestTimes requests, string? journal)
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
@@ -71,11 +71,15 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         // These keep a table of objects of their own, and the store only executes a command on one of them.
         var hasOwnTable = promises.Order == CommandOrder.None || promises.MovesObjects;
         page.Gauge("paxi_keys", "Keys that the replica holds",
-            hasOwnTable ? Number(ReplicaHealth.Values(status, "objects").FirstOrDefault()) : stores.Keys);
+            hasOwnTable ? Number(ReplicaHealth.Values(status, "objects").FirstOrDefault()) : OfGateway("keys"));
         page.Gauge("paxi_store_bytes", "Bytes of keys, versions and the sessions of objects in memory",
-            promises.Order == CommandOrder.None ? null : stores.Bytes);
+            promises.Order == CommandOrder.None ? null : OfGateway("store_bytes"));
+        page.Gauge("paxi_quota_bytes", "The usage at which writes are refused", OfGateway("quota"));
+        page.Gauge("paxi_quota_used_bytes", "Bytes that count towards the quota", OfGateway("quota_used"));
         page.Gauge("paxi_revision", "The revision of the store; 0 until revisions begin",
-            promises.OneLog ? Number(status.Find(KernelRoles.Gateway, "revision")) ?? 0 : null);
+            promises.OneLog ? OfGateway("revision") ?? 0 : null);
+
+        long? OfGateway(string name) => Number(status.Find(KernelRoles.Gateway, name));
     }
 
     private void AddDisk(Page page)

@@ -24,6 +24,14 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
     /// <summary>Whether a request for it changes who votes.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment) && (path.Parameter("add") is not null || path.Parameter("remove") is not null);
 
+    /// <summary>Why <c>paxi.epochs.changes</c> forbids changes by this caller; null if it allows them.</summary>
+    public static string? WhyForbidden(HttpContext context, MemberChangeAccess changes) =>
+        !changes.Allows(context.Connection.RemoteIpAddress) ? changes.Refusal()
+        : changes == MemberChangeAccess.Local
+            && Array.Find(ProxyHeaders, context.Request.Headers.ContainsKey) is { } header
+            ? $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}"
+        : null;
+
     public async Task HandleAsync(HttpContext context, RestPath path)
     {
         if (!Answers.Takes(context.Request.Method, Changes(path)))
@@ -51,17 +59,9 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     private async Task ChangeAsync(HttpContext context, RestPath path)
     {
-        if (!changes.Allows(context.Connection.RemoteIpAddress))
+        if (WhyForbidden(context, changes) is { } refusal)
         {
-            await Answers.TextAsync(context, StatusCodes.Status403Forbidden, changes.Refusal());
-            return;
-        }
-
-        if (changes == MemberChangeAccess.Local
-            && Array.Find(ProxyHeaders, context.Request.Headers.ContainsKey) is { } header)
-        {
-            await Answers.TextAsync(context, StatusCodes.Status403Forbidden,
-                $"a request through a proxy is not local (it has the header {header}): {changes.Refusal()}");
+            await Answers.TextAsync(context, StatusCodes.Status403Forbidden, refusal);
             return;
         }
 

@@ -13,6 +13,7 @@ internal enum Route
     Status,
     Members,
     ChangeMembers,
+    ChangeQuota,
     Owner,
     History,
     Keys,
@@ -32,6 +33,7 @@ internal static class Routes
         path.Segment.Length == 0 ? Route.Json
         : StatusEndpoint.Serves(path.Segment) ? (path.Segment == "health" ? Route.Health : Route.Status)
         : MembersEndpoint.Serves(path.Segment) ? (MembersEndpoint.Changes(path) ? Route.ChangeMembers : Route.Members)
+        : QuotaEndpoint.Serves(path) ? Route.ChangeQuota
         : OwnerEndpoint.Serves(path.Segment) ? Route.Owner
         : AdminEndpoint.Serves(path.Segment) ? (AdminEndpoint.Changes(path) ? Route.Fault : Route.History)
         : JournalEndpoint.Serves(path) ? Route.Journal
@@ -51,7 +53,7 @@ internal static class Routes
         Route.Keys or Route.Frozen => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.
         Route.Journal => Rights.Replicate,
-        Route.ChangeMembers => Rights.Members,
+        Route.ChangeMembers or Route.ChangeQuota => Rights.Members,
         Route.Fault or Route.PageFault => Rights.Faults,
         _ => Rights.None,
     };

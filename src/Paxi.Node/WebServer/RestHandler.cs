@@ -15,7 +15,7 @@ namespace Paxi.Node.Rest;
 /// <param name="rights">Null when everybody may do everything.</param>
 internal sealed class RestHandler(
     KeyValueEndpoint store, AdminEndpoint admin, MembersEndpoint members, OwnerEndpoint owner, StatusEndpoint status, BrowserGuard guard,
-    KeysEndpoint lists, AccessGuard? rights)
+    KeysEndpoint lists, QuotaEndpoint quota, AccessGuard? rights)
 {
     /// <param name="access">The replica behind it.</param>
     /// <param name="settings">The deployment's.</param>
@@ -35,6 +35,7 @@ internal sealed class RestHandler(
         new StatusEndpoint(access, metrics),
         BrowserGuard.Of(settings),
         new KeysEndpoint(access),
+        new QuotaEndpoint(access, MemberChanges.Read(settings.Section)),
         security.Guard);
 
     /// <summary>Set by a node before the first request.</summary>
@@ -108,7 +109,8 @@ internal sealed class RestHandler(
 
     private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys)
     {
-        var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.Journal
+        var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.ChangeQuota
+            or Route.Journal
             ? guard.RefuseChange(context.Request)
             : HttpMethods.IsPost(context.Request.Method) ? BrowserGuard.RefuseWrite(context.Request)
             : null;
@@ -119,6 +121,7 @@ internal sealed class RestHandler(
             Route.Health or Route.Status => status.HandleAsync(context, path),
             Route.Members when Handout is not null && HandoutEndpoint.Serves(context.Request, path) => Handout.HandleAsync(context),
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
+            Route.ChangeQuota => quota.HandleAsync(context, path),
             Route.Keys => lists.HandleAsync(context, path),
             Route.Frozen => Frozen!.HandleAsync(context, path),
             Route.Journal => Journal!.HandleAsync(context, path),

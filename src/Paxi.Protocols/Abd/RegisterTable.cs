@@ -17,6 +17,9 @@ internal sealed class RegisterTable
     /// <summary>Of a version, at most.</summary>
     private const int VersionBytes = 28;
 
+    /// <summary>About what a register takes in memory beside its name and its command.</summary>
+    private const int RowBytes = 192;
+
     /// <summary>Behind every name of an object.</summary>
     private static readonly byte[] End = [.. Enumerable.Repeat(byte.MaxValue, 4096)];
 
@@ -52,6 +55,9 @@ internal sealed class RegisterTable
 
     public int Count => _registers.Count;
 
+    /// <summary>About what all registers take in memory.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>Those whose last version is a deletion, in the order of their names.</summary>
     public IEnumerable<Register> Deleted => _deleted.Select(Find);
 
@@ -69,7 +75,7 @@ internal sealed class RegisterTable
         _registers.Clear();
         _underWay.Clear();
         _deleted.Clear();
-        (_next, Generation) = (generation, 0);
+        (_next, Generation, Bytes) = (generation, 0, 0);
         return [JournalWrite.DeleteRange(RegisterRows, default, End), JournalWrite.Put(StateRows, GenerationKey, JournalKey.Of(generation))];
     }
 
@@ -114,6 +120,7 @@ internal sealed class RegisterTable
             _underWay.Remove(register.Object);
         }
 
+        Bytes += register.Size - (_registers.TryGetValue(register.Object, out var before) ? before.Size : -RowBytes);
         _registers[register.Object] = register;
         if (register.IsDeleted)
         {
@@ -142,7 +149,7 @@ internal sealed class RegisterTable
     {
         if (IsLast(deleted))
         {
-            _registers.Remove(deleted.Object);
+            Bytes -= _registers.Remove(deleted.Object, out var last) ? RowBytes + last.Size : 0;
             _deleted.Remove(deleted.Object);
         }
     }

@@ -34,6 +34,7 @@ internal sealed partial class RegistersActor : RoleActor
         _desk = new RequestDesk(context, options.MaxWaiting, MaxRequestBytes);
         (_asking, _storing) = (options.CreateAskingQueue<Item>(), options.CreateStoringQueue<Item>());
         (_random, _pause) = (context.Random(AbdProtocol.Registers), options.ForgetInterval);
+        context.CountTowardsQuota(() => _table.Bytes);
     }
 
     public static Props Props(ReplicaContext context, AbdOptions options) => Akka.Actor.Props.Create(() => new RegistersActor(context, options));

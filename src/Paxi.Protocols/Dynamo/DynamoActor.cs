@@ -31,6 +31,7 @@ internal sealed partial class DynamoActor : RoleActor
         (_context, _options, _placement, _peers) = (context, options, new(context, options), new(context));
         context.Observer.Spreads(context.Self, new Spread(options.N, options.W, OwnersOf));
         _table = new RowTable(context, _placement, options.MaxHintBytes);
+        context.CountTowardsQuota(() => _table.Bytes);
         _objects = new OverwrittenObjects((IObjectStateMachine)context.StateMachine());
         _desk = new RequestDesk(context, options.MaxWaiting, MaxRequestBytes);
         _rounds = new RoundTable(context, this, DynamoProtocol.Registers, options.RetransmitInterval, DynamoOptions.Patience);

@@ -78,6 +78,9 @@ internal sealed class RowTable
 
     public long HintBytes { get; private set; }
 
+    /// <summary>About what all rows take in memory, hints included.</summary>
+    public long Bytes { get; private set; }
+
     /// <summary>Of all rows, hints too, in no order.</summary>
     public IEnumerable<ObjectKey> Keys => _rows.Keys;
 
@@ -171,6 +174,8 @@ internal sealed class RowTable
 
     private void Count(Row row, int sign)
     {
+        var bytes = sign * (RowBytes + row.Key.Length + row.Latest.Size);
+        Bytes += bytes;
         if (_placement.IsOwn(row.Partition))
         {
             Objects += row.Latest.CommandBytes > 0 ? sign : 0;
@@ -180,7 +185,7 @@ internal sealed class RowTable
         else
         {
             Hints += sign;
-            HintBytes += sign * (RowBytes + row.Key.Length + row.Latest.Size);
+            HintBytes += bytes;
         }
     }
 }

@@ -42,6 +42,9 @@ internal sealed partial class GroupTable : IPartedStateMachine
     /// <summary>Of all objects that were ever written or placed here.</summary>
     public IEnumerable<ObjectKey> Keys => _byKey.Keys;
 
+    /// <summary>About what the entries take in memory, without their names and states.</summary>
+    public long OverheadBytes => 256L * _entries.Count;
+
     public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
 
     public bool Contains(ObjectKey key) => _byKey.ContainsKey(key);

@@ -174,6 +174,7 @@ internal sealed class ZoneOwnersActor : RoleActor
         var states = _context.ObjectStates(objects, limits);
         var table = new GroupTable(
             zone, _options.Rules, states, owners.Tell, _options.ResultRetention, static () => Now);
+        _context.CountTowardsQuota(() => table.OverheadBytes);
         return new GroupState(table, objects, limits, owners.Tell);
     }
 

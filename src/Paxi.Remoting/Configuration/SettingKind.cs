@@ -16,6 +16,11 @@ internal sealed partial class SettingKind
     /// <summary>What HOCON's null reads as: the parser does not tell the value from the word, in quotes or not.</summary>
     public const string Null = "null";
 
+    public const string QuotaKey = "store.quota";
+
+    /// <summary>The value of <see cref="QuotaKey"/> that derives the quota from the available memory.</summary>
+    public const string Auto = "auto";
+
     /// <summary>Akka's; it takes any other word for one of these.</summary>
     public static SettingKind LogLevel { get; } = OneOf(["DEBUG", "INFO", "WARNING", "ERROR", "OFF"], StringComparer.OrdinalIgnoreCase);
 
@@ -26,6 +31,13 @@ internal sealed partial class SettingKind
 
     /// <summary>A text that it accepts, as every version of Paxi does: <c>2s</c> for <c>2 seconds</c>.</summary>
     public string Shortest(string text) => _shortest?.Invoke(text) ?? text;
+
+    /// <summary>Reads a size from 1 byte to 1 PiB.</summary>
+    public static bool TryQuota(string text, out long bytes)
+    {
+        bytes = SizeOf(text) is >= 1 and <= 1L << 50 and var size ? (long)size! : 0;
+        return bytes > 0;
+    }
 
     /// <param name="name">The key's last segment: one that ends in <c>bytes</c> is a size.</param>
     /// <param name="path">The key behind <c>paxi.</c></param>
@@ -40,6 +52,11 @@ internal sealed partial class SettingKind
         if (path == ClusterIdSetting.Key)
         {
             return new SettingKind(ClusterIdSetting.MayBe, ClusterIdSetting.Accepts);
+        }
+
+        if (path == QuotaKey)
+        {
+            return new("auto, or a size such as 512m or 20g", text => text == Auto || TryQuota(text, out _));
         }
 
         if (path.StartsWith("tls.", StringComparison.Ordinal))
@@ -169,6 +186,6 @@ internal sealed partial class SettingKind
     [GeneratedRegex(@"^(\d{1,9}(?:\.\d{1,6})?) ?(ms|millis|milliseconds?|s|seconds?|m|minutes?|h|hours?)$", RegexOptions.CultureInvariant)]
     private static partial Regex DurationForm();
 
-    [GeneratedRegex(@"^(\d{1,10}) ?(b|B|bytes?|[kmg]|[KMG](?:iB?)?|[kMG]B)?$", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(@"^(\d{1,16}) ?(b|B|bytes?|[kmg]|[KMG](?:iB?)?|[kMG]B)?$", RegexOptions.CultureInvariant)]
     private static partial Regex SizeForm();
 }

@@ -27,8 +27,8 @@ public static class SharedSettings
     {
         ArgumentNullException.ThrowIfNull(key);
         var segments = key.Split('.');
-        // A dispatcher names types to load.
-        return Shared.Contains(segments[0]) && segments is not ["client", "dispatcher", ..];
+        // A dispatcher names types to load, and a quota depends on the memory of the machine.
+        return Shared.Contains(segments[0]) && segments is not (["client", "dispatcher", ..] or ["store", "quota"]);
     }
 
     /// <summary>Whether this version has that key; those of a protocol are checked when it is to run.</summary>

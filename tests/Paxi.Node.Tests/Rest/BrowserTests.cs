@@ -9,6 +9,7 @@ public sealed class BrowserTests(RestFixture server) : IClassFixture<RestFixture
 
     public static TheoryData<string> Changes { get; } =
     [
+        "/_paxi/quota?size=1g&version=1",
         "/members?add=2.2", "/members?remove=1.2", "/crash?t=10", "/drop?id=1.2&t=1", "/slow?id=2.1&ms=30&t=3", "/flaky?id=2.1&p=0.25&t=3", "/partition?ids=1.1,2.1&t=3",
     ];
 

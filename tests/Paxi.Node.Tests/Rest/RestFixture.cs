@@ -10,6 +10,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
@@ -100,7 +101,8 @@ public sealed class RestFixture : IAsyncLifetime
         var access = Access(admin);
         var handler = new RestHandler(
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
-            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access), security.Guard)
+            new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access),
+            new QuotaEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Off), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),
             Journal = new JournalEndpoint(_system, _replica!, new MemoryJournalStore(), new(access.Self, "paxos")),
@@ -194,6 +196,11 @@ internal sealed class FakeReplica : ReceiveActor
         {
             log.Add(change);
             Sender.Tell(new ChangeEnded(Epoch(5), null));
+        });
+        Receive<ChangeQuota>(change =>
+        {
+            log.Add(change);
+            Sender.Tell(new QuotaChanged(null));
         });
         Receive<StatusRequest>(_ => Sender.Tell(new ReplicaStatus(new ReplicaId(1, 1), ReplicaState.Running, "",
             [new RoleStatus(KernelRoles.Gateway, [new("leader", "1.2"), new("ballot", "3.1.2")])])));

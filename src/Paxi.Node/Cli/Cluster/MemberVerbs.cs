@@ -97,7 +97,9 @@ internal static class MemberVerbs
             cancellation.ThrowIfCancellationRequested();
             try
             {
-                var answer = await AskAsync(cluster, staying, $"/members?remove={string.Join(',', removed)}", cancellation);
+                var answer = await AskAsync(
+                    cluster, [.. staying.Select(static voter => voter.Id)],
+                    $"/members?remove={string.Join(',', removed)}", cancellation);
                 if (answer.Problem is { } problem)
                 {
                     context.Error.WriteLine($"{context.NameOf(verb.Name)}: {problem}{(answer.IsUndecided ? $"; {MayYet}" : "")}");
@@ -142,12 +144,13 @@ internal static class MemberVerbs
     private static bool IsJoint(string line) => line.Contains("jointly", StringComparison.Ordinal);
 
     /// <summary>Asks for the change, one after the other until one does not forbid it: each takes it from its own machine, and which of them is here only they know.</summary>
-    private static async Task<RestAnswer> AskAsync(IClusterAccess cluster, RestAnswer[] staying, string path, CancellationToken cancellation)
+    public static async Task<RestAnswer> AskAsync(
+        IClusterAccess cluster, IReadOnlyList<ReplicaId> replicas, string path, CancellationToken cancellation)
     {
         for (var index = 0; ; index++)
         {
-            var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(staying[index].Id), path, cancellation);
-            if (!answer.IsForbidden || index == staying.Length - 1)
+            var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(replicas[index]), path, cancellation);
+            if (!answer.IsForbidden || index == replicas.Count - 1)
             {
                 return answer;
             }

@@ -26,6 +26,11 @@ internal static class StatusScreen
             PrintLeader(context, status);
         }
 
+        if (ReplicaQuota.Fullest(status) is { } quota)
+        {
+            context.Out.WriteLine($"\n{Styled.Wrap(context, quota.Summary)}");
+        }
+
         PrintDeployments(context, status);
         PrintAwaited(context, status);
         PrintReasons(context, status);
@@ -121,6 +126,7 @@ internal static class StatusScreen
                 OwnershipScreen.WriteJson(json, replica);
             }
 
+            ReplicaQuota.WriteJson(json, replica);
             json.WriteString("cluster", replica.Cluster);
             json.WriteString("address", replica.Replica.Remote.ToString());
             json.WriteString("http_address", replica.Replica.Rest?.GetLeftPart(UriPartial.Authority));

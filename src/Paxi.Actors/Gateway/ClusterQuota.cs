@@ -1,0 +1,182 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Quotas;
+
+/// <summary>
+/// What one gateway knows about the quota: the operator's newest change, and how full the replicas are. Both spread by
+/// <see cref="QuotaNote"/>, outside the log, because some protocols have no log and replicas differ in what they hold.
+/// <code>
+/// table 0, "store-quota" := version varint, bytes varint
+/// </code>
+/// </summary>
+internal sealed class ClusterQuota
+{
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(250);
+
+    private const byte KernelTable = 0;
+
+    /// <summary>A report counts for this many intervals, so a replica that is down does not block writes.</summary>
+    private const int ReportLifetime = 12;
+
+    /// <summary>Intervals between two notes that only repeat a change.</summary>
+    private const int RepeatEvery = 8;
+
+    private static readonly byte[] Key = "store-quota"u8.ToArray();
+
+    private readonly ReplicaContext _context;
+    private readonly IActorRef _gateway;
+    private readonly long _defaultBytes;
+    private readonly Dictionary<ReplicaId, (ReplicaFill Fill, long Tick)> _reports = [];
+
+    /// <summary>The other voters, and non-voters that pass requests on. The links bound their number.</summary>
+    private readonly SortedSet<ReplicaId> _listeners;
+    private ChangeQuota _change;
+    private long _durableVersion;
+    private long _tick;
+    private bool _wasHalfFull;
+
+    /// <param name="gateway">Gets <see cref="Persisted"/>.</param>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public ClusterQuota(ReplicaContext context, IActorRef gateway, long defaultBytes)
+    {
+        (_context, _gateway, _defaultBytes) = (context, gateway, defaultBytes);
+        _listeners = [.. context.Epoch.Members.Remove(context.Self)];
+        _change = Read(context.Store);
+        _durableVersion = _change.Version;
+    }
+
+    /// <summary>The replica with the least room, this one included.</summary>
+    public ReplicaFill Fullest
+    {
+        get
+        {
+            var fullest = Own;
+            foreach (var (fill, _) in _reports.Values)
+            {
+                fullest = fill.FreeBytes < fullest.FreeBytes ? fill : fullest;
+            }
+
+            return fullest;
+        }
+    }
+
+    public IEnumerable<KeyValuePair<string, string>> Status =>
+    [
+        Figure("keys", _context.Usage.Keys),
+        Figure("store_bytes", _context.Usage.HeldBytes),
+        Figure("quota_used", Own.UsedBytes),
+        Figure("quota", Own.QuotaBytes),
+        Figure("quota_default", _defaultBytes),
+        Figure("quota_set", _change.Bytes),
+        Figure("quota_version", _durableVersion),
+    ];
+
+    private ReplicaFill Own =>
+        new(_context.Self, _context.Usage.Bytes, _change.Bytes > 0 ? _change.Bytes : _defaultBytes);
+
+    /// <summary>Without one, a voter may be of release 0.1.0, or a peer may belong to another cluster.</summary>
+    private bool HasClusterId => _context.Epoch.Identity is not null;
+
+    /// <summary>That replica admits writes, so it needs the notes.</summary>
+    public void AddListener(ReplicaId replica)
+    {
+        if (replica != _context.Self)
+        {
+            _listeners.Add(replica);
+        }
+    }
+
+    public QuotaChanged Change(ChangeQuota change)
+    {
+        var error = !HasClusterId ? "the cluster has no ID yet; finish the upgrade of all voters and retry"
+            : change is { Version: <= 0 } or { Bytes: < 0 } ? "the version and the size must be positive"
+            : change != _change && !Adopt(change) ? "the quota was changed at the same time; check it and retry"
+            : null;
+        return new QuotaChanged(error);
+    }
+
+    public void Take(QuotaNote note)
+    {
+        if (HasClusterId)
+        {
+            Adopt(note.Change);
+
+            // A sender that has missed a change reports against a quota that no longer applies.
+            if (note.Change == _change)
+            {
+                _reports[note.Fill.Replica] = (note.Fill, _tick);
+            }
+        }
+    }
+
+    public void OnPersisted(ChangeQuota change) => _durableVersion = Math.Max(_durableVersion, change.Version);
+
+    /// <summary>Called once in each <see cref="Interval"/>.</summary>
+    public void Tick()
+    {
+        _tick++;
+        foreach (var (replica, report) in _reports)
+        {
+            if (_tick - report.Tick > ReportLifetime)
+            {
+                _reports.Remove(replica);
+            }
+        }
+
+        var isHalfFull = Own is var own && own.UsedBytes >= own.FreeBytes;
+        if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatEvery == 1))
+        {
+            SendNotes();
+        }
+
+        _wasHalfFull = isHalfFull;
+    }
+
+    private static KeyValuePair<string, string> Figure(string name, long value) =>
+        new(name, value.ToString(CultureInfo.InvariantCulture));
+
+    private static ChangeQuota Read(IJournalStore store)
+    {
+        foreach (var (key, value) in store.ReadDurable(KernelTable, Key).Take(1))
+        {
+            if (key.AsSpan().SequenceEqual(Key))
+            {
+                var reader = new WireReader(value);
+                return new ChangeQuota(reader.VarInt(), reader.VarInt());
+            }
+        }
+
+        return new ChangeQuota(0, 0);
+    }
+
+    /// <summary>Of two changes with the same version, every replica keeps the larger quota.</summary>
+    private bool Adopt(ChangeQuota change)
+    {
+        if ((change.Version, change.Bytes).CompareTo((_change.Version, _change.Bytes)) <= 0)
+        {
+            return false;
+        }
+
+        _change = change;
+        _reports.Clear();
+        var row = new WireWriter(20);
+        row.VarInt(change.Version);
+        row.VarInt(change.Bytes);
+        _context.Journal.Tell(new Persist([JournalWrite.Put(KernelTable, Key, row.WrittenMemory)], change), _gateway);
+        SendNotes();
+        return true;
+    }
+
+    private void SendNotes()
+    {
+        var note = new QuotaNote(Own, _change);
+        foreach (var listener in HasClusterId ? _listeners : [])
+        {
+            _context.Links.Send(listener, note);
+        }
+    }
+}

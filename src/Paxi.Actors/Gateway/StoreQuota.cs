@@ -1,0 +1,63 @@
+using System.Globalization;
+using Akka.Actor;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+
+namespace Paxi.Actors.Quotas;
+
+/// <summary>The size of the key-value store at which replicas refuse writes. See docs/quota.md.</summary>
+public static class StoreQuota
+{
+    /// <summary>The start of every refusal, which tells it from other errors.</summary>
+    public const string Refusal = "the store is full";
+
+    /// <summary>For the runtime, the newest part of the log, results and network buffers.</summary>
+    private const long ReservedBytes = 64 << 20;
+
+    /// <summary>Reads a size such as <c>512m</c> or <c>20GiB</c>.</summary>
+    /// <returns>False if the text is not a size from 1 byte to 1 PiB.</returns>
+    public static bool TryParse(string text, out long bytes) => SettingKind.TryQuota(text, out bytes);
+
+    /// <summary>A size as in <c>1.5 GiB</c>.</summary>
+    public static string Format(long bytes) => bytes switch
+    {
+        >= 1L << 30 => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1L << 30):0.##} GiB"),
+        >= 1L << 20 => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1L << 20):0.#} MiB"),
+        >= 1L << 10 => string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1L << 10):0.#} KiB"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{bytes} bytes"),
+    };
+
+    /// <summary>The quota of a replica while no operator has set one; null for none.</summary>
+    /// <param name="settings">The section <c>paxi</c>, with defaults.</param>
+    /// <param name="memoryBytes">The heap that the replica may use; null if it is not known.</param>
+    /// <exception cref="ArgumentException">The setting is not a size.</exception>
+    internal static long? DefaultOf(Config settings, long? memoryBytes)
+    {
+        var text = settings.GetString(SettingKind.QuotaKey, SettingKind.Auto);
+        if (text != SettingKind.Auto)
+        {
+            return TryParse(text, out var bytes) ? bytes
+                : throw new ArgumentException($"paxi.{SettingKind.QuotaKey} = {text}; it may be auto or a size");
+        }
+
+        if (memoryBytes is not { } memory)
+        {
+            return null;
+        }
+
+        // A replica that installs a snapshot holds the state and its history twice. The last third is for garbage.
+        var history = settings.GetByteSize("store.history-bytes") ?? 0;
+        return Math.Max((memory - ReservedBytes - (2 * history)) / 3, memory / 16);
+    }
+}
+
+/// <summary>
+/// Asks the replica of this process to set the quota of its cluster. It is answered with <see cref="QuotaChanged"/>.
+/// </summary>
+/// <param name="Version">Higher than that of every earlier change: the highest version wins on every replica.</param>
+/// <param name="Bytes">The quota; 0 returns each replica to its own default.</param>
+public sealed record ChangeQuota(long Version, long Bytes) : INoSerializationVerificationNeeded;
+
+/// <summary>The answer to <see cref="ChangeQuota"/>.</summary>
+/// <param name="Error">Why nothing was changed; null if the replica stores the change and passes it on.</param>
+public sealed record QuotaChanged(string? Error) : INoSerializationVerificationNeeded;

@@ -1,0 +1,47 @@
+using System.Globalization;
+using System.Text.Json;
+using Paxi.Actors;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Node.Cli;
+
+/// <summary>What a replica reports about its quota. Sizes are in bytes.</summary>
+/// <param name="Default">The quota that its memory or its configuration gives.</param>
+/// <param name="Set">The quota that an operator has set; 0 for none.</param>
+/// <param name="Version">Of the newest change that it has on disk.</param>
+internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long Default, long Set, long Version)
+{
+    public string Percent => string.Create(CultureInfo.InvariantCulture, $"{100 * Used / Quota} %");
+
+    public string Summary =>
+        $"store: {StoreQuota.Format(Used)} of {StoreQuota.Format(Quota)} used ({Percent}) on {Id}, the fullest replica";
+
+    /// <summary>Null if the replica does not answer, does not run, or is of a release without a quota.</summary>
+    public static ReplicaQuota? Of(ReplicaLine replica)
+    {
+        var gateway = replica.Status?.Roles.GetValueOrDefault(KernelRoles.Gateway);
+        return Number("quota") is > 0 and var quota
+            ? new(replica.Id, Number("quota_used"), quota, Number("quota_default"), Number("quota_set"),
+                Number("quota_version"))
+            : null;
+
+        long Number(string name) =>
+            long.TryParse(gateway?.GetValueOrDefault(name), CultureInfo.InvariantCulture, out var number) ? number : 0;
+    }
+
+    public static ReplicaQuota[] All(ClusterStatus status) => [.. status.Replicas.Select(Of).OfType<ReplicaQuota>()];
+
+    public static ReplicaQuota? Fullest(ClusterStatus status) =>
+        All(status).MinBy(static replica => replica.Quota - replica.Used);
+
+    public static void WriteJson(Utf8JsonWriter json, ReplicaLine replica)
+    {
+        if (Of(replica) is { } quota)
+        {
+            json.WriteNumber("quota_used_bytes", quota.Used);
+            json.WriteNumber("quota_bytes", quota.Quota);
+            json.WriteNumber("default_quota_bytes", quota.Default);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using System.Globalization;
+using Akka.Actor;
+using Microsoft.AspNetCore.Http;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quotas;
+
+namespace Paxi.Node.Rest;
+
+/// <summary>
+/// <c>/_paxi/quota?size=2g&amp;version=3</c> sets the quota of the cluster, for callers that may change its members.
+/// The answer is 200 when the replica has taken the change, and 409 with the reason when it has not.
+/// </summary>
+internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess changes)
+{
+    public const string Path = "_paxi/quota";
+
+    /// <summary>The size that returns each replica to its own default.</summary>
+    public const string Default = "default";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Without the parameter the path names a key.</summary>
+    public static bool Serves(RestPath path) => path.Segment == Path && path.Parameter("size") is not null;
+
+    /// <param name="bytes">0 for <see cref="Default"/>.</param>
+    public static bool TryParseSize(string text, out long bytes) =>
+        StoreQuota.TryParse(text, out bytes) || text == Default;
+
+    public async Task HandleAsync(HttpContext context, RestPath path)
+    {
+        if (!Answers.Takes(context.Request.Method, changes: true))
+        {
+            await Answers.NotAKeyAsync(context, path.Segment, changes: true);
+            return;
+        }
+
+        var (code, text) = await ChangeAsync(context, path);
+        await Answers.TextAsync(context, code, text);
+    }
+
+    private async Task<(int Code, string Text)> ChangeAsync(HttpContext context, RestPath path)
+    {
+        if (MembersEndpoint.WhyForbidden(context, changes) is { } refusal)
+        {
+            return (StatusCodes.Status403Forbidden, $"the quota is protected like the members: {refusal}");
+        }
+
+        // A version of 32 bits always leaves room for a higher one.
+        if (!TryParseSize(path.Parameter("size")!, out var bytes)
+            || !int.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version))
+        {
+            return (StatusCodes.Status400BadRequest, $"write /{Path}?size=SIZE&version=N, with a size such as 2g or "
+                + $"{Default}, and N one above the highest quota_version in the /status of the replicas");
+        }
+
+        try
+        {
+            var changed = await access.Replica.Ask<QuotaChanged>(
+                new ChangeQuota(version, bytes), Timeout, context.RequestAborted);
+            return changed.Error is { } error
+                ? (StatusCodes.Status409Conflict, error)
+                : (StatusCodes.Status200OK, "the replica has taken the change and passes it on");
+        }
+        catch (AskTimeoutException)
+        {
+            return (StatusCodes.Status503ServiceUnavailable, "the replica does not answer");
+        }
+    }
+}
