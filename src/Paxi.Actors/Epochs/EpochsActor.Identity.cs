@@ -38,6 +38,7 @@ public sealed partial class EpochsActor
     private void OnNamed()
     {
         _isNamed = true;
+        _context.JournalIdentified?.Invoke(_journal);
         Beat();
         GoOn();
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
@@ -18,6 +19,12 @@ public sealed partial class LinksActor
     {
         /// <summary>The cluster ID of the epoch; 0 for none.</summary>
         public ulong Cluster { get; init; }
+
+        /// <summary>Checks the envelopes from now on.</summary>
+        public DivergenceGuard? Guard { get; init; }
+
+        /// <summary>All who vote in the epoch, including those that the protocol leaves out.</summary>
+        public ImmutableArray<ReplicaId> Voters { get; init; } = [];
     }
 
     /// <summary>The replica's roles are there: deliver to them.</summary>
@@ -44,6 +51,11 @@ public sealed partial class LinksActor
         public ReplicaId To { get; } = to;
 
         public Envelope Envelope { get; } = envelope;
+    }
+
+    private sealed record StampsDue : INoSerializationVerificationNeeded
+    {
+        public static readonly StampsDue Instance = new();
     }
 
     private sealed record Flush : INoSerializationVerificationNeeded

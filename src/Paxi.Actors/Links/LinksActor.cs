@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
@@ -42,6 +43,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private readonly HeldMessages _early = new(MaxEarlyBytes);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private ReplicaContext? _roles;
+    private DivergenceGuard? _guard;
     private IActorRef _epochs = ActorRefs.Nobody;
     private ImmutableArray<ReplicaId> _members;
     private ulong _start;
@@ -102,6 +104,12 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 (_start, _epoch, _fingerprint) = (start.Number, start.Epoch, start.Fingerprint);
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
+                _guard = start.Guard;
+                _guard?.SetEpoch(start.Cluster, start.Voters);
+                AskForStampsSoon();
+                break;
+            case StampsDue:
+                AskForStamps();
                 break;
             case AttachRoles attach:
                 Attach(attach.Context);
@@ -227,10 +235,53 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Send(PeerLink link, TimeSpan now)
+    private void AskForStampsSoon()
+    {
+        if (_guard is { HasQuestions: true } && !Timers.IsTimerActive(StampsDue.Instance))
+        {
+            Timers.StartSingleTimer(StampsDue.Instance, StampsDue.Instance, DivergenceGuard.Interval);
+        }
+    }
+
+    private void AskForStamps()
+    {
+        var now = Context.System.Scheduler.MonotonicClock;
+        foreach (var peer in _guard!.ToAsk.Where(_byId.ContainsKey).ToList())
+        {
+            Send(_byId[peer], now, _guard.StampFor(peer, now, isUrgent: true, asks: true));
+        }
+
+        AskForStampsSoon();
+    }
+
+    /// <summary>False if the sender's journal or log has another history, or may have.</summary>
+    private bool PassesGuard(Envelope envelope, PeerLink link)
+    {
+        if (_guard is null || envelope.Stamp is null)
+        {
+            return _guard?.Accepts(link.Peer) != false;
+        }
+
+        var now = Context.System.Scheduler.MonotonicClock;
+        var (accepts, answers) = _guard.Check(link.Peer, envelope.Stamp, now);
+        if (answers)
+        {
+            Send(link, now, _guard.StampFor(link.Peer, now, isUrgent: true));
+        }
+
+        AskForStampsSoon();
+        return accepts;
+    }
+
+    private void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
     {
         var messages = link.TakeQueue();
-        var envelope = new Envelope(_self, _fingerprint, messages) { Epoch = _epoch, Count = messages };
+        var envelope = new Envelope(_self, _fingerprint, messages)
+        {
+            Epoch = _epoch,
+            Count = messages,
+            Stamp = stamp ?? _guard?.StampFor(link.Peer, now),
+        };
         _envelopes++;
         if (link.Loses(now, _random) || link.IsFull)
         {
@@ -271,10 +322,17 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return;
         }
 
+        if (!PassesGuard(envelope, link))
+        {
+            _missed += envelope.Messages.Count;
+            return;
+        }
+
         var isOfEpoch = _roles is not null && envelope.Epoch == _epoch;
+        var holdsRequests = _isPaused || _guard?.Objection is not null;
         foreach (var message in envelope.Messages)
         {
-            if (_isPaused && _registry.RoleOf(message.GetType()) == KernelRoles.Gateway)
+            if (holdsRequests && _registry.RoleOf(message.GetType()) == KernelRoles.Gateway)
             {
                 ToGateway(message, ActorRefs.NoSender);
             }
@@ -355,7 +413,11 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>Between two epochs it waits for the next gateway, in bounds; with no roles at all, or beyond the bounds, it is dropped, and the client asks again.</summary>
     private void ToGateway(IWireMessage message, IActorRef? sender)
     {
-        if (_roles is not null)
+        if (_guard?.Objection is not null)
+        {
+            _missed++;
+        }
+        else if (_roles is not null)
         {
             _roles.Role(KernelRoles.Gateway).Tell(message, sender);
         }
@@ -431,6 +493,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         new("bytes", _links.Sum(link => link.Bytes.Sum).ToString(CultureInfo.InvariantCulture)),
         new("refused", (_refused + WireExtension.Get(Context.System).Refusals.Count).ToString(CultureInfo.InvariantCulture)),
         new("missed", _missed.ToString(CultureInfo.InvariantCulture)),
+        .. _guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
         .. _links.SelectMany(link => (IEnumerable<KeyValuePair<string, string>>)
         [
             new($"sent.{link.Peer}", link.Sent.ToString(CultureInfo.InvariantCulture)),

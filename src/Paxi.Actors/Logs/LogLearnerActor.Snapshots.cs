@@ -1,4 +1,5 @@
 using Akka.Event;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -65,6 +66,7 @@ public sealed partial class LogLearnerActor
     private void Restored(SnapshotHeader header)
     {
         (_executed, _ballot) = (header.Slot, header.Ballot);
+        _hashed.Hash.Reset(header.LogHash ?? LogHash.StartingAt(header.Slot));
         _context.Observer.Restored(_context.Self, "", header.Slot);
         _hasher?.Executed(_executed);
     }
@@ -188,7 +190,7 @@ public sealed partial class LogLearnerActor
     /// <summary>All parts are on their way to the disk; what makes them count follows them.</summary>
     private void Install(SnapshotArrival arrival, ReplicaId source)
     {
-        var header = arrival.Complete();
+        var header = arrival.Complete() with { LogHash = _hashed.HashOfSnapshot(source, arrival.Download.Slot) };
         Restored(header);
         if (_doubts is not null)
         {

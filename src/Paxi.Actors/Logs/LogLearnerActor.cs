@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
@@ -29,6 +30,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
     private readonly RoleCounter _refused;
     private readonly RoleCounter _unanswered;
     private readonly ReplicatedState _state;
+    private readonly HashedLog _hashed;
     private readonly SnapshotStore _snapshots;
     private readonly JournalRepair _repair;
     private readonly SnapshotDue _due;
@@ -52,7 +54,14 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         _unanswered = new RoleCounter(LogMetrics.Unanswered, context.Self);
         _last = context.KeptFromLastEpoch<KeptLearnerState>(options.Roles.Learner);
         _state = _last?.State ?? context.ReplicatedState(context.OwnStateMachine, options.Sessions);
-        _snapshots = new SnapshotStore(context, options, static () => Now, OnSnapshotFailed);
+        _hashed = context.HashedLogs.Open(
+            context.LogName, context.Epoch.Lineup is null ? context.Members : context.Epoch.Members);
+        if (_last is null)
+        {
+            _hashed.Hash.Reset(LogHash.StartingAt(0));
+        }
+
+        _snapshots = new SnapshotStore(context, options, static () => Now, OnSnapshotFailed) { Log = _hashed };
         _repair = new JournalRepair(context, options, _snapshots, Context, Repair);
         _catchUp = new CatchUpSession(context, options);
         _due = new SnapshotDue(options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
@@ -249,6 +258,7 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         _context.Observer.Decided(_context.Self, "", entry.Slot, entry.Batch);
         var results = _state.Execute(asked ?? entry.Batch, wantsResults: asked is not null);
         (_executed, _ballot) = (entry.Slot, entry.Ballot);
+        _hashed.Hash.Append(entry.Batch);
         _commands.Add(entry.Batch.Count);
         _context.Observer.Executed(_context.Self, "", entry.Slot, entry.Batch);
         NoteRefusals(entry);

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -9,6 +10,7 @@ namespace Paxi.Actors.Logs;
 /// Snapshots on disk, in records that are read and written one by one, so that no more than one of them is in memory.
 /// <code>
 /// table 1   "snapshot"                  slot u64, ballot u64, length u64, chunks u32, hash 32 bytes: the one that counts
+///                                       then origin u64, value u64 of the log's hash, if that is known
 /// table 3   slot, chunk number u32      a part of a snapshot; all of one have the same length, but the last
 /// </code>
 /// </summary>
@@ -54,6 +56,12 @@ internal static class SnapshotJournal
         writer.UInt64((ulong)header.Length);
         writer.UInt32((uint)header.Chunks);
         writer.Raw(header.Hash.Span);
+        if (header.LogHash is { } log)
+        {
+            writer.UInt64((ulong)log.Origin);
+            writer.UInt64(log.Value);
+        }
+
         var writes = new List<JournalWrite> { JournalWrite.Put(LogJournal.StateTable, HeaderKey, writer.WrittenMemory) };
         var from = ChunkKey(0, 0);
         foreach (var slot in others.Append(header.Slot).Distinct().Order())
@@ -81,7 +89,10 @@ internal static class SnapshotJournal
             var ballot = reader.Ballot();
             var length = (long)reader.UInt64();
             var chunks = (int)reader.UInt32();
-            return new SnapshotHeader(slot, ballot, length, chunks, reader.Raw(SnapshotHeader.HashBytes));
+            return new SnapshotHeader(slot, ballot, length, chunks, reader.Raw(SnapshotHeader.HashBytes))
+            {
+                LogHash = reader.End ? null : new LogHash((long)reader.UInt64(), slot, reader.UInt64()),
+            };
         }
 
         return null;
@@ -165,4 +176,7 @@ internal static class SnapshotJournal
 internal sealed record SnapshotHeader(long Slot, Ballot Ballot, long Length, int Chunks, ReadOnlyMemory<byte> Hash)
 {
     public const int HashBytes = 32;
+
+    /// <summary>Of the entries that it covers; null in snapshots of releases 0.1.0 and 0.2.0.</summary>
+    public LogHash? LogHash { get; init; }
 }

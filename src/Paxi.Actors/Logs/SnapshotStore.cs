@@ -1,5 +1,6 @@
 using System.Buffers;
 using Akka.Actor;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
@@ -42,6 +43,9 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     /// <summary>The slot of the last header that went to the journal; older snapshots may be deleted already.</summary>
     private long _counting;
     private bool _isCountingDamaged;
+
+    /// <summary>Gives snapshots the hash of the log; null where there is no ordered log.</summary>
+    public HashedLog? Log { get; init; }
 
     /// <summary>A repair needs a snapshot that covers this slot; 0 if there was no damage.</summary>
     public long LostSlot { get; private set; }
@@ -122,7 +126,11 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
     {
         Abandon();
         var unused = DropUnused();
-        var writing = _writing = new Writing(slot, isInstall, options.ChunkBytes) { Rows = new SnapshotRows(slot, ballot) };
+        var writing = _writing = new Writing(slot, isInstall, options.ChunkBytes)
+        {
+            Rows = new SnapshotRows(slot, ballot),
+            LogHash = Log?.Hash.At(slot),
+        };
         if (Try(slot, () => writing.Parts = freeze(), self))
         {
             WriteNext(writing, self, unused);
@@ -239,6 +247,11 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
         asked.AskedAt = now();
         if (ReadPart(asked, (int)(offset / asked.ChunkBytes)) is { } part)
         {
+            if (Log is not null && header.LogHash is { } hash)
+            {
+                Log.SnapshotsToSend[request.From] = hash;
+            }
+
             context.Links.Send(request.From, new SnapshotChunk(
                 context.Self, header.Slot, header.Ballot, offset, header.Length, header.Hash, part.AsMemory((int)(offset % asked.ChunkBytes))));
         }
@@ -311,7 +324,7 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
             writing.Waits = !writing.IsInstall && MayCount?.Invoke(writing.Slot) == false;
             if (!writing.Waits)
             {
-                Complete(writing, rows.End(), self);
+                Complete(writing, rows.End() with { LogHash = writing.LogHash }, self);
             }
 
             return;
@@ -397,6 +410,8 @@ internal sealed class SnapshotStore(ReplicaContext context, LogOptions options, 
 
         /// <summary>Null when all parts are on their way already.</summary>
         public SnapshotRows? Rows { get; init; }
+
+        public LogHash? LogHash { get; init; }
 
         public bool IsInstall { get; } = isInstall;
 

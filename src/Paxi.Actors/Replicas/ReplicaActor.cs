@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
@@ -23,6 +24,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private static readonly TimeSpan RestartPause = TimeSpan.FromMilliseconds(500);
 
     private readonly RepairFlag _underRepair = new();
+    private readonly HashedLogs _hashedLogs = new();
+    private readonly TrackedJournal _tracked;
     private readonly ReplicaStart _start;
     private readonly IActorRef _links;
     private readonly SeededRandom _random;
@@ -31,6 +34,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private readonly List<IActorRef> _roles = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private ReplicaState _state = ReplicaState.Starting;
+    private DivergenceGuard? _guard;
+
+    /// <summary>Continues a start that waits until the other voters have recorded a move.</summary>
+    private Action? _afterMove;
     private IActorRef? _journal;
     private IActorRef? _epochs;
     private ReplicaContext? _context;
@@ -46,6 +53,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     {
         _start = start;
         _links = links;
+        _tracked = new TrackedJournal(start.Store);
         _epoch = start.FirstEpoch;
         _random = new SeededRandom(start.Seed);
         _changes = MemberChanges.Read(start.Settings);
@@ -55,7 +63,23 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     public static Props Props(ReplicaStart start, IActorRef links) => Akka.Actor.Props.Create(() => new ReplicaActor(start, links));
 
-    protected override void PreStart() => AwaitStore();
+    protected override void PreStart()
+    {
+        try
+        {
+            var address = _start.Address ?? ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.HostPort();
+            _tracked.Start(_random.Fork("run").NextUInt64(), address, mayHaveMoved: _start.Joins);
+        }
+        catch (JournalException damage)
+        {
+            Fail(damage.Message);
+            return;
+        }
+
+        var self = Self;
+        _guard = new DivergenceGuard(_start.Self, _tracked, _hashedLogs, found => self.Tell(found));
+        AwaitStore();
+    }
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(-1, Timeout.Infinite, failure =>
     {
@@ -86,6 +110,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case Persisted { Token: EpochChanged } when _next is not null:
                 StartRoles();
+                break;
+            case GuardEvent found:
+                OnGuardEvent(found);
+                break;
+            case Persisted { Token: GuardEvent }:
                 break;
             case EpochRequest when !_isWaiting:
                 Sender.Tell(EpochView.Of(_epoch));
@@ -146,7 +175,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 AwaitStore();
                 break;
             case StatusRequest:
-                Context.ActorOf(StatusCollector.Props(_start.Self, _state, _reason, [_links, .. _children], Sender)
+                var (state, reason) = _state == ReplicaState.Running && _guard!.Objection is { } objection
+                    ? (ReplicaState.Starting, objection)
+                    : (_state, _reason);
+                Context.ActorOf(StatusCollector.Props(_start.Self, state, reason, [_links, .. _children], Sender)
                     .WithDispatcher(Dispatchers.Roles));
                 break;
             default:
@@ -158,6 +190,35 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>Akka wraps what a role throws while it starts. The journal's own message names the file.</summary>
     private static string CauseOf(Exception failure) =>
         failure is JournalException || failure.InnerException is not { } inner ? failure.Message : CauseOf(inner);
+
+    private void OnGuardEvent(GuardEvent found)
+    {
+        switch (found)
+        {
+            case GuardEvent.Disputed(var peer, var reason):
+                _log.Warning("Replica {0} ignores {1}: {2}.", _start.Self, peer, reason);
+                _start.Observer.Disputes(_start.Self, peer, reason);
+                break;
+            case GuardEvent.Diverged diverged:
+                _tracked.Stop(diverged.Reason);
+                StopForGood(diverged.Reason);
+                break;
+            case GuardEvent.CommitWanted when _children.Contains(_journal!):
+                _journal.Tell(new Persist([], found));
+                break;
+            case GuardEvent.MoveRecorded when _afterMove is { } goOn:
+                (_afterMove, _isWaiting) = (null, false);
+                goOn();
+                break;
+        }
+    }
+
+    /// <summary>Not as a failure: a supervisor would restart the process, and hide its metrics and its reason.</summary>
+    private void StopForGood(string reason)
+    {
+        _log.Error("{0}", reason);
+        Stop(ReplicaState.Stopping, reason, null);
+    }
 
     private void ListKeys(KeysQuery query)
     {
@@ -178,12 +239,14 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         query.PassOn(Sender);
     }
 
-    /// <summary>An empty commit: when it is done, so is everything that roles before a restart had handed to the store.</summary>
+    /// <summary>
+    /// A commit that stores the run: when it is done, so is everything that roles before a restart had handed to the store.
+    /// </summary>
     private void AwaitStore()
     {
         _state = ReplicaState.Starting;
         var self = Self;
-        _start.Store.Commit([], fault => self.Tell(new StoreReady(fault)));
+        _tracked.Commit([], fault => self.Tell(new StoreReady(fault)));
     }
 
     private void StartAll(StoreReady ready)
@@ -199,7 +262,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         try
         {
             known = EpochJournal.Find(_start.Store);
-            acts = known is not null && (!known.Members.Contains(_start.Self) || known.Seats(_start.Self, EpochJournal.FindId(_start.Store)));
+            var id = EpochJournal.FindId(_start.Store);
+            acts = known is not null && (!known.Members.Contains(_start.Self) || known.Seats(_start.Self, id));
+            _tracked.Identify(id);
         }
         catch (JournalException damage)
         {
@@ -213,7 +278,29 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             _log.Warning("the configuration lists other voters than the journal of {0}; the journal counts: {1}", _start.Self, _epoch);
         }
 
-        _journal = Child(JournalActor.Props(_start.Store, Self), KernelRoles.Journal);
+        if (_tracked.StopReason is { } stopReason)
+        {
+            StartLinksWithoutRoles(known, _epoch);
+            StopForGood(stopReason);
+            return;
+        }
+
+        _journal = Child(JournalActor.Props(_tracked, Self), KernelRoles.Journal);
+        if (_tracked.MovedFrom is not { } address)
+        {
+            StartInEpoch(known, acts);
+            return;
+        }
+
+        (_isWaiting, _afterMove) = (true, () => StartInEpoch(known, acts));
+        _reason = $"has moved from {address}, and waits until the other voters have recorded that. "
+            + "Start those that are down";
+        _log.Info("Replica {0} {1}.", _start.Self, _reason);
+        StartLinksWithoutRoles(known, _start.FirstEpoch.Number > _epoch.Number ? _start.FirstEpoch : _epoch);
+    }
+
+    private void StartInEpoch(Epoch? known, bool acts)
+    {
         // Others that the configuration lists may have founded a deployment meanwhile, or be those that this one belongs to.
         var holdsBack = acts && _epoch.Identity is not null
             && _start.Quorums.Members.Except(_epoch.Members).Concat(RivalClusters.NeverJoined(_epoch))
@@ -228,12 +315,19 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         // Replicas that are new compare what their configurations say, too.
         (_isWaiting, _reason) = (true, acts ? "asks the other replicas of its configuration which deployment they are in"
             : "waits until it is known whether it has a past; a majority of the voters must be there");
+        StartLinksWithoutRoles(known, _epoch);
+        StartEpochs(acts ? null : new FirstStart(Founds: known is null && !_start.Joins && _start.FirstEpoch.Voters.Contains(_start.Self), Asks: _start.Joins || _start.Store.IsVolatile), holdsBack);
+    }
+
+    private void StartLinksWithoutRoles(Epoch? known, Epoch epoch)
+    {
         var configured = new Epoch(1, _start.Quorums.Members);
-        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), _epoch.Members)
+        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), epoch.Members)
         {
             Cluster = known?.Identity?.Id ?? 0,
+            Guard = _guard,
+            Voters = epoch.Members,
         });
-        StartEpochs(acts ? null : new FirstStart(Founds: known is null && !_start.Joins && _start.FirstEpoch.Voters.Contains(_start.Self), Asks: _start.Joins || _start.Store.IsVolatile), holdsBack);
     }
 
     /// <summary>A node that joins asks from its own machine, so additions are taken from everywhere that the switch is not off.</summary>
@@ -299,6 +393,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             _starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members)
         {
             Cluster = _epoch.Identity?.Id ?? 0,
+            Guard = _guard,
+            Voters = _epoch.Members,
         });
         context.Add(KernelRoles.Journal, _journal!);
         context.Add(KernelRoles.Epochs, _epochs!);
@@ -356,6 +452,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         Random = random.Fork,
         Observer = _start.Observer,
         UnderRepair = _underRepair,
+        HashedLogs = _hashedLogs,
+        JournalIdentified = _tracked.Identify,
     };
 
     /// <summary>
@@ -435,6 +533,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         (_state, _reason, _startAfter, _next, _isWaiting) = (state, reason, startAfter, null, false);
+        _afterMove = null;
         _links.Tell(LinksActor.DetachRoles.Instance);
         foreach (var child in _children)
         {
@@ -470,6 +569,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         _state = ReplicaState.Stopped;
+        if (_tracked.StopReason is not null)
+        {
+            // If this write is lost, the peers stop the replica again after its next start.
+            _tracked.Commit([], static _ => { });
+        }
+
         if (_startAfter is { } pause)
         {
             Timers.StartSingleTimer(StartAgain.Instance, StartAgain.Instance, pause);

@@ -39,6 +39,9 @@ public sealed record ReplicaStart
     /// </summary>
     public bool Joins { get; init; }
 
+    /// <summary>Stands for the address where the actor system has none, so that a simulated replica can move.</summary>
+    internal string? Address { get; init; }
+
     /// <summary>What all replicas must have alike.</summary>
     public AgreedSettings Agreed => field ??= AgreedSettings.Of(Protocol, Settings);
 

@@ -36,6 +36,12 @@ public interface IReplicaObserver
     /// <param name="where">The log and its slot, or the object.</param>
     void Differs(ReplicaId replica, ReplicaId peer, string where) { }
 
+    /// <summary>
+    /// The replica has found that it and the peer have different histories: one of their journals is an old or
+    /// duplicate copy, or they have executed different entries.
+    /// </summary>
+    void Disputes(ReplicaId replica, ReplicaId peer, string reason) { }
+
     /// <summary>The replica has dropped this many bytes of results from the sessions of its objects.</summary>
     void ResultsExpired(ReplicaId replica, long bytes) { }
 

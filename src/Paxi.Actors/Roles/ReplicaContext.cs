@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
@@ -120,6 +121,12 @@ public sealed record ReplicaContext
 
     /// <summary>Shared by the epochs and by all starts of the roles.</summary>
     internal RepairFlag UnderRepair { get; init; } = new();
+
+    /// <summary>Shared by the links and by all starts of the roles.</summary>
+    internal HashedLogs HashedLogs { get; init; } = new();
+
+    /// <summary>For the epochs: is told the journal's ID when that is durable.</summary>
+    internal Action<ulong>? JournalIdentified { get; init; }
 
     /// <summary>Null with the key-value store.</summary>
     internal MachineWatch? Watch { get; init; }

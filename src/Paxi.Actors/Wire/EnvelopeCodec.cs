@@ -1,3 +1,4 @@
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Links;
 
 namespace Paxi.Actors.Wire;
@@ -5,6 +6,7 @@ namespace Paxi.Actors.Wire;
 /// <summary>
 /// The binary form of an envelope: <c>from u32, settings u32, epoch varint, { tag u8, length u32, body{length} }*</c>. Tag 0 is a cold message, its body Hyperion's. A tag that nobody registered
 /// is passed over, so that a peer with more message types is understood as far as possible; a body that its type does not read spoils the envelope.
+/// The stamp has the form of a message, with <see cref="WireRegistry.StampTag"/>, so releases without stamps skip it.
 /// </summary>
 internal static class EnvelopeCodec
 {
@@ -33,6 +35,14 @@ internal static class EnvelopeCodec
 
             writer.EndLength(begin);
         }
+
+        if (envelope.Stamp is { } stamp && registry.StampTag is var tag and not ColdTag)
+        {
+            writer.Byte(tag);
+            var begin = writer.BeginLength();
+            stamp.Write(writer);
+            writer.EndLength(begin);
+        }
     }
 
     public static Envelope Read(ref WireReader reader, WireRegistry registry, Refusals refusals)
@@ -42,6 +52,7 @@ internal static class EnvelopeCodec
         var epoch = reader.VarInt();
         var messages = new IWireMessage[Count(reader)];
         var taken = 0;
+        Stamp? stamp = null;
         while (!reader.End)
         {
             var tag = reader.Byte();
@@ -54,13 +65,21 @@ internal static class EnvelopeCodec
             {
                 messages[taken++] = ReadHot(body, entry, from);
             }
+            else if (tag == registry.StampTag)
+            {
+                stamp = Stamp.Read(body);
+            }
             else
             {
                 refusals.Report($"tag {tag}", "no message is registered for it");
             }
         }
 
-        return new Envelope(from, settings, taken == messages.Length ? messages : messages[..taken]) { Epoch = epoch };
+        return new Envelope(from, settings, taken == messages.Length ? messages : messages[..taken])
+        {
+            Epoch = epoch,
+            Stamp = stamp,
+        };
     }
 
     private static IWireMessage ReadHot(ReadOnlyMemory<byte> bytes, WireRegistry.Entry entry, ReplicaId from)

@@ -25,6 +25,12 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     /// <summary>The codec of the cold types; made at its first use, after which none is added.</summary>
     internal HyperionCodec Cold => _codec.Value;
 
+    /// <summary>
+    /// The tag of an envelope's stamp: the highest below 255 that no message has, because the kernel's own are all
+    /// taken. 0 if there is none.
+    /// </summary>
+    internal byte StampTag => (byte)Array.LastIndexOf(_byTag, null, byte.MaxValue - 1);
+
     /// <summary>The role that takes this type on arrival, or null when the type is not registered.</summary>
     public string? RoleOf(Type type) => _byType.TryGetValue(type, out var entry) ? entry.Role : null;
 

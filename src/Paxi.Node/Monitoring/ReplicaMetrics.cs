@@ -25,6 +25,8 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         var status = await AskAsync(cancellation);
         var isReady = status is not null && ReplicaHealth.WhyNot(status, !access.ProposesAnywhere) is null;
         page.Gauge("paxi_ready", "1 while /health says ok", isReady);
+        page.Gauge("paxi_diverged", "1 while it does not serve because its history differs from that of other voters",
+            status?.Find(ReplicaHandle.LinksName, "diverged") is not null);
         if (!access.ProposesAnywhere)
         {
             var leader = status?.Find(KernelRoles.Gateway, "leader");

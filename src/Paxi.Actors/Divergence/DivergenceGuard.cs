@@ -1,0 +1,293 @@
+using System.Collections.Immutable;
+
+namespace Paxi.Actors.Divergence;
+
+/// <summary>
+/// Stamps the envelopes of a replica and checks those of its peers; the comment in Stamp.cs has the protocol. Only the
+/// links call it. Its findings go to <paramref name="report"/> and to <see cref="Objection"/>.
+/// </summary>
+internal sealed class DivergenceGuard(
+    ReplicaId self, TrackedJournal journal, HashedLogs logs, Action<GuardEvent> report)
+{
+    /// <summary>How often an envelope to a peer gets a stamp, and how often <see cref="ToAsk"/> are asked.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>A peer that has sent so many envelopes and never a stamp runs release 0.2.0 or earlier.</summary>
+    private const int EnvelopesWithoutStamp = 64;
+
+    private const string Repair = "Stop it, move its data directory aside (do not delete it: it may hold "
+        + "acknowledged writes that the others lack), and replace the replica: start it with --join ADDRESS of another.";
+
+    private readonly Dictionary<ReplicaId, PeerHistory> _peers = [];
+    private ImmutableArray<ReplicaId> _voters = [];
+    private ulong _cluster;
+    private bool _hasDispute;
+    private bool _rejects;
+    private bool _isStopped = journal.StopReason is not null;
+    private volatile string? _objection;
+
+    /// <summary>Why the replica must serve no clients until more voters are heard; null if it may. Thread-safe.</summary>
+    public string? Objection => _objection;
+
+    /// <summary>Whether the replica has stopped for good, or has an <see cref="Objection"/>.</summary>
+    public bool IsDiverged => _isStopped || _objection is not null;
+
+    /// <summary>Whether <see cref="ToAsk"/> has any.</summary>
+    public bool HasQuestions => !_isStopped && (_hasDispute || journal.MovedFrom is not null);
+
+    /// <summary>The peers that must get a stamp even if no message is sent to them.</summary>
+    public IEnumerable<ReplicaId> ToAsk => !HasQuestions ? []
+        : _voters.Union(_peers.Where(static peer => peer.Value.IsDisputed).Select(static peer => peer.Key))
+            .Where(peer => peer != self);
+
+    /// <param name="cluster">0 if the replica has no cluster ID.</param>
+    public void SetEpoch(ulong cluster, ImmutableArray<ReplicaId> voters)
+    {
+        (_cluster, _voters) = (cluster, voters);
+        Decide();
+    }
+
+    /// <summary>The stamp for an envelope that leaves now; null if none is due.</summary>
+    /// <param name="isUrgent">The envelope is sent for the sake of the stamp.</param>
+    /// <param name="asks">The peer shall answer at once.</param>
+    public Stamp? StampFor(ReplicaId to, TimeSpan now, bool isUrgent = false, bool asks = false)
+    {
+        var peer = Peer(to);
+        var isIntroduction = !peer.HasConfirmed
+            && (peer.Envelopes < EnvelopesWithoutStamp || journal.PositionOf(to) is not null);
+        if (!isUrgent && !isIntroduction && !peer.IsDisputed && now < peer.NextStamp && !SendsSnapshot(to))
+        {
+            return null;
+        }
+
+        peer.NextStamp = now + Interval;
+        var lineage = journal.Lineage;
+        var flags = (asks ? StampFlags.Asks : 0)
+            | (journal.MovedFrom is null ? 0 : StampFlags.IsMoving)
+            | (journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
+            | (peer.IsWitness ? StampFlags.Admits : 0)
+            | (peer.IsStale && _rejects ? StampFlags.Rejects : 0);
+        lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
+        return new Stamp(_cluster, flags, lineage, journal.PositionOf(to), HashesFor(to, peer));
+    }
+
+    /// <summary>Whether the messages of an envelope without a stamp may be delivered.</summary>
+    public bool Accepts(ReplicaId from)
+    {
+        var peer = Peer(from);
+        peer.Envelopes = Math.Min(peer.Envelopes + 1, EnvelopesWithoutStamp);
+        return !_isStopped && !peer.IsWitness && !peer.Differs;
+    }
+
+    /// <summary>Checks an envelope with a stamp.</summary>
+    /// <returns>Whether its messages may be delivered, and whether the peer needs a stamp at once.</returns>
+    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now)
+    {
+        if (_isStopped || (stamp.Cluster != _cluster && stamp.Cluster != 0 && _cluster != 0))
+        {
+            return (Accepts(from), false);
+        }
+
+        var peer = Peer(from);
+        if (stamp.Lineage.Journal != peer.Journal)
+        {
+            _peers[from] = peer = new PeerHistory(stamp.Lineage.Journal);
+        }
+
+        var wasDisputed = peer.IsDisputed;
+        CheckOwnJournal(from, peer, stamp);
+        var isCurrent = CheckPeerJournal(from, peer, stamp);
+        if (isCurrent && !peer.IsWitness && stamp.Cluster == _cluster)
+        {
+            CompareLogs(from, peer, stamp);
+        }
+
+        if (peer.IsDisputed && !wasDisputed)
+        {
+            report(new GuardEvent.Disputed(from, Describe(from)));
+        }
+
+        Decide();
+        var accepts = isCurrent && !peer.IsDisputed && !_isStopped;
+        var answers = stamp.Has(StampFlags.Asks) || (!accepts && now >= peer.NextQuestion);
+        peer.NextQuestion = answers ? now + Interval : peer.NextQuestion;
+        return (accepts, answers);
+    }
+
+    private PeerHistory Peer(ReplicaId id) =>
+        _peers.TryGetValue(id, out var peer) ? peer : _peers[id] = new PeerHistory(0);
+
+    private bool SendsSnapshot(ReplicaId to)
+    {
+        foreach (var log in logs.All)
+        {
+            if (log.SnapshotsToSend.ContainsKey(to))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private List<StampedHash> HashesFor(ReplicaId to, PeerHistory peer)
+    {
+        var hashes = new List<StampedHash>();
+        foreach (var log in logs.All)
+        {
+            if (peer.Find(log)?.Reported is { } slot && log.Hash.At(slot) is { } answer)
+            {
+                hashes.Add(new StampedHash(log.Name, HashKind.Answer, answer));
+            }
+
+            if (log.SnapshotsToSend.TryRemove(to, out var snapshot))
+            {
+                hashes.Add(new StampedHash(log.Name, HashKind.Snapshot, snapshot));
+            }
+
+            hashes.Add(new StampedHash(log.Name, HashKind.Latest, log.Hash.Latest));
+        }
+
+        return hashes;
+    }
+
+    private void CheckOwnJournal(ReplicaId from, PeerHistory peer, Stamp stamp)
+    {
+        if (stamp.Seen is not { } seen)
+        {
+            return;
+        }
+
+        var own = journal.Lineage;
+        peer.IsWitness |= own.Lacks(seen);
+        if (peer.IsWitness && stamp.Has(StampFlags.Rejects))
+        {
+            Stop($"Replica {self} runs on an old or duplicate copy of its journal: {from} knows a state of that "
+                + $"journal (start {seen.Run}, commit {seen.Commits}) that this copy has never had.");
+        }
+        else if (!peer.IsWitness && seen.IsSameRun(own.Position))
+        {
+            peer.HasConfirmed = true;
+            peer.HasStored |= stamp.Has(StampFlags.HasStored);
+        }
+    }
+
+    /// <returns>False for an old copy, and for a delayed envelope of an earlier run.</returns>
+    private bool CheckPeerJournal(ReplicaId from, PeerHistory peer, Stamp stamp)
+    {
+        var position = stamp.Lineage.Position;
+        peer.IsStale |= stamp.Has(StampFlags.Admits);
+
+        // Within one run, a lower count of commits only means that envelopes were reordered.
+        if (stamp.Has(StampFlags.Admits)
+            || (journal.PositionOf(from) is { } known && !known.IsSameRun(position) && stamp.Lineage.Lacks(known)))
+        {
+            return false;
+        }
+
+        if (position.Run != peer.Run)
+        {
+            // The confirmation goes with the next envelope.
+            peer.NextStamp = TimeSpan.MinValue;
+        }
+
+        (peer.Run, peer.IsStale) = (position.Run, false);
+        if (position.Journal != 0)
+        {
+            journal.Note(from, position);
+        }
+
+        if (stamp.Has(StampFlags.IsMoving) && !journal.HasStoredRunOf(from))
+        {
+            report(new GuardEvent.CommitWanted());
+        }
+
+        return true;
+    }
+
+    private void CompareLogs(ReplicaId from, PeerHistory peer, Stamp stamp)
+    {
+        foreach (var stamped in stamp.Hashes)
+        {
+            if (logs.All.FirstOrDefault(log => log.Name == stamped.Log) is not { } log)
+            {
+                continue;
+            }
+
+            if (stamped.Kind == HashKind.Snapshot)
+            {
+                log.SnapshotsReceived[from] = stamped.Hash;
+            }
+
+            peer.Compare(log, stamped);
+        }
+    }
+
+    private void Decide()
+    {
+        if (!_isStopped && journal.MovedFrom is not null && IsMoveRecorded())
+        {
+            journal.CompleteMove();
+            report(new GuardEvent.MoveRecorded());
+        }
+
+        _hasDispute = _peers.Values.Any(static peer => peer.IsDisputed);
+        if (!_hasDispute)
+        {
+            _objection = null;
+            return;
+        }
+
+        var verdict = new Verdict(self, _peers);
+        _rejects = verdict.MayReject(_voters);
+        ReplicaId? rival = null;
+        foreach (var log in logs.All.Prepend(null))
+        {
+            var voters = log?.Voters ?? [.. _voters];
+            if (verdict.Outvoting(voters, log) is [var first, ..] majority)
+            {
+                Stop($"Replica {self} has diverged from a majority of the voters ({string.Join(", ", majority)}): "
+                    + $"{Describe(first)}.");
+            }
+
+            rival ??= verdict.Undecided(voters, log, _rejects);
+        }
+
+        _objection = rival is not { } other ? null
+            : $"may have diverged: {Describe(other)}, and no majority confirms this replica. Start the other voters";
+    }
+
+    /// <summary>
+    /// Whether the original cannot find a majority that does not know of the move. A voter that has never sent a stamp
+    /// may run an earlier release, and is not waited for.
+    /// </summary>
+    private bool IsMoveRecorded()
+    {
+        var unaware = _voters.Count(
+            voter => voter != self && journal.PositionOf(voter) is not null && !Peer(voter).HasStored);
+        return unaware == 0 || !_voters.Contains(self) || 2 * (unaware + 1) <= _voters.Length;
+    }
+
+    private string Describe(ReplicaId id)
+    {
+        var peer = _peers[id];
+        if (peer.IsWitness || peer.IsStale)
+        {
+            var (owner, witness) = peer.IsWitness ? (self, id) : (id, self);
+            return $"the journal of {owner} is an old or duplicate copy, which lacks a state that {witness} has seen";
+        }
+
+        var log = logs.All.First(log => peer.Find(log)?.DiffersAt is not null);
+        return $"{self} and {id} have executed different entries up to slot {peer.Find(log)!.DiffersAt}"
+            + (log.Name.Length == 0 ? "" : $" of {log.Name}");
+    }
+
+    private void Stop(string finding)
+    {
+        if (!_isStopped)
+        {
+            _isStopped = true;
+            report(new GuardEvent.Diverged($"{finding} It stays stopped. {Repair}"));
+        }
+    }
+}

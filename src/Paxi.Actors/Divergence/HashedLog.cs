@@ -1,0 +1,58 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+
+namespace Paxi.Actors.Divergence;
+
+/// <summary>What the learner of one log shares with the <see cref="DivergenceGuard"/>. Thread-safe.</summary>
+internal sealed class HashedLog(string name)
+{
+    private volatile ReplicaId[] _voters = [];
+
+    /// <summary>Empty where the protocol has one log.</summary>
+    public string Name => name;
+
+    public RunningHash Hash { get; } = new();
+
+    public ReplicaId[] Voters
+    {
+        get => _voters;
+        set => _voters = value;
+    }
+
+    /// <summary>
+    /// The hash of the snapshot that each peer is being sent. It travels in the next stamp, because releases 0.1.0 and
+    /// 0.2.0 refuse a snapshot with further fields.
+    /// </summary>
+    public ConcurrentDictionary<ReplicaId, LogHash> SnapshotsToSend { get; } = new();
+
+    /// <summary>The hash of the snapshot that each peer has sent last.</summary>
+    public ConcurrentDictionary<ReplicaId, LogHash> SnapshotsReceived { get; } = new();
+
+    /// <summary>Null if the peer has sent no hash with its snapshot of that slot.</summary>
+    public LogHash? HashOfSnapshot(ReplicaId peer, long slot) =>
+        SnapshotsReceived.TryGetValue(peer, out var hash) && hash.Slot == slot ? hash : null;
+}
+
+/// <summary>The ordered logs of a replica. They outlive the roles. Thread-safe.</summary>
+internal sealed class HashedLogs
+{
+    private readonly Lock _gate = new();
+    private ImmutableArray<HashedLog> _all = [];
+
+    public ImmutableArray<HashedLog> All => _all;
+
+    /// <summary>The log of that name, which is added if it is new.</summary>
+    public HashedLog Open(string name, IEnumerable<ReplicaId> voters)
+    {
+        lock (_gate)
+        {
+            if (_all.FirstOrDefault(log => log.Name == name) is not { } log)
+            {
+                _all = _all.Add(log = new HashedLog(name));
+            }
+
+            log.Voters = [.. voters];
+            return log;
+        }
+    }
+}

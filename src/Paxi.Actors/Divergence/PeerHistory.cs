@@ -1,0 +1,55 @@
+namespace Paxi.Actors.Divergence;
+
+/// <summary>What the stamps of one peer, with one journal, have shown since this replica started.</summary>
+internal sealed class PeerHistory(ulong journal)
+{
+    private readonly Dictionary<HashedLog, LogComparison> _logs = [];
+
+    /// <summary>The ID of the peer's journal; 0 if it is not known.</summary>
+    public ulong Journal => journal;
+
+    /// <summary>The run that its last accepted stamp had; 0 if none was accepted.</summary>
+    public long Run { get; set; }
+
+    /// <summary>It knows the current run of this replica's journal.</summary>
+    public bool HasConfirmed { get; set; }
+
+    /// <summary>It has that run on its disk.</summary>
+    public bool HasStored { get; set; }
+
+    /// <summary>It knows a state of this replica's journal that this copy lacks.</summary>
+    public bool IsWitness { get; set; }
+
+    /// <summary>It has admitted that its journal lacks a state that this replica knows.</summary>
+    public bool IsStale { get; set; }
+
+    /// <summary>One of its logs has other entries.</summary>
+    public bool Differs { get; private set; }
+
+    public bool IsDisputed => IsWitness || IsStale || Differs;
+
+    /// <summary>Nothing speaks against it, and every log that both have was compared.</summary>
+    public bool Agrees => Run > 0 && !IsDisputed && _logs.Values.All(static log => log.AgreesAt >= 0);
+
+    /// <summary>Envelopes that came from it; counted only up to a limit.</summary>
+    public int Envelopes { get; set; }
+
+    public TimeSpan NextStamp { get; set; } = TimeSpan.MinValue;
+
+    public TimeSpan NextQuestion { get; set; } = TimeSpan.MinValue;
+
+    /// <summary>Null if the peer has reported nothing about that log.</summary>
+    public LogComparison? Find(HashedLog log) => _logs.GetValueOrDefault(log);
+
+    public void Compare(HashedLog log, StampedHash stamped)
+    {
+        if (!_logs.TryGetValue(log, out var comparison))
+        {
+            _logs[log] = comparison = new LogComparison(log.Hash);
+        }
+
+        comparison.Reported = stamped.Kind == HashKind.Latest ? stamped.Hash.Slot : comparison.Reported;
+        comparison.Compare(stamped.Hash);
+        Differs = _logs.Values.Any(static log => log.DiffersAt is not null);
+    }
+}

@@ -1,0 +1,102 @@
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Divergence;
+
+// How replicas detect an old or duplicated journal, and a log that has diverged.
+//
+// A stamp is a part of an envelope. It has the lineage of the sender's journal, the last position of the receiver's
+// journal that the sender knows, and the hashes of the sender's logs. After a start every envelope has one, until the
+// peer has confirmed the new run. So a peer that knows a later state of the journal takes no message from an old copy.
+//
+//   old copy                        witness
+//     | lineage ------------------> |   the position that it knows is not in the lineage: the envelope is dropped
+//     | <----------------- position |
+//     | Admits -------------------> |   only the owner can tell this from a delayed envelope of an earlier run
+//     | <------------------ Rejects |   once at least half of the voters are known to share the witness's history
+//   stops for good
+//
+// A replica stops for good if it is rejected, or if more than half of the voters have another history than its own:
+// their journals are old copies, or their hashes differ. While it has a dispute with a voter and no majority on its
+// side, it serves no clients. Two replicas that have a dispute take no messages from each other.
+
+/// <summary>What a <see cref="Stamp"/> says about its sender and its receiver.</summary>
+[Flags]
+internal enum StampFlags : byte
+{
+    None = 0,
+
+    /// <summary>The sender wants a stamp in return, at once.</summary>
+    Asks = 1,
+
+    /// <summary>The sender has moved, and waits for <see cref="HasStored"/>.</summary>
+    IsMoving = 2,
+
+    /// <summary>The run of <see cref="Stamp.Seen"/> is on the sender's disk.</summary>
+    HasStored = 4,
+
+    /// <summary>The receiver knows a state of the sender's journal that this copy lacks.</summary>
+    Admits = 8,
+
+    /// <summary>The receiver has admitted that, and must stop.</summary>
+    Rejects = 16,
+}
+
+/// <summary>Which slot a hash in a <see cref="Stamp"/> is of.</summary>
+internal enum HashKind : byte
+{
+    /// <summary>The last that the sender has executed.</summary>
+    Latest,
+
+    /// <summary>The last that the receiver has reported.</summary>
+    Answer,
+
+    /// <summary>That of the snapshot which the receiver downloads.</summary>
+    Snapshot,
+}
+
+internal readonly record struct StampedHash(string Log, HashKind Kind, LogHash Hash);
+
+/// <param name="Cluster">The sender's cluster ID; 0 if it has none.</param>
+/// <param name="Seen">The last position of the receiver's journal that the sender knows.</param>
+internal sealed record Stamp(
+    ulong Cluster, StampFlags Flags, JournalLineage Lineage, JournalPosition? Seen, IReadOnlyList<StampedHash> Hashes)
+{
+    private const int LeastHashBytes = 12;
+
+    public bool Has(StampFlags flag) => (Flags & flag) != 0;
+
+    public void Write(WireWriter writer)
+    {
+        writer.UInt64(Cluster);
+        writer.Byte((byte)Flags);
+        Lineage.Write(writer);
+        writer.Bool(Seen is not null);
+        Seen?.Write(writer);
+        writer.VarInt(Hashes.Count);
+        foreach (var (log, kind, hash) in Hashes)
+        {
+            writer.Text(log);
+            writer.Byte((byte)kind);
+            writer.VarInt(hash.Origin);
+            writer.VarInt(hash.Slot);
+            writer.UInt64(hash.Value);
+        }
+    }
+
+    /// <summary>Bytes after the known fields are ignored, so that a later release can add some.</summary>
+    /// <exception cref="WireFormatException">The bytes are not a stamp.</exception>
+    public static Stamp Read(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new WireReader(bytes);
+        var (cluster, flags, lineage) = (reader.UInt64(), (StampFlags)reader.Byte(), JournalLineage.Read(ref reader));
+        JournalPosition? seen = reader.Bool() ? JournalPosition.Read(ref reader) : null;
+        var hashes = new StampedHash[reader.Count(LeastHashBytes)];
+        for (var index = 0; index < hashes.Length; index++)
+        {
+            var (log, kind) = (reader.Text(), (HashKind)reader.Byte());
+            hashes[index] = new StampedHash(log, kind, new LogHash(reader.VarInt(), reader.VarInt(), reader.UInt64()));
+        }
+
+        return new Stamp(cluster, flags, lineage, seen, hashes);
+    }
+}

@@ -1,0 +1,40 @@
+namespace Paxi.Actors.Divergence;
+
+/// <summary>Decides, from what the peers' stamps have shown, whose history is the cluster's.</summary>
+internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers)
+{
+    /// <summary>
+    /// Whether a peer that has admitted an old journal must stop. If most voters were restored together and have gone
+    /// on, it is this replica that must stop instead.
+    /// </summary>
+    public bool MayReject(IReadOnlyCollection<ReplicaId> voters) =>
+        2 * voters.Count(voter => voter == self || Of(voter) is { Agrees: true }) >= voters.Count;
+
+    /// <summary>The voters with another history, if they are a majority; otherwise empty.</summary>
+    /// <param name="log">Null to consider only the journals.</param>
+    public ReplicaId[] Outvoting(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
+    {
+        ReplicaId[] against =
+            [.. voters.Where(voter => Of(voter) is { IsStale: true } || DiffersAt(voter, log) is not null)];
+        return 2 * against.Length > voters.Count ? against : [];
+    }
+
+    /// <summary>A voter with another history, if no majority is known to share this replica's.</summary>
+    /// <param name="log">Null to consider only the journals.</param>
+    /// <param name="rejects">Whether the voters with old journals are told to stop.</param>
+    public ReplicaId? Undecided(IReadOnlyCollection<ReplicaId> voters, HashedLog? log, bool rejects)
+    {
+        var disputed = voters.Where(voter => DiffersAt(voter, log) is not null
+            || (log is null && Of(voter) is { } peer && (peer.IsWitness || (peer.IsStale && !rejects)))).ToList();
+
+        // A voter that lags agrees with both sides.
+        var slot = disputed.Max(voter => DiffersAt(voter, log));
+        var allies = voters.Count(voter => voter == self
+            || (Of(voter) is { Agrees: true } peer && (slot is null || peer.Find(log!)?.AgreesAt >= slot)));
+        return disputed.Count > 0 && 2 * allies <= voters.Count ? disputed[0] : null;
+    }
+
+    private PeerHistory? Of(ReplicaId voter) => peers.GetValueOrDefault(voter);
+
+    private long? DiffersAt(ReplicaId voter, HashedLog? log) => log is null ? null : Of(voter)?.Find(log)?.DiffersAt;
+}
