@@ -51,6 +51,14 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     public void Differs(ReplicaId replica, ReplicaId peer, string where) =>
         cluster.Checks.Report(HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
 
+    public void Disputes(ReplicaId replica, ReplicaId peer, string reason)
+    {
+        if (peer != cluster.Copied)
+        {
+            cluster.Checks.Report(DiskCopies.NoFalseAlarm, "only a copied disk is stale", $"{replica} says: {reason}");
+        }
+    }
+
     public void Placed(ReplicaId replica, string log, QuorumSystem quorums)
     {
         if (!system.IsDead)

@@ -85,7 +85,7 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         World.IsExpected = failure => Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
-            && ((node.IsUp && node.Disk.HasFault) || RecordCorruptor.Explains(node.Disk, failure)));
+            && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy || RecordCorruptor.Explains(node.Disk, failure)));
     }
 
     public IProtocol Protocol { get; }
@@ -175,6 +175,15 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Replicas that are started as new ones of a deployment that runs, as by <c>--join</c>.</summary>
     public ISet<ReplicaId> Joining { get; } = new SortedSet<ReplicaId>();
+
+    /// <summary>Replicas that have another address from their next start on; with <see cref="Joining"/>, a move.</summary>
+    public IDictionary<ReplicaId, string> Addresses { get; } = new SortedDictionary<ReplicaId, string>();
+
+    /// <summary>The replica whose disk was copied, and which the others may therefore dispute.</summary>
+    internal ReplicaId? Copied { get; set; }
+
+    /// <summary>The replica that runs on a copy of its disk from its next start on, unseen by the checks.</summary>
+    internal ReplicaId? OnCopy { get; set; }
 
     /// <summary>Replicas whose configuration lists other voters than <see cref="Replicas"/>, from their next start on.</summary>
     public IDictionary<ReplicaId, ImmutableArray<ReplicaId>> Files { get; } = new SortedDictionary<ReplicaId, ImmutableArray<ReplicaId>>();
@@ -439,7 +448,14 @@ public sealed class SimulatedCluster : IDisposable
     private void Boot(SimulatedNode node)
     {
         UnfinishedSnapshots.Check(this, node);
-        var handle = ReplicaHandle.Start(node.System.ActorSystem, MakeStart(node));
+        var start = node.Id != OnCopy ? MakeStart(node) : MakeStart(node) with
+        {
+            Address = null,
+            StateMachine = _stateMachine,
+            StateMachineOf = null,
+            Observer = NullObserver.Instance,
+        };
+        var handle = ReplicaHandle.Start(node.System.ActorSystem, start);
         foreach (var other in Nodes.Where(other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))
         {
             handle.Links.Tell(new PeerSeen(other.Id), Akka.Actor.ActorRefs.NoSender);
@@ -450,6 +466,7 @@ public sealed class SimulatedCluster : IDisposable
     {
         Self = node.Id,
         Joins = Joining.Contains(node.Id),
+        Address = Addresses.TryGetValue(node.Id, out var address) ? address : null,
         Protocol = Protocol,
         Quorums = Files.TryGetValue(node.Id, out var file) ? Protocol.CreateQuorums(file, Settings) : Quorums,
         Settings = Settings,

@@ -64,6 +64,8 @@ public sealed partial class FaultInjector
 
     internal RecordCorruptor Corruptor => field ??= new RecordCorruptor(_cluster);
 
+    internal DiskCopies Copies => field ??= new DiskCopies(_cluster, this);
+
     private SimulatedWorld World => _cluster.World;
 
     /// <summary>Sets the timers of all faults; their times count from now.</summary>
@@ -128,6 +130,9 @@ public sealed partial class FaultInjector
                 break;
             case CorruptionEvent corruption:
                 Corrupt(corruption);
+                break;
+            case DiskCopyEvent copy:
+                Copies.Begin(copy, Resolve(copy.Target) ?? _cluster.Replicas[0], () => Count(copy));
                 break;
             case MembersEvent change:
                 ChangeMembers(change);

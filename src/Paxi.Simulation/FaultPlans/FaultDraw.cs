@@ -46,7 +46,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     {
         var active = FaultPlan.Families.Where(family =>
             family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions or FaultPlan.LastingFaults
-                or FaultPlan.Swaps or FaultPlan.Corruption)
+                or FaultPlan.Swaps or FaultPlan.Corruption or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)
             && families.Contains(family) && (!swarm || random.Next(2) == 0)).ToImmutableArray();
         var conditions = DrawConditions(active, swarm);
         var events = new List<FaultEvent>();
@@ -91,6 +91,12 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
             return plan;
         }
 
+        if (families.Contains(FaultPlan.OldDisks) || families.Contains(FaultPlan.DuplicateDisks))
+        {
+            // A new member or an empty disk knows nothing of the copied one, and a corrupted record is not copied.
+            return WithDiskCopy(plan, families);
+        }
+
         plan = families.Contains(FaultPlan.Members) ? WithMembers(plan, swarm) : plan;
         plan = families.Contains(FaultPlan.Swaps) ? WithSwap(plan) : plan;
         plan = families.Contains(FaultPlan.LostDisks) ? WithLostDisks(plan, swarm) : plan;
@@ -115,6 +121,20 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         var others = replicas.Length >= FewestToLeave ? plan.Events
             : plan.Events.RemoveAll(static fault => fault is LostDiskEvent);
         return With(plan with { Events = others, Settings = settings }, events);
+    }
+
+    /// <summary>
+    /// One in every run that names it, from a generator of its own. Heartbeats are frequent, so that replicas which
+    /// exchange no other messages learn the state of each other's journals in time.
+    /// </summary>
+    private FaultPlan WithDiskCopy(FaultPlan plan, IReadOnlyCollection<string> families)
+    {
+        var own = random.Fork("disk copy");
+        var moves = families.Contains(FaultPlan.DuplicateDisks)
+            && (!families.Contains(FaultPlan.OldDisks) || own.Next(2) == 0);
+        var target = new FaultDraw(own, replicas, maxDrift, electionTimeout).DrawTarget();
+        var copy = new DiskCopyEvent(Milliseconds(200 + own.Next(3_000)), Milliseconds(20 + own.Next(400)), target, moves);
+        return With(plan with { Settings = With(plan.Settings, "epochs.beat-interval", "50ms") }, [copy]);
     }
 
     /// <summary>In half of the runs that may have it. From a generator of its own, so that the other draws are what they were.</summary>

@@ -221,6 +221,21 @@ public sealed record CorruptionEvent(TimeSpan At, TimeSpan For, FaultTarget Targ
         + (Restarts ? ", and it crashes" : "");
 }
 
+/// <summary>
+/// A replica's disk is copied. Once every other replica has stored a later state of it, the replica starts on the copy.
+/// It must not vote there, and must stop; then it gets its real disk back.
+/// </summary>
+/// <param name="For">How long the replica is down for each change of disks.</param>
+/// <param name="Moves">The replica moves to another address with its disk, and the copy is the one left behind.</param>
+public sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool Moves) : FaultEvent(At, For)
+{
+    public override string Kind => Moves ? FaultPlan.DuplicateDisks : FaultPlan.OldDisks;
+
+    protected override string What => Moves
+        ? $"{Target} moves with a copy of its disk, and the original starts again later"
+        : $"the disk of {Target} is copied, and the copy is put back later";
+}
+
 /// <summary>The replica's clock jumps and runs at another rate; the rate goes back to true when the fault ends.</summary>
 public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step) : FaultEvent(At, For)
 {

@@ -50,11 +50,17 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// </summary>
     public const string Corruption = "corrupt";
 
+    /// <summary>A replica starts on an old copy of its disk. Drawn only when named: <c>swarm,olddisk</c>.</summary>
+    public const string OldDisks = "olddisk";
+
+    /// <summary>A replica moves, and its original starts again. Drawn only when named: <c>swarm,dupdisk</c>.</summary>
+    public const string DuplicateDisks = "dupdisk";
+
     /// <summary>Every family of faults that <c>--faults</c> may name.</summary>
     public static readonly ImmutableArray<string> Families =
     [
         "loss", "duplication", "reordering", "crash", "pause", Suspensions, "partition", "oneway", "clog", "slowdisk",
-        "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps, Corruption,
+        "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps, Corruption, OldDisks, DuplicateDisks,
     ];
 
     /// <summary>Faults begin within this time; then the run heals and must come to rest.</summary>

@@ -11,17 +11,18 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
 {
     public static readonly FaultChoice None = new([], false);
 
-    /// <summary>Everything but swaps, corrupted records and what stays broken to the end.</summary>
-    public static readonly FaultChoice Swarm =
-        new(FaultPlan.Families.RemoveRange([FaultPlan.LastingFaults, FaultPlan.Swaps, FaultPlan.Corruption]), true);
+    private static readonly string[] s_onlyWhenNamed =
+        [FaultPlan.LastingFaults, FaultPlan.Swaps, FaultPlan.Corruption, FaultPlan.OldDisks, FaultPlan.DuplicateDisks];
 
-    private static readonly FaultChoice s_lastingSwarm = new(Swarm.Families.Add(FaultPlan.LastingFaults), true);
-    private static readonly FaultChoice s_swappingSwarm = new(Swarm.Families.Add(FaultPlan.Swaps), true);
-    private static readonly FaultChoice s_corruptingSwarm = new(Swarm.Families.Add(FaultPlan.Corruption), true);
+    /// <summary>Everything but swaps, corrupted records, copies of disks and what stays broken to the end.</summary>
+    public static readonly FaultChoice Swarm = new(FaultPlan.Families.RemoveRange(s_onlyWhenNamed), true);
+
+    private static readonly FaultChoice[] s_widerSwarms =
+        [.. s_onlyWhenNamed.Select(static family => new FaultChoice(Swarm.Families.Add(family), true))];
 
     /// <summary>
     /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>,
-    /// <c>swarm,corrupt</c>, or names of families with commas between.
+    /// <c>swarm,corrupt</c>, <c>swarm,olddisk</c>, <c>swarm,dupdisk</c>, or names of families with commas between.
     /// </summary>
     /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
     public static FaultChoice Parse(string text)
@@ -33,12 +34,8 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
                 return None;
             case "swarm":
                 return Swarm;
-            case $"swarm,{FaultPlan.LastingFaults}":
-                return s_lastingSwarm;
-            case $"swarm,{FaultPlan.Swaps}":
-                return s_swappingSwarm;
-            case $"swarm,{FaultPlan.Corruption}":
-                return s_corruptingSwarm;
+            case var _ when Array.Find(s_widerSwarms, swarm => swarm.ToString() == text) is { } wider:
+                return wider;
         }
 
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -46,7 +43,7 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         return unknown is null && names.Length > 0
             ? new FaultChoice([.. FaultPlan.Families.Where(names.Contains)], false)
             : throw new ArgumentException($"--faults {unknown ?? text} is unknown; it may be none, swarm, "
-                + $"{s_lastingSwarm}, {s_swappingSwarm}, {s_corruptingSwarm}, "
+                + $"{string.Join<FaultChoice>(", ", s_widerSwarms)}, "
                 + $"or any of {string.Join(",", FaultPlan.Families)}");
     }
 

@@ -34,6 +34,11 @@ public sealed partial class SimulationRun
         }
 
         _injector.HealAll();
+        if (!StopCopy())
+        {
+            return;
+        }
+
         EndUpgrade();
         Rejoin();
         _broken = _plan.Lasting is { } lasting ? _injector.Begin(lasting) : _injector.Exited;
@@ -74,6 +79,34 @@ public sealed partial class SimulationRun
     }
 
     private bool StoreServes() => WriteEverywhere() && WriteEverything() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
+
+    /// <summary>A replica that still runs on a copy of its disk must stop, now that its peers can reach it.</summary>
+    private bool StopCopy()
+    {
+        if (_cluster.OnCopy is not { } victim)
+        {
+            return true;
+        }
+
+        for (var waited = TimeSpan.Zero; waited < _options.LivenessBound && !_injector.Copies.HasStopped; waited += s_pause)
+        {
+            Advance(static () => false, s_pause);
+        }
+
+        if (!_injector.Copies.HasStopped)
+        {
+            _cluster.Checks.Report(DiskCopies.CopiesStop, "a journal that lacks a state which its peers have stored",
+                $"{victim} still runs on a copy of its disk");
+        }
+
+        if (!IsOver)
+        {
+            _injector.Copies.PutRealDiskBack();
+            _cluster.Node(victim).Start();
+        }
+
+        return !IsOver;
+    }
 
     /// <summary>A damaged entry that nobody has read is found by a restart.</summary>
     private bool RepairDamage()

@@ -284,7 +284,8 @@ public sealed partial class SimulationRun : IDisposable
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
 
         // A lone replica has no link to another, and nobody to stand in for it: those are not missed.
-        foreach (var family in _plan.Used.Where(family => _sizes is not [1] || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption)))
+        foreach (var family in _plan.Used.Where(family => _sizes is not [1] || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption
+            or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)))
         {
             _cluster.Coverage[$"planned {family}"] = 1;
         }

@@ -129,6 +129,24 @@ public sealed class SimulatedDisk
         _hasTornTail = false;
     }
 
+    /// <summary>Copies what is durable now. Commits that are under way are not in the copy.</summary>
+    public DiskImage TakeImage() => new(
+        [.. _tables.Keys.SelectMany(table => Records(table).Select(row => JournalWrite.Put(table, row.Key, row.Value)))]);
+
+    /// <summary>Replaces everything by a copy of this disk or another one.</summary>
+    /// <exception cref="InvalidOperationException">The disk is in use; crash its replica first.</exception>
+    public void Restore(DiskImage image)
+    {
+        ArgumentNullException.ThrowIfNull(image);
+        if (_open is not null)
+        {
+            throw new InvalidOperationException($"the disk {Name} is in use; crash its replica first");
+        }
+
+        Wipe();
+        Store(image.Records);
+    }
+
     /// <summary>Stores something as if it had been there for ever: the disk of a machine with a past.</summary>
     public void Store(params IReadOnlyList<JournalWrite> writes)
     {

@@ -56,7 +56,8 @@ public sealed class SimulateCommandTests
 
     [Theory]
     [InlineData("nothing", "swarm", 3, "algorithm = nothing is unknown")]
-    [InlineData("primary-copy", "thunder", 3, "--faults thunder is unknown; it may be none, swarm, swarm,lasting, swarm,swap, swarm,corrupt, or any of loss,")]
+    [InlineData("primary-copy", "thunder", 3, "--faults thunder is unknown; it may be none, swarm, swarm,lasting, swarm,swap, swarm,corrupt, "
+        + "swarm,olddisk, swarm,dupdisk, or any of loss,")]
     [InlineData("primary-copy", "swarm", 0, "--nodes is 0; it may be from 1 to 9")]
     public void Wrong_options_end_with_2_and_one_line(string algorithm, string faults, int nodes, string message)
     {

@@ -1,0 +1,96 @@
+using Paxi.Actors;
+using Paxi.Actors.Divergence;
+using Paxi.Actors.Journal;
+using Paxi.TestKit.World;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>
+/// Starts a replica on an old or duplicate copy of its disk, once every other replica has stored a later state of it.
+/// The checks do not see what the replica does on the copy, so a decision that counts one of its votes is a violation.
+/// When it has stopped for good, it gets its real disk back.
+/// </summary>
+internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injector)
+{
+    /// <summary>The check that a replica on such a copy stops.</summary>
+    public const string CopiesStop = "old copies stop";
+
+    /// <summary>The check that no other replica is taken for stale or diverged.</summary>
+    public const string NoFalseAlarm = "no false divergence";
+
+    private static readonly TimeSpan s_poll = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The real disk, while the replica runs on the copy.</summary>
+    private DiskImage? _real;
+
+    /// <summary>Whether no replica runs on a copy, or it has stored that it must stay stopped.</summary>
+    public bool HasStopped => cluster.OnCopy is not { } victim || Open(cluster.Node(victim).Disk).StopReason is not null;
+
+    /// <param name="began">Called when the replica is put on the copy.</param>
+    public void Begin(DiskCopyEvent fault, ReplicaId victim, Action began)
+    {
+        if (cluster.Copied is not null || cluster.Replicas.Length == 1)
+        {
+            return;
+        }
+
+        cluster.Copied = victim;
+        if (fault.Moves)
+        {
+            injector.Crash(victim, fault.For, tears: false);
+            cluster.Addresses[victim] = "the new machine";
+            cluster.Joining.Add(victim);
+        }
+
+        var disk = cluster.Node(victim).Disk;
+        var (copy, journal) = (disk.TakeImage(), Open(disk));
+        When(() => cluster.Started.All(other => other == victim || HasEvidence(other, victim, journal)), () =>
+        {
+            began();
+            injector.Crash(victim, fault.For, tears: false);
+            (_real, cluster.OnCopy) = (disk.TakeImage(), victim);
+            disk.Restore(copy);
+            When(() => HasStopped, () =>
+            {
+                injector.Crash(victim, fault.For, tears: false);
+                PutRealDiskBack();
+            });
+        });
+    }
+
+    /// <summary>The replica is down afterwards.</summary>
+    public void PutRealDiskBack()
+    {
+        var node = cluster.Node(cluster.OnCopy!.Value);
+        node.Crash();
+        node.Disk.Restore(_real!);
+        (_real, cluster.OnCopy) = (null, null);
+        cluster.Coverage["old copies stopped"]++;
+    }
+
+    /// <summary>The kernel's records, as a replica that starts on the disk would see them.</summary>
+    private static TrackedJournal Open(SimulatedDisk disk)
+    {
+        var store = new MemoryJournalStore();
+        store.Commit([.. disk.Records(0).Select(static row => JournalWrite.Put(0, row.Key, row.Value))], static _ => { });
+        var journal = new TrackedJournal(store);
+        journal.Start(nonce: 0, address: "", mayHaveMoved: false);
+        return journal;
+    }
+
+    private bool HasEvidence(ReplicaId witness, ReplicaId victim, TrackedJournal copy) =>
+        Open(cluster.Node(witness).Disk).PositionOf(victim) is { } seen
+        && (copy.Lineage with { Journal = seen.Journal }).Lacks(seen);
+
+    private void When(Func<bool> condition, Action then) => injector.After(s_poll, () =>
+    {
+        if (condition())
+        {
+            then();
+        }
+        else
+        {
+            When(condition, then);
+        }
+    });
+}

@@ -1,0 +1,126 @@
+using Paxi.Actors.Divergence;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Wire;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Divergence;
+
+public sealed class DivergenceGuardTests
+{
+    private static readonly JournalWrite[] s_vote = [JournalWrite.Put(1, "k"u8.ToArray(), "v"u8.ToArray())];
+    private ulong _nonce;
+
+    [Theory]
+    [InlineData(7, 1, 11, 5, false)]
+    [InlineData(7, 2, 12, 9, false)]
+    [InlineData(8, 3, 13, 99, false)]
+    [InlineData(7, 0, 10, 99, false)]
+    [InlineData(7, 1, 11, 6, true)]
+    [InlineData(7, 2, 12, 10, true)]
+    [InlineData(7, 2, 13, 6, true)]
+    [InlineData(7, 3, 13, 6, true)]
+    public void A_lineage_lacks_only_states_that_it_certainly_never_had(
+        ulong journal, long run, ulong nonce, long commits, bool lacks)
+    {
+        var lineage = new JournalLineage(7, 2, [new JournalRun(11, 0), new JournalRun(12, 5)], 9);
+        Assert.Equal(lacks, lineage.Lacks(new JournalPosition(journal, run, nonce, commits)));
+    }
+
+    [Fact]
+    public void Every_envelope_has_a_stamp_until_the_peer_confirms_the_run()
+    {
+        var (one, two) = (Start(1), Start(2));
+        Assert.NotNull(one.Guard.StampFor(two.Id, TimeSpan.Zero));
+        Assert.NotNull(one.Guard.StampFor(two.Id, TimeSpan.Zero));
+        Exchange(one, two);
+        Assert.Null(one.Guard.StampFor(two.Id, TimeSpan.Zero));
+        Assert.NotNull(one.Guard.StampFor(two.Id, DivergenceGuard.Interval));
+    }
+
+    [Fact]
+    public void A_peer_of_an_earlier_release_is_accepted_and_gets_few_stamps()
+    {
+        var (one, old) = (Start(1), new ReplicaId(1, 2));
+        Assert.All(Enumerable.Range(0, 64), _ => Assert.True(one.Guard.Accepts(old)));
+        Assert.NotNull(one.Guard.StampFor(old, TimeSpan.Zero));
+        Assert.Null(one.Guard.StampFor(old, TimeSpan.Zero));
+    }
+
+    [Fact]
+    public void A_delayed_stamp_of_an_earlier_run_is_dropped_without_an_alarm()
+    {
+        var (one, two) = (Start(1), Start(2));
+        var delayed = one.Guard.StampFor(two.Id, TimeSpan.Zero)!;
+        one = Start(1, one.Store);
+        Exchange(one, two);
+        Assert.False(two.Guard.Check(one.Id, delayed, TimeSpan.Zero).Accepts);
+        Assert.True(Exchange(one, two));
+        Assert.Empty(one.Events.Concat(two.Events));
+    }
+
+    [Fact]
+    public void A_witness_ignores_an_old_copy_at_once_and_stops_it_when_another_voter_agrees()
+    {
+        var (one, two, three) = (Start(1), Start(2), Start(3));
+        var copy = new MemoryJournalStore();
+        copy.Commit([.. one.Store.Read(0).Select(static row => JournalWrite.Put(0, row.Key, row.Value))], _ => { });
+        one.Journal.Commit(s_vote, _ => { });
+        Exchange(one, two);
+        two.Journal.Commit(s_vote, _ => { });
+
+        (one, two) = (Start(1, copy), Start(2, two.Store));
+        Assert.False(Send(one, two));
+        Assert.False(Exchange(one, two));
+        Assert.NotNull(one.Guard.Objection);
+        Assert.NotNull(two.Guard.Objection);
+        Assert.Empty(one.Events.OfType<GuardEvent.Diverged>());
+
+        Exchange(two, three);
+        Exchange(one, two);
+        Assert.Null(two.Guard.Objection);
+        Assert.Single(one.Events.OfType<GuardEvent.Diverged>());
+    }
+
+    [Fact]
+    public void A_stamp_of_another_cluster_is_no_evidence()
+    {
+        var (one, two) = (Start(1), Start(2));
+        var foreign = two.Guard.StampFor(one.Id, TimeSpan.Zero)! with
+        {
+            Cluster = 6,
+            Flags = StampFlags.Rejects,
+            Seen = one.Journal.Lineage.Position with { Run = 9 },
+        };
+        one.Guard.Check(two.Id, foreign, TimeSpan.Zero);
+        Assert.Empty(one.Events);
+    }
+
+    private static bool Exchange(Replica first, Replica second)
+    {
+        Send(first, second);
+        Send(second, first);
+        return Send(first, second) & Send(second, first);
+    }
+
+    private static bool Send(Replica from, Replica to)
+    {
+        var writer = new WireWriter();
+        from.Guard.StampFor(to.Id, TimeSpan.Zero, isUrgent: true)!.Write(writer);
+        return to.Guard.Check(from.Id, Stamp.Read(writer.WrittenMemory), TimeSpan.Zero).Accepts;
+    }
+
+    private Replica Start(ushort node, IJournalStore? store = null)
+    {
+        var (id, events) = (new ReplicaId(1, node), new List<GuardEvent>());
+        var journal = new TrackedJournal(store ??= new MemoryJournalStore());
+        journal.Start(++_nonce, "address", mayHaveMoved: false);
+        journal.Commit([], _ => { });
+        journal.Identify(node);
+        var guard = new DivergenceGuard(id, journal, new HashedLogs(), events.Add);
+        guard.SetEpoch(cluster: 5, [new ReplicaId(1, 1), new ReplicaId(1, 2), new ReplicaId(1, 3)]);
+        return new Replica(id, store, journal, guard, events);
+    }
+
+    private sealed record Replica(
+        ReplicaId Id, IJournalStore Store, TrackedJournal Journal, DivergenceGuard Guard, List<GuardEvent> Events);
+}

@@ -1,0 +1,322 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+using Xunit;
+
+namespace Paxi.Protocols.Tests;
+
+/// <summary>Replicas start on old or duplicate copies of their disks.</summary>
+public sealed class DivergenceTests
+{
+    private const string Snapshots = "snapshot { every-slots = 8, retain-slots = 0, retain-bytes = 0 }";
+    private static readonly ReplicaId s_one = new(1, 1);
+    private static readonly ReplicaId s_two = new(1, 2);
+    private static readonly ReplicaId s_three = new(1, 3);
+
+    public static TheoryData<string> WithLogs { get; } =
+        ["paxos", "chain", "hpaxos", "sdpaxos", "blockchain", "paxos_groups", "vpaxos", "wankeeper"];
+
+    public static TheoryData<string> WithoutLogs { get; } = ["epaxos", "wpaxos", "m2paxos", "kpaxos", "abd", "dynamo"];
+
+    [Theory]
+    [MemberData(nameof(WithLogs))]
+    [MemberData(nameof(WithoutLogs))]
+    public void An_old_copy_stops_and_stays_stopped_while_the_others_serve(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        var copy = cluster.Node(s_two).Disk.TakeImage();
+        Write(cluster, "new");
+        Restore(cluster, s_two, copy);
+        cluster.Start();
+        Run(cluster, 12);
+        AssertStopped(cluster, s_two, "runs on an old or duplicate copy of its journal");
+        AssertRun(cluster, s_one, s_three);
+        Assert.Single(cluster.World.Failures);
+
+        cluster.Node(s_one).Crash();
+        cluster.Node(s_three).Crash();
+        cluster.Node(s_two).Restart();
+        Run(cluster, 1);
+        AssertStopped(cluster, s_two, "move its data directory aside");
+    }
+
+    [Fact]
+    public void A_stopped_replica_can_be_replaced()
+    {
+        using var cluster = Started("paxos");
+        var copy = cluster.Node(s_two).Disk.TakeImage();
+        Write(cluster, "new");
+        Restore(cluster, s_two, copy);
+        cluster.Start();
+        Run(cluster, 2);
+        AssertStopped(cluster, s_two, "old or duplicate copy");
+
+        cluster.Node(s_two).Crash();
+        cluster.Node(s_two).Disk.Wipe();
+        cluster.Joining.Add(s_two);
+        cluster.Start();
+        Run(cluster, 15);
+        cluster.Node(s_one).Crash();
+        Run(cluster, 3);
+        Assert.Equal("new", Read(cluster, s_two));
+    }
+
+    [Theory]
+    [MemberData(nameof(WithLogs))]
+    [MemberData(nameof(WithoutLogs))]
+    public void A_cold_copy_of_all_replicas_raises_no_alarm(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        CrashAll(cluster);
+        var copies = cluster.Nodes.Select(static node => (node.Id, Image: node.Disk.TakeImage())).ToList();
+        cluster.Start();
+        Run(cluster, 3);
+        Write(cluster, "new");
+        copies.ForEach(copy => Restore(cluster, copy.Id, copy.Image));
+        cluster.Start();
+        Run(cluster, 12);
+        AssertRun(cluster, s_one, s_two, s_three);
+        Assert.Equal("old", Read(cluster, s_three));
+    }
+
+    [Theory]
+    [MemberData(nameof(WithLogs))]
+    [InlineData("epaxos")]
+    [InlineData("abd")]
+    public void A_majority_that_was_restored_and_went_on_stops_the_newer_replica(string algorithm)
+    {
+        using var cluster = Forked(algorithm, "", forgetsPeers: false);
+        cluster.Start();
+        Run(cluster, 12);
+        AssertStopped(cluster, s_three, "has diverged from a majority of the voters (1.1, 1.2)");
+        AssertRun(cluster, s_one, s_two);
+        Assert.Equal("after", Read(cluster, s_one));
+    }
+
+    /// <summary>No journal has evidence, so only the hashes differ.</summary>
+    [Theory]
+    [InlineData("paxos", "")]
+    [InlineData("paxos", "snapshot.every-slots = 8")]
+    [InlineData("chain", "")]
+    [InlineData("sdpaxos", "")]
+    [InlineData("paxos_groups", "")]
+    public void The_hash_stops_a_replica_that_has_executed_other_entries(string algorithm, string settings)
+    {
+        using var cluster = Forked(algorithm, settings, forgetsPeers: true);
+        cluster.Start();
+        Run(cluster, 12);
+        AssertStopped(cluster, s_three, "have executed different entries up to slot");
+        AssertRun(cluster, s_one, s_two);
+        Assert.Equal("after", Read(cluster, s_one));
+    }
+
+    [Fact]
+    public void Two_that_differ_serve_nobody_until_a_third_decides()
+    {
+        using var cluster = Forked("paxos", "", forgetsPeers: true);
+        cluster.Node(s_two).Crash();
+        cluster.Node(s_one).Restart();
+        cluster.Node(s_three).Start();
+        Run(cluster, 3);
+        foreach (var id in (ReplicaId[])[s_one, s_three])
+        {
+            var status = cluster.StatusOf(id)!;
+            Assert.Contains("may have diverged", status.WhyNotReady(needsLeader: false), StringComparison.Ordinal);
+            Assert.Equal("yes", status.Find("links", "diverged"));
+            Assert.Null(Read(cluster, id, ReadMode.Any));
+        }
+
+        cluster.Start();
+        Run(cluster, 5);
+        AssertStopped(cluster, s_three, "have executed different entries");
+        Assert.Equal("after", Read(cluster, s_one));
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("chain")]
+    [InlineData("epaxos")]
+    [InlineData("wpaxos")]
+    [InlineData("abd")]
+    public void A_move_waits_for_the_voter_that_the_original_could_find(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        cluster.Node(s_three).Crash();
+        cluster.Node(s_two).Crash();
+        var original = cluster.Node(s_two).Disk.TakeImage();
+        cluster.Addresses[s_two] = "elsewhere";
+        cluster.Joining.Add(s_two);
+        cluster.Node(s_two).Start();
+        Run(cluster, 3);
+        cluster.Node(s_two).Restart();
+        Run(cluster, 3);
+        Assert.StartsWith("has moved from", cluster.StatusOf(s_two)!.Reason, StringComparison.Ordinal);
+
+        // 1.3 is up only for as long as the move needs it.
+        cluster.Start();
+        while (cluster.StatusOf(s_two)!.State != ReplicaState.Running && cluster.World.Now < TimeSpan.FromMinutes(1))
+        {
+            cluster.World.Advance(TimeSpan.FromMilliseconds(1));
+        }
+
+        cluster.Node(s_three).Crash();
+        Run(cluster, 5);
+        Write(cluster, "new");
+        cluster.ThrowIfFailed();
+
+        CrashAll(cluster);
+        cluster.Addresses.Clear();
+        cluster.Joining.Clear();
+        Restore(cluster, s_two, original);
+        cluster.Node(s_two).Start();
+        cluster.Node(s_three).Start();
+        Run(cluster, 12);
+        Assert.Null(Read(cluster, s_two));
+        Assert.Null(Read(cluster, s_three));
+
+        cluster.Start();
+        Run(cluster, 12);
+        AssertStopped(cluster, s_two, "old or duplicate copy");
+        Assert.Equal("new", Read(cluster, s_three));
+    }
+
+    [Fact]
+    public void An_installed_snapshot_brings_the_hash_of_the_log()
+    {
+        using var cluster = Started("paxos", Snapshots);
+        cluster.Node(s_three).Crash();
+        Write(cluster, "new", times: 30);
+        cluster.Start();
+        Run(cluster, 3);
+        var header = SnapshotJournal.ReadHeader(cluster.Node(s_three).Store)!;
+        Assert.True(header.Slot > 20, $"the snapshot of slot {header.Slot} is not a downloaded one");
+        Assert.Equal(0, header.LogHash?.Origin);
+        cluster.ThrowIfFailed();
+    }
+
+    /// <summary>As after an upgrade from release 0.2.0: each replica has a snapshot of another slot.</summary>
+    [Fact]
+    public void Replicas_whose_snapshots_have_no_hash_agree_on_one()
+    {
+        using var cluster = Started("paxos", Snapshots);
+        Write(cluster, "new", times: 30);
+        var headers = cluster.Nodes.Select(static node => SnapshotJournal.ReadHeader(node.Store)!).ToList();
+        CrashAll(cluster);
+        foreach (var (node, header) in cluster.Nodes.Zip(headers))
+        {
+            node.Disk.Store(SnapshotJournal.Complete(header with { LogHash = null }, []));
+        }
+
+        cluster.Start();
+        Run(cluster, 12);
+        Write(cluster, "newer", times: 30);
+        var origins = cluster.Nodes.Select(static node => SnapshotJournal.ReadHeader(node.Store)!.LogHash?.Origin);
+        Assert.Equal(headers.Min(static header => header.Slot), Assert.Single(origins.Distinct()));
+        cluster.ThrowIfFailed();
+    }
+
+    [Theory]
+    [MemberData(nameof(WithLogs))]
+    [MemberData(nameof(WithoutLogs))]
+    [Trait("Category", "swarm")]
+    public void Survives_the_swarm_with_copied_disks(string algorithm)
+    {
+        foreach (var family in (string[])[FaultPlan.OldDisks, FaultPlan.DuplicateDisks])
+        {
+            var (stopped, faults) = (0L, FaultChoice.Parse($"swarm,{family}"));
+            for (var seed = 1UL; seed <= 5; seed++)
+            {
+                var options = new RunOptions { Seed = seed, Zones = 1, Operations = 300, Faults = faults };
+                var report = SimulationRun.Run(ProtocolList.Find(algorithm), options);
+                Assert.True(report.Violation is null, $"{family}, seed {seed}: {report.Violation}");
+                stopped += report.Coverage["old copies stopped"];
+            }
+
+            Assert.True(stopped > 0, $"{family}: no replica ran on a copy");
+        }
+    }
+
+    private static SimulatedCluster Started(string algorithm, string settings = "")
+    {
+        var options = new ClusterOptions { Settings = $"epochs.beat-interval = 100ms\n{settings}" };
+        var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
+        cluster.Start();
+        Run(cluster, 3);
+        Write(cluster, "old");
+        return cluster;
+    }
+
+    /// <summary>1.1 and 1.2 were put back in time and have gone on. 1.3 is down, and has what they lost.</summary>
+    private static SimulatedCluster Forked(string algorithm, string settings, bool forgetsPeers)
+    {
+        var cluster = Started(algorithm, settings);
+        var (one, two) = (cluster.Node(s_one).Disk.TakeImage(), cluster.Node(s_two).Disk.TakeImage());
+        Write(cluster, "lost", times: 6);
+        CrashAll(cluster);
+        Restore(cluster, s_one, one);
+        Restore(cluster, s_two, two);
+        if (forgetsPeers)
+        {
+            cluster.Node(s_three).Disk.Store(JournalWrite.Delete(0, "peers"u8.ToArray()));
+        }
+
+        cluster.Node(s_one).Start();
+        cluster.Node(s_two).Start();
+        Run(cluster, 8);
+        Write(cluster, "after", times: 20);
+        return cluster;
+    }
+
+    /// <summary>Writes twice with a pause, since a replica stores what it has heard with its next write.</summary>
+    private static void Write(SimulatedCluster cluster, string value, int times = 1)
+    {
+        var client = cluster.AddClient([s_one, s_two]);
+        foreach (var count in (int[])[times, 1])
+        {
+            for (var left = count; left > 0; left--)
+            {
+                Assert.Equal(Outcome.Done, client.Execute(new Set("key", Encoding.UTF8.GetBytes(value))).Outcome);
+            }
+
+            Run(cluster, 3);
+        }
+    }
+
+    /// <summary>Null if the replica does not answer.</summary>
+    private static string? Read(SimulatedCluster cluster, ReplicaId at, ReadMode mode = ReadMode.Log) =>
+        cluster.AddClient([at]).Execute(new Get("key") { Mode = mode }) is { Outcome: Outcome.Done } reply
+            ? Encoding.UTF8.GetString(reply.Value.GetValueOrDefault().Span)
+            : null;
+
+    private static void Restore(SimulatedCluster cluster, ReplicaId id, DiskImage image)
+    {
+        cluster.Node(id).Crash();
+        cluster.Node(id).Disk.Restore(image);
+    }
+
+    private static void CrashAll(SimulatedCluster cluster) => cluster.Nodes.ToList().ForEach(static node => node.Crash());
+
+    private static void AssertStopped(SimulatedCluster cluster, ReplicaId id, string reason)
+    {
+        var status = cluster.StatusOf(id)!;
+        Assert.Equal(ReplicaState.Stopped, status.State);
+        Assert.Contains(reason, status.Reason, StringComparison.Ordinal);
+        Assert.Equal("yes", status.Find("links", "diverged"));
+        Assert.Null(Read(cluster, id, ReadMode.Any));
+    }
+
+    private static void AssertRun(SimulatedCluster cluster, params ReplicaId[] ids) => Assert.All(ids, id =>
+    {
+        var status = cluster.StatusOf(id)!;
+        Assert.Equal((ReplicaState.Running, ""), (status.State, status.Reason));
+    });
+
+    private static void Run(SimulatedCluster cluster, int seconds) =>
+        cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+}
