@@ -65,8 +65,9 @@ internal sealed record Stamp(
 
     public bool Has(StampFlags flag) => (Flags & flag) != 0;
 
-    public void Write(WireWriter writer)
+    public ReadOnlyMemory<byte> ToBytes()
     {
+        var writer = new WireWriter();
         writer.UInt64(Cluster);
         writer.Byte((byte)Flags);
         Lineage.Write(writer);
@@ -81,13 +82,26 @@ internal sealed record Stamp(
             writer.VarInt(hash.Slot);
             writer.UInt64(hash.Value);
         }
+
+        return writer.WrittenMemory;
     }
 
     /// <summary>Bytes after the known fields are ignored, so that a later release can add some.</summary>
-    /// <exception cref="WireFormatException">The bytes are not a stamp.</exception>
-    public static Stamp Read(ReadOnlyMemory<byte> bytes)
+    /// <returns>Null if the bytes are not a stamp.</returns>
+    public static Stamp? TryRead(ReadOnlyMemory<byte> bytes)
     {
-        var reader = new WireReader(bytes);
+        try
+        {
+            return Read(new WireReader(bytes));
+        }
+        catch (WireFormatException)
+        {
+            return null;
+        }
+    }
+
+    private static Stamp Read(WireReader reader)
+    {
         var (cluster, flags, lineage) = (reader.UInt64(), (StampFlags)reader.Byte(), JournalLineage.Read(ref reader));
         JournalPosition? seen = reader.Bool() ? JournalPosition.Read(ref reader) : null;
         var hashes = new StampedHash[reader.Count(LeastHashBytes)];

@@ -257,13 +257,19 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>False if the sender's journal or log has another history, or may have.</summary>
     private bool PassesGuard(Envelope envelope, PeerLink link)
     {
-        if (_guard is null || envelope.Stamp is null)
+        if (_guard is null || envelope.Stamp.IsEmpty)
         {
             return _guard?.Accepts(link.Peer) != false;
         }
 
+        if (Stamp.TryRead(envelope.Stamp) is not { } stamp)
+        {
+            _refused++;
+            return false;
+        }
+
         var now = Context.System.Scheduler.MonotonicClock;
-        var (accepts, answers) = _guard.Check(link.Peer, envelope.Stamp, now);
+        var (accepts, answers) = _guard.Check(link.Peer, stamp, now);
         if (answers)
         {
             Send(link, now, _guard.StampFor(link.Peer, now, isUrgent: true));
@@ -280,7 +286,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         {
             Epoch = _epoch,
             Count = messages,
-            Stamp = stamp ?? _guard?.StampFor(link.Peer, now),
+            Stamp = (stamp ?? _guard?.StampFor(link.Peer, now))?.ToBytes() ?? default,
         };
         _envelopes++;
         if (link.Loses(now, _random) || link.IsFull)

@@ -1,4 +1,3 @@
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Links;
 
 namespace Paxi.Actors.Wire;
@@ -36,11 +35,11 @@ internal static class EnvelopeCodec
             writer.EndLength(begin);
         }
 
-        if (envelope.Stamp is { } stamp && registry.StampTag is var tag and not ColdTag)
+        if (!envelope.Stamp.IsEmpty && registry.StampTag is var tag and not ColdTag)
         {
             writer.Byte(tag);
             var begin = writer.BeginLength();
-            stamp.Write(writer);
+            writer.Raw(envelope.Stamp.Span);
             writer.EndLength(begin);
         }
     }
@@ -52,7 +51,7 @@ internal static class EnvelopeCodec
         var epoch = reader.VarInt();
         var messages = new IWireMessage[Count(reader)];
         var taken = 0;
-        Stamp? stamp = null;
+        var stamp = ReadOnlyMemory<byte>.Empty;
         while (!reader.End)
         {
             var tag = reader.Byte();
@@ -67,7 +66,7 @@ internal static class EnvelopeCodec
             }
             else if (tag == registry.StampTag)
             {
-                stamp = Stamp.Read(body);
+                stamp = body;
             }
             else
             {

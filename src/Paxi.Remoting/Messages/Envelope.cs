@@ -1,4 +1,3 @@
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -15,8 +14,8 @@ public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWire
     /// <summary>The sender's cluster ID, if the transport saw that it may not be the receiver's; otherwise 0.</summary>
     internal ulong Cluster { get; init; }
 
-    /// <summary>What the receiver needs to detect an old journal or a diverged log; most envelopes have none.</summary>
-    internal Stamp? Stamp { get; init; }
+    /// <summary>What the receiver needs to detect an old journal or a diverged log; empty in most envelopes.</summary>
+    internal ReadOnlyMemory<byte> Stamp { get; init; }
 
     /// <summary>Told its length by who serializes it; null for one that came in. Not on the wire.</summary>
     internal ByteCount? Count { get; init; }

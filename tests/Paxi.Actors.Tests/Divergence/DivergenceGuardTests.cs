@@ -1,6 +1,5 @@
 using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
-using Paxi.Actors.Wire;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Divergence;
@@ -104,9 +103,8 @@ public sealed class DivergenceGuardTests
 
     private static bool Send(Replica from, Replica to)
     {
-        var writer = new WireWriter();
-        from.Guard.StampFor(to.Id, TimeSpan.Zero, isUrgent: true)!.Write(writer);
-        return to.Guard.Check(from.Id, Stamp.Read(writer.WrittenMemory), TimeSpan.Zero).Accepts;
+        var bytes = from.Guard.StampFor(to.Id, TimeSpan.Zero, isUrgent: true)!.ToBytes();
+        return to.Guard.Check(from.Id, Stamp.TryRead(bytes)!, TimeSpan.Zero).Accepts;
     }
 
     private Replica Start(ushort node, IJournalStore? store = null)
