@@ -103,6 +103,13 @@ groups:
         annotations:
           summary: "A certificate in paxi.tls.{{ $labels.file }} of replica {{ $labels.replica }} expires soon or has expired."
 
+      - alert: PaxiDiverged
+        expr: paxi_diverged == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Replica {{ $labels.replica }} has another history than its peers and does not serve; its /health says what to do."
+
       - alert: PaxiJournalDamaged
         expr: increase(paxi_journal_damaged_total[1h]) > 0
         labels: { severity: warning }

@@ -11,7 +11,7 @@ namespace Paxi.Actors.Journal;
 /// What is detected when the journal is opened or read, each named with what and where, before anything is changed: a record whose bytes changed; a
 /// damaged block of a table file; a missing file; a truncated MANIFEST; damage in the log, or a log cut off, at a commit which the <see cref="SyncedMark"/> knows to have been
 /// synced. After the end of the process that is every commit. After a loss of power it is every commit but those of the last second: should the disk
-/// lose one of these although it had synced it, that goes unseen. So does an old copy of the whole directory put in its place. A commit that was
+/// lose one of these although it had synced it, that goes unseen. An old copy of the whole directory is found only by the peers. A commit that was
 /// being written when the process or the power went is dropped, in whole: it was never acknowledged.
 /// </remarks>
 public sealed class RocksDbJournalStore : IJournalStore
