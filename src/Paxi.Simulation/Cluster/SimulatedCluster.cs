@@ -454,6 +454,9 @@ public sealed class SimulatedCluster : IDisposable
             StateMachine = _stateMachine,
             StateMachineOf = null,
             Observer = NullObserver.Instance,
+
+            // Without linearizability one replica may be a quorum, which no peer can prevent from answering.
+            Transport = Protocol.Promises.Linearizable ? node.Transport : new PeersOnlyTransport(node.Transport),
         };
         var handle = ReplicaHandle.Start(node.System.ActorSystem, start);
         foreach (var other in Nodes.Where(other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))

@@ -95,8 +95,9 @@ public sealed partial class SimulationRun
 
         if (!_injector.Copies.HasStopped)
         {
+            var status = _cluster.StatusOf(victim);
             _cluster.Checks.Report(DiskCopies.CopiesStop, "a journal that lacks a state which its peers have stored",
-                $"{victim} still runs on a copy of its disk");
+                $"{victim} has not stopped on a copy of its disk. It is {status?.State}: {status?.Reason}");
         }
 
         if (!IsOver)
