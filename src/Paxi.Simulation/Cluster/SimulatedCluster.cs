@@ -448,21 +448,28 @@ public sealed class SimulatedCluster : IDisposable
     private void Boot(SimulatedNode node)
     {
         UnfinishedSnapshots.Check(this, node);
-        var start = node.Id != OnCopy ? MakeStart(node) : MakeStart(node) with
-        {
-            Address = null,
-            StateMachine = _stateMachine,
-            StateMachineOf = null,
-            Observer = NullObserver.Instance,
-
-            // Without linearizability one replica may be a quorum, which no peer can prevent from answering.
-            Transport = Protocol.Promises.Linearizable ? node.Transport : new PeersOnlyTransport(node.Transport),
-        };
+        var start = node.Id == OnCopy ? MakeUnobservedStart(node) : MakeStart(node);
         var handle = ReplicaHandle.Start(node.System.ActorSystem, start);
         foreach (var other in Nodes.Where(other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))
         {
             handle.Links.Tell(new PeerSeen(other.Id), Akka.Actor.ActorRefs.NoSender);
         }
+    }
+
+    private ReplicaStart MakeUnobservedStart(SimulatedNode node)
+    {
+        // Snapshots have a header that only a ledger's state machines can read.
+        var ledger = new ExecutionLedger(_stateMachine);
+        return MakeStart(node) with
+        {
+            Address = null,
+            StateMachine = () => ledger.Create(node.Id),
+            StateMachineOf = log => ledger.Create(node.Id, log),
+            Observer = NullObserver.Instance,
+
+            // Without linearizability one replica may be a quorum, which no peer can prevent from answering.
+            Transport = Protocol.Promises.Linearizable ? node.Transport : new PeersOnlyTransport(node.Transport),
+        };
     }
 
     private ReplicaStart MakeStart(SimulatedNode node) => new()

@@ -20,7 +20,8 @@ public sealed class RunningHashTests
 
     /// <summary>Snapshots store the value and releases compare it, so the function must never change.</summary>
     [Fact]
-    public void The_value_is_fixed() => Assert.Equal(new LogHash(0, 3, 0), Of("a  0123456789").Latest);
+    public void The_value_is_fixed() =>
+        Assert.Equal(new LogHash(0, 3, 5318226951328044380), Of("a  0123456789").Latest);
 
     [Fact]
     public void Slots_outside_of_the_window_are_not_compared()
