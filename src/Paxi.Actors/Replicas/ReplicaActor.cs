@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Divergence;
@@ -16,6 +17,7 @@ namespace Paxi.Actors.Replicas;
 /// A role that fails may have broken its state, so one failure stops all of them and they start again from the journal, a bounded number of times;
 /// a journal that fails stops them for good, because a replica that cannot write must not answer. An injected crash does the same and starts them after its time.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The tracked journal only wraps the store of the host.")]
 public sealed class ReplicaActor : UntypedActor, IWithTimers
 {
     /// <summary>How often roles that failed are started again before the replica gives up.</summary>
