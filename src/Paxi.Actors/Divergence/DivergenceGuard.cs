@@ -94,6 +94,12 @@ internal sealed class DivergenceGuard(
             _peers[from] = peer = new PeerHistory(stamp.Lineage.Journal);
         }
 
+        if (peer.IsEarlierRun(stamp.Lineage.Position) && !stamp.Has(StampFlags.Admits))
+        {
+            // The envelope was delayed, which the protocols tolerate.
+            return (Accepts(from), false);
+        }
+
         var wasDisputed = peer.IsDisputed;
         CheckOwnJournal(from, peer, stamp);
         var isCurrent = CheckPeerJournal(from, peer, stamp);
@@ -172,7 +178,7 @@ internal sealed class DivergenceGuard(
         }
     }
 
-    /// <returns>False for an old copy, and for a delayed envelope of an earlier run.</returns>
+    /// <returns>False for an old copy, and for a delayed envelope that cannot be told from one.</returns>
     private bool CheckPeerJournal(ReplicaId from, PeerHistory peer, Stamp stamp)
     {
         var position = stamp.Lineage.Position;
@@ -185,13 +191,13 @@ internal sealed class DivergenceGuard(
             return false;
         }
 
-        if (position.Run != peer.Run)
+        if (position.Run != peer.Lineage?.Run)
         {
             // The confirmation goes with the next envelope.
-            peer.NextStamp = TimeSpan.MinValue;
+            (peer.Lineage, peer.NextStamp) = (stamp.Lineage, TimeSpan.MinValue);
         }
 
-        (peer.Run, peer.IsStale) = (position.Run, false);
+        peer.IsStale = false;
         if (position.Journal != 0)
         {
             journal.Note(from, position);

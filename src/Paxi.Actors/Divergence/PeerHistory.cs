@@ -8,8 +8,8 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>The ID of the peer's journal; 0 if it is not known.</summary>
     public ulong Journal => journal;
 
-    /// <summary>The run that its last accepted stamp had; 0 if none was accepted.</summary>
-    public long Run { get; set; }
+    /// <summary>From the first accepted stamp of its latest run; null if none was accepted.</summary>
+    public JournalLineage? Lineage { get; set; }
 
     /// <summary>It knows the current run of this replica's journal.</summary>
     public bool HasConfirmed { get; set; }
@@ -29,7 +29,7 @@ internal sealed class PeerHistory(ulong journal)
     public bool IsDisputed => IsWitness || IsStale || Differs;
 
     /// <summary>Nothing speaks against it, and every log that both have was compared.</summary>
-    public bool Agrees => Run > 0 && !IsDisputed && _logs.Values.All(static log => log.AgreesAt >= 0);
+    public bool Agrees => Lineage is not null && !IsDisputed && _logs.Values.All(static log => log.AgreesAt >= 0);
 
     /// <summary>Envelopes that came from it; counted only up to a limit.</summary>
     public int Envelopes { get; set; }
@@ -37,6 +37,10 @@ internal sealed class PeerHistory(ulong journal)
     public TimeSpan NextStamp { get; set; } = TimeSpan.MinValue;
 
     public TimeSpan NextQuestion { get; set; } = TimeSpan.MinValue;
+
+    /// <summary>Whether the position is of a run that preceded its latest one.</summary>
+    public bool IsEarlierRun(JournalPosition position) => Lineage is { } latest
+        && position.Run < latest.Run && latest.Run - position.Run < latest.Runs.Length && !latest.Lacks(position);
 
     /// <summary>Null if the peer has reported nothing about that log.</summary>
     public LogComparison? Find(HashedLog log) => _logs.GetValueOrDefault(log);

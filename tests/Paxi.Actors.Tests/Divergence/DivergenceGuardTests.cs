@@ -46,12 +46,17 @@ public sealed class DivergenceGuardTests
     }
 
     [Fact]
-    public void A_delayed_stamp_of_an_earlier_run_is_dropped_without_an_alarm()
+    public void A_delayed_stamp_of_an_earlier_run_raises_no_alarm()
     {
         var (one, two) = (Start(1), Start(2));
         var delayed = one.Guard.StampFor(two.Id, TimeSpan.Zero)!;
         one = Start(1, one.Store);
         Exchange(one, two);
+        Assert.True(two.Guard.Check(one.Id, delayed, TimeSpan.Zero).Accepts);
+
+        // After its own restart the receiver knows only the latest run.
+        two.Journal.Commit(s_vote, _ => { });
+        two = Start(2, two.Store);
         Assert.False(two.Guard.Check(one.Id, delayed, TimeSpan.Zero).Accepts);
         Assert.True(Exchange(one, two));
         Assert.Empty(one.Events.Concat(two.Events));
