@@ -300,7 +300,8 @@ public sealed class DivergenceTests
         cluster.Node(id).Disk.Restore(image);
     }
 
-    private static void CrashAll(SimulatedCluster cluster) => cluster.Nodes.ToList().ForEach(static node => node.Crash());
+    private static void CrashAll(SimulatedCluster cluster) =>
+        cluster.Nodes.ToList().ForEach(static node => node.Crash());
 
     private static void AssertStopped(SimulatedCluster cluster, ReplicaId id, string reason)
     {

@@ -16,7 +16,8 @@ internal sealed class DivergenceGuard(
     private const int EnvelopesWithoutStamp = 64;
 
     private const string Repair = "Stop it, move its data directory aside (do not delete it: it may hold "
-        + "acknowledged writes that the others lack), and replace the replica: start it with --join ADDRESS of another.";
+        + "acknowledged writes that the others lack), and replace the replica: "
+        + "start it with --join ADDRESS of another.";
 
     private readonly Dictionary<ReplicaId, PeerHistory> _peers = [];
     private ImmutableArray<ReplicaId> _voters = [];
@@ -26,7 +27,7 @@ internal sealed class DivergenceGuard(
     private bool _isStopped = journal.StopReason is not null;
     private volatile string? _objection;
 
-    /// <summary>Why the replica must serve no clients until more voters are heard; null if it may. Thread-safe.</summary>
+    /// <summary>Why the replica serves no clients until more voters are heard; otherwise null. Thread-safe.</summary>
     public string? Objection => _objection;
 
     /// <summary>Whether the replica has stopped for good, or has an <see cref="Objection"/>.</summary>

@@ -215,7 +215,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Not as a failure: a supervisor would restart the process, and hide its metrics and its reason.</summary>
+    /// <summary>Not as a failure: a supervisor would restart the process, which hides its metrics.</summary>
     private void StopForGood(string reason)
     {
         _log.Error("{0}", reason);
@@ -242,7 +242,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// A commit that stores the run: when it is done, so is everything that roles before a restart had handed to the store.
+    /// A commit that stores the run: when it is done, so is everything that earlier roles had handed over.
     /// </summary>
     private void AwaitStore()
     {

@@ -85,7 +85,8 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         World.IsExpected = failure => Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
-            && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy || RecordCorruptor.Explains(node.Disk, failure)));
+            && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy
+                || RecordCorruptor.Explains(node.Disk, failure)));
     }
 
     public IProtocol Protocol { get; }
@@ -176,7 +177,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Replicas that are started as new ones of a deployment that runs, as by <c>--join</c>.</summary>
     public ISet<ReplicaId> Joining { get; } = new SortedSet<ReplicaId>();
 
-    /// <summary>Replicas that have another address from their next start on; with <see cref="Joining"/>, a move.</summary>
+    /// <summary>Other addresses for replicas, from their next start on. A move also needs --join.</summary>
     public IDictionary<ReplicaId, string> Addresses { get; } = new SortedDictionary<ReplicaId, string>();
 
     /// <summary>The replica whose disk was copied, and which the others may therefore dispute.</summary>

@@ -133,7 +133,8 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         var moves = families.Contains(FaultPlan.DuplicateDisks)
             && (!families.Contains(FaultPlan.OldDisks) || own.Next(2) == 0);
         var target = new FaultDraw(own, replicas, maxDrift, electionTimeout).DrawTarget();
-        var copy = new DiskCopyEvent(Milliseconds(200 + own.Next(3_000)), Milliseconds(20 + own.Next(400)), target, moves);
+        var copy = new DiskCopyEvent(
+            Milliseconds(200 + own.Next(3_000)), Milliseconds(20 + own.Next(400)), target, moves);
         return With(plan with { Settings = With(plan.Settings, "epochs.beat-interval", "50ms") }, [copy]);
     }
 

@@ -24,7 +24,8 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
     private DiskImage? _real;
 
     /// <summary>Whether no replica runs on a copy, or it has stored that it must stay stopped.</summary>
-    public bool HasStopped => cluster.OnCopy is not { } victim || Open(cluster.Node(victim).Disk).StopReason is not null;
+    public bool HasStopped =>
+        cluster.OnCopy is not { } victim || Open(cluster.Node(victim).Disk).StopReason is not null;
 
     /// <param name="began">Called when the replica is put on the copy.</param>
     public void Begin(DiskCopyEvent fault, ReplicaId victim, Action began)
@@ -72,7 +73,8 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
     private static TrackedJournal Open(SimulatedDisk disk)
     {
         var store = new MemoryJournalStore();
-        store.Commit([.. disk.Records(0).Select(static row => JournalWrite.Put(0, row.Key, row.Value))], static _ => { });
+        store.Commit(
+            [.. disk.Records(0).Select(static row => JournalWrite.Put(0, row.Key, row.Value))], static _ => { });
         var journal = new TrackedJournal(store);
         journal.Start(nonce: 0, address: "", mayHaveMoved: false);
         return journal;

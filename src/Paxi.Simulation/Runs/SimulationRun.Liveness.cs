@@ -88,7 +88,8 @@ public sealed partial class SimulationRun
             return true;
         }
 
-        for (var waited = TimeSpan.Zero; waited < _options.LivenessBound && !_injector.Copies.HasStopped; waited += s_pause)
+        for (var waited = TimeSpan.Zero; waited < _options.LivenessBound && !_injector.Copies.HasStopped;
+            waited += s_pause)
         {
             Advance(static () => false, s_pause);
         }

@@ -131,7 +131,8 @@ public sealed class SimulatedDisk
 
     /// <summary>Copies what is durable now. Commits that are under way are not in the copy.</summary>
     public DiskImage TakeImage() => new(
-        [.. _tables.Keys.SelectMany(table => Records(table).Select(row => JournalWrite.Put(table, row.Key, row.Value)))]);
+        [.. _tables.Keys.SelectMany(
+            table => Records(table).Select(row => JournalWrite.Put(table, row.Key, row.Value)))]);
 
     /// <summary>Replaces everything by a copy of this disk or another one.</summary>
     /// <exception cref="InvalidOperationException">The disk is in use; crash its replica first.</exception>
