@@ -4,9 +4,9 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;

@@ -1,7 +1,7 @@
 using Akka.Event;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 

@@ -3,10 +3,10 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using Akka.Actor;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Logs;

@@ -1,12 +1,12 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Event;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
 

@@ -3,13 +3,13 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
 

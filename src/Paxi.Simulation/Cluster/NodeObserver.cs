@@ -15,6 +15,9 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
 {
     public const string HashesAgree = "hashes agree";
 
+    /// <summary>The check that only a replica whose disk was copied is taken for stale or diverged.</summary>
+    private const string NoFalseAlarm = "no false divergence";
+
     /// <summary>In the trace; the others are moments.</summary>
     private const ulong EpochRecord = 63;
 
@@ -55,7 +58,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     {
         if (peer != cluster.Copied)
         {
-            cluster.Checks.Report(DiskCopies.NoFalseAlarm, "only a copied disk is stale", $"{replica} says: {reason}");
+            cluster.Checks.Report(NoFalseAlarm, "only a copied disk is stale", $"{replica} says: {reason}");
         }
     }
 

@@ -1,6 +1,6 @@
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 // How replicas detect an old or duplicated journal, and a log that has diverged.
 //

@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>Decides, from what the peers' stamps have shown, whose history is the cluster's.</summary>
 internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers)

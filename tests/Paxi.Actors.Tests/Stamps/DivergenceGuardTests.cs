@@ -1,8 +1,8 @@
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Stamps;
 using Xunit;
 
-namespace Paxi.Actors.Tests.Divergence;
+namespace Paxi.Actors.Tests.Stamps;
 
 public sealed class DivergenceGuardTests
 {

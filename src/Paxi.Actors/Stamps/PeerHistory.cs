@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>What the stamps of one peer, with one journal, have shown since this replica started.</summary>
 internal sealed class PeerHistory(ulong journal)

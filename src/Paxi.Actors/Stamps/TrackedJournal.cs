@@ -2,7 +2,7 @@ using System.Text;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>
 /// A journal that records its own <see cref="JournalLineage"/>, and the last position of each peer's journal. These

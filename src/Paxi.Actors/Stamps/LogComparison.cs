@@ -1,4 +1,4 @@
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>Whether one peer has executed the same entries of one log as this replica.</summary>
 internal sealed class LogComparison(RunningHash own)

@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>What the <see cref="DivergenceGuard"/> tells its replica.</summary>
 internal abstract record GuardEvent : INoSerializationVerificationNeeded

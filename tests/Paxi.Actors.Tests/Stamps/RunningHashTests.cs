@@ -1,9 +1,9 @@
 using System.Text;
 using Paxi.Actors.Commands;
-using Paxi.Actors.Divergence;
+using Paxi.Actors.Stamps;
 using Xunit;
 
-namespace Paxi.Actors.Tests.Divergence;
+namespace Paxi.Actors.Tests.Stamps;
 
 public sealed class RunningHashTests
 {

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>
 /// Stamps the envelopes of a replica and checks those of its peers; the comment in Stamp.cs has the protocol. Only the

@@ -1,6 +1,6 @@
 using Paxi.Actors;
-using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Stamps;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -14,9 +14,6 @@ internal sealed class DiskCopies(SimulatedCluster cluster, FaultInjector injecto
 {
     /// <summary>The check that a replica on such a copy stops.</summary>
     public const string CopiesStop = "old copies stop";
-
-    /// <summary>The check that no other replica is taken for stale or diverged.</summary>
-    public const string NoFalseAlarm = "no false divergence";
 
     private static readonly TimeSpan s_poll = TimeSpan.FromMilliseconds(100);
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>What the learner of one log shares with the <see cref="DivergenceGuard"/>. Thread-safe.</summary>
 internal sealed class HashedLog(string name)

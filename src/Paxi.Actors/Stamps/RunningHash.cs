@@ -1,7 +1,7 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>
 /// The hash of a log's entries after <paramref name="Origin"/>, up to and including <paramref name="Slot"/>. Correct

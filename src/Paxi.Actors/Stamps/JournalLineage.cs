@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors.Wire;
 
-namespace Paxi.Actors.Divergence;
+namespace Paxi.Actors.Stamps;
 
 /// <summary>A durable state of a journal, as a peer remembers it.</summary>
 /// <param name="Journal">The journal's ID.</param>
