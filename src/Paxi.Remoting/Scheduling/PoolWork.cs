@@ -4,7 +4,7 @@ namespace Paxi.Actors.Scheduling;
 
 /// <summary>
 /// Queues the short, non-blocking work of clients and remoting to the thread pool. While a caller is blocked on that
-/// work, a standby thread runs it instead, because the pool may be full of such callers.
+/// work, a standby thread runs it as well, because the pool may be full of such callers.
 /// </summary>
 internal static class PoolWork
 {
@@ -12,6 +12,7 @@ internal static class PoolWork
     private static readonly ManualResetEventSlim Ready = new(false, spinCount: 0);
     private static int s_blockedCallers;
     private static int s_hasStandby;
+    private static int s_isHelperQueued;
 
     public static void Queue(IThreadPoolWorkItem work)
     {
@@ -27,6 +28,12 @@ internal static class PoolWork
         if (Volatile.Read(ref s_blockedCallers) > 0)
         {
             Ready.Set();
+
+            // The standby thread may be busy with the rest of a turn, which can run an application's state machine.
+            if (Interlocked.Exchange(ref s_isHelperQueued, 1) == 0)
+            {
+                ThreadPool.UnsafeQueueUserWorkItem(static _ => Help(), 0, preferLocal: false);
+            }
         }
         else
         {
@@ -65,10 +72,21 @@ internal static class PoolWork
         {
             Ready.Wait();
             Ready.Reset();
-            while (Shared.TryDequeue(out var work))
-            {
-                work.Execute();
-            }
+            RunAll();
+        }
+    }
+
+    private static void Help()
+    {
+        Interlocked.Exchange(ref s_isHelperQueued, 0);
+        RunAll();
+    }
+
+    private static void RunAll()
+    {
+        while (Shared.TryDequeue(out var work))
+        {
+            work.Execute();
         }
     }
 }
