@@ -7,8 +7,11 @@ namespace Paxi.Actors.Clients;
 /// calling thread for each reply and returns a completed task, so the whole call stays on that thread. With a client
 /// that has an actor system of its own and is connected, the call needs no free thread of the thread pool.
 /// </summary>
-/// <remarks>Commands that are started together are sent one after the other.</remarks>
-public static class BlockingCall
+/// <remarks>
+/// Commands that are started together are sent one after the other. A call must not start a loop, such as a watch, that
+/// is meant to go on in the background: it would never return.
+/// </remarks>
+internal static class BlockingCall
 {
     /// <summary>How often a blocked caller checks its timeout.</summary>
     private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(20);
