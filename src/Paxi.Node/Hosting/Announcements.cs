@@ -41,6 +41,11 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         output.Line($"{_settings.Algorithm}, {who} ({quorums})");
         output.Line(journal);
+        foreach (var warning in _settings.Warnings)
+        {
+            output.Error($"warning: {warning}");
+        }
+
         if (Exposure.Warning(_settings, replicas, _settings.Akka) is { } exposed)
         {
             output.Error($"warning: {exposed}");

@@ -6,9 +6,10 @@ namespace Paxi.Actors.Configuration;
 /// <summary>What a node sets for itself when it takes the rest from a deployment, by <see cref="SharedSettings"/>.</summary>
 public sealed class MachineSettings
 {
-    private MachineSettings((Config Section, Config Akka) written, SettingsOverrides overrides, string source)
+    private MachineSettings(HoconFile? file, SettingsOverrides overrides, string source)
     {
-        (Section, Akka, Overrides) = (written.Section, written.Akka, overrides);
+        (Section, Akka) = file is null ? (Config.Empty, Config.Empty) : SettingsLoader.Sections(file);
+        (Overrides, Warnings) = (overrides, [.. file?.Warnings ?? []]);
         Access = SettingsLoader.ReadAccess(Section, source, overrides);
         Tls = SettingsLoader.ReadTls(Section, overrides);
     }
@@ -29,6 +30,8 @@ public sealed class MachineSettings
 
     internal SettingsOverrides Overrides { get; }
 
+    internal IReadOnlyList<string> Warnings { get; } = [];
+
     /// <summary>The token, the rules and the certificates of these settings, and nothing else of them.</summary>
     public static MachineSettings Of(PaxiSettings settings) => new(settings ?? throw new ArgumentNullException(nameof(settings)));
 
@@ -40,7 +43,7 @@ public sealed class MachineSettings
         ArgumentNullException.ThrowIfNull(overrides);
         SettingsLoader.CheckOptions(overrides);
         return new MachineSettings(
-            configPath is null ? (Config.Empty, Config.Empty) : SettingsLoader.Sections(SettingsLoader.Read(configPath)),
+            configPath is null ? null : SettingsLoader.Read(configPath),
             overrides, configPath ?? "no configuration file");
     }
 }

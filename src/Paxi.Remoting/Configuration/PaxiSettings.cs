@@ -50,6 +50,12 @@ public sealed record PaxiSettings
     /// <summary>What the command line said, so that a message about a value can name where it came from.</summary>
     public required SettingsOverrides Overrides { get; init; }
 
+    /// <summary>
+    /// One line for each place in the file that is valid but probably a mistake, such as a token that a comment cuts
+    /// short. They contain no secrets. <c>paxi server</c> and <c>paxi up</c> log them.
+    /// </summary>
+    public IReadOnlyList<string> Warnings { get; internal init; } = [];
+
     /// <summary>In the order in which they are listed.</summary>
     public ImmutableArray<ReplicaId> Ids => [.. Replicas.Select(replica => replica.Id)];
 

@@ -43,7 +43,7 @@ internal static class SettingsLoader
     {
         var (section, akka) = Sections(file);
         var listed = local is null ? ReplicaAddresses.Read(file) : ReplicaAddresses.Secured(local.Value, section, akka);
-        return CreateFromFile(path, listed, section, akka, overrides);
+        return CreateFromFile(path, listed, section, akka, overrides) with { Warnings = [.. file.Warnings] };
     }
 
     /// <summary>The file, checked but for its replicas.</summary>

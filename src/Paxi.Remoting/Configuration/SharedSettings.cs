@@ -66,7 +66,8 @@ public static class SharedSettings
         SettingsCheck.CheckSection(HoconFile.Of(source, Reference.Under("paxi", section)));
         own ??= MachineSettings.Load(null, SettingsOverrides.None);
         var written = own.Section.IsEmpty ? section : section.IsEmpty ? own.Section : own.Section.WithFallback(section);
-        return SettingsLoader.CreateFromFile(source, replicas, written, own.Akka, own.Overrides, own.Access);
+        var settings = SettingsLoader.CreateFromFile(source, replicas, written, own.Akka, own.Overrides, own.Access);
+        return settings with { Warnings = own.Warnings };
     }
 
     private static HoconValue Tree((string[] Path, string Text)[] pairs, int depth, string source)

@@ -19,6 +19,9 @@ internal sealed class HoconFile
 
     public Config Content { get; private set; } = Config.Empty;
 
+    /// <summary>What is valid but probably a mistake. Each begins with <c>file:line</c>.</summary>
+    public List<string> Warnings { get; } = [];
+
     /// <exception cref="ConfigurationException">Not there, not readable, not HOCON; one line.</exception>
     public static HoconFile Load(string path, Func<string, string?>? environment = null)
     {

@@ -82,7 +82,7 @@ internal sealed partial class HoconScanner
         {
             case '#':
             case '/' when Follows("//"):
-                RequireWholeSecret(next == '#' ? "#" : "//");
+                WarnOfCutSecret(next == '#' ? "#" : "//");
                 _index = EndOfLine();
                 break;
             case var _ when _isClosed && !char.IsWhiteSpace(next):
@@ -124,16 +124,19 @@ internal sealed partial class HoconScanner
         }
     }
 
-    /// <summary>A token in Base64 may contain <c>//</c>. Its first letters alone would be easy to guess.</summary>
-    private void RequireWholeSecret(string comment)
+    /// <summary>
+    /// A token in Base64 may contain <c>//</c>, and its first letters alone would be easy to guess. It is no error,
+    /// because a comment may be what was meant.
+    /// </summary>
+    private void WarnOfCutSecret(string comment)
     {
         var after = _index + comment.Length;
         var isInsideWord = _index > 0 && !char.IsWhiteSpace(_text[_index - 1]) && _text[_index - 1] is not ('"' or '}')
             && after < _text.Length && !char.IsWhiteSpace(_text[after]);
         if (isInsideWord && SecretKey().Match(Statement) is { Success: true, Groups: [_, var key] })
         {
-            throw Wrong(_line, $"the {key.Value} contains {comment}, which begins a comment and cuts it short; "
-                + "put it in double quotes");
+            _file.Warnings.Add($"{_path}:{_line}: the {key.Value} ends at {comment}, which begins a comment; "
+                + "put the value in double quotes, or a space before the comment");
         }
     }
 

@@ -60,26 +60,34 @@ public sealed class SecrecyTests : CommandLineSpec
 
     [Theory]
     [InlineData("paxi.access.token = s3cr3t//s3cr3t=")]
-    [InlineData("paxi.access.users.a { token: s3cr3t#s3cr3t, may = [read] }")]
+    [InlineData("paxi.access.users.a { token: s3cr3t#s3cr3t\n may = [read] }")]
     [InlineData("paxi.tls { \"password\" =\n s3cr3t//s3cr3t\n }")]
-    public void A_secret_that_a_comment_cuts_short_is_refused_and_not_printed(string text)
+    public void A_secret_that_a_comment_may_cut_short_gets_a_warning_that_does_not_print_it(string text)
     {
-        var error = Assert.Throws<ConfigurationException>(() => Load(text));
+        var settings = Load(text);
+        var machine = MachineSettings.Load(settings.Source, SettingsOverrides.None);
 
-        Assert.Contains("begins a comment and cuts it short", error.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("s3cr3t", error.ToString(), StringComparison.Ordinal);
+        var warning = Assert.Single(settings.Warnings);
+        Assert.Matches(@"own\.hocon:\d: the (token|password) ends at (//|#), which begins a comment", warning);
+        Assert.DoesNotContain("s3cr3t", warning, StringComparison.Ordinal);
+        Assert.Equal([warning], SharedSettings.Create("a replica", settings.Replicas, [], machine).Warnings);
     }
 
     [Theory]
     [InlineData("\"a//b\"//comment", "a//b")]
     [InlineData("ab //comment", "ab")]
     [InlineData("ab# comment", "ab")]
+    [InlineData("ab#comment", "ab", 1)]
+    [InlineData("ab//comment", "ab", 1)]
     [InlineData("${SECRECY_TOKEN}#comment", "a//b")]
-    public void A_token_beside_a_comment_is_read_completely(string value, string token)
+    public void A_token_beside_a_comment_is_read_completely(string value, string token, int warnings = 0)
     {
         Environment.SetEnvironmentVariable("SECRECY_TOKEN", "a//b");
 
-        Assert.Equal(token, Load($"paxi.access.token = {value}").Section.GetString("access.token"));
+        var settings = Load($"paxi.access.token = {value}");
+
+        Assert.Equal(token, settings.Section.GetString("access.token"));
+        Assert.Equal(warnings, settings.Warnings.Count);
     }
 
     private PaxiSettings Load(string text) => PaxiSettings.Load(Write("own.hocon", text), new SettingsOverrides { Zones = 1, Nodes = 1 });
