@@ -123,8 +123,18 @@ internal static class ApiSurface
         // Whoever implements an interface implements those that it extends.
         var sources = type.IsInterface ? type.GetInterfaces().Prepend(type) : [type];
         var flags = inherited ? All | BindingFlags.FlattenHierarchy : All | BindingFlags.DeclaredOnly;
-        return sources.SelectMany(one => one.GetMembers(flags)).Select(Member).OfType<string>();
+        return sources.Select(one => one.GetMembers(flags))
+            .SelectMany(static members => members.Where(member => !IsHidden(member, members)))
+            .Select(Member).OfType<string>();
     }
+
+    /// <summary>Reflection also lists a virtual method that a derived type hides with <c>new</c>.</summary>
+    private static bool IsHidden(MemberInfo member, MemberInfo[] members) =>
+        member is MethodInfo method && members.OfType<MethodInfo>().Any(other =>
+            other.Name == method.Name && IsOpen(other) && !IsOverride(other)
+            && other.DeclaringType!.IsSubclassOf(method.DeclaringType!)
+            && other.GetParameters().Select(static one => one.ParameterType)
+                .SequenceEqual(method.GetParameters().Select(static one => one.ParameterType)));
 
     private static string? Member(MemberInfo member) => member switch
     {
@@ -189,7 +199,7 @@ internal static class ApiSurface
     private static bool IsOpen(MethodBase method) => method.IsPublic || method.IsFamily || method.IsFamilyOrAssembly;
 
     /// <summary>It is called through the member that it overrides, which stands with its own type.</summary>
-    /// <summary>It compares types, because an inherited method never equals its own base definition.</summary>
+    /// <remarks>It compares types, because an inherited method never equals its own base definition.</remarks>
     private static bool IsOverride(MethodInfo method) =>
         method.IsVirtual && method.GetBaseDefinition().DeclaringType != method.DeclaringType;
 

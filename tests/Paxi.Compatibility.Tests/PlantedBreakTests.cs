@@ -41,6 +41,9 @@ public sealed class PlantedBreakTests
     [InlineData("public class C : System.IDisposable { public void Dispose() { } }",
         "public class B : System.IDisposable { void System.IDisposable.Dispose() { } } public class C : B { }",
         "C: void Dispose() is gone")]
+    [InlineData("public class C { public virtual void M() { } }",
+        "public class B { public virtual void M() { } } public class C : B { public new void M() { } }",
+        "C: virtual void M() is now void M()")]
     public void A_break_is_told(string released, string present, string problems) =>
         Assert.Equal(problems.Split('|'), Compare(released, present));
 
