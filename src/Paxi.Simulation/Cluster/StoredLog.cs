@@ -14,6 +14,7 @@ namespace Paxi.TestKit.Simulation;
 internal sealed record StoredLog(SimulatedDisk Disk, byte[] Prefix)
 {
     private const int HeaderBytes = (3 * sizeof(long)) + sizeof(int) + SnapshotHeader.HashBytes;
+    private const int LogHashBytes = 2 * sizeof(long);
 
     /// <summary>The slot of the snapshot that counts; 0 if there is none.</summary>
     public long Snapshot => Of(LogJournal.StateTable).Where(IsHeader)
@@ -37,7 +38,7 @@ internal sealed record StoredLog(SimulatedDisk Disk, byte[] Prefix)
     private static ReadOnlySpan<byte> HeaderKey => "snapshot"u8;
 
     private static bool IsHeader(KeyValuePair<byte[], byte[]> row) =>
-        row.Value.Length == HeaderBytes && row.Key.Length <= HeaderKey.Length + 1
+        row.Value.Length is HeaderBytes or HeaderBytes + LogHashBytes && row.Key.Length <= HeaderKey.Length + 1
         && row.Key.AsSpan().EndsWith(HeaderKey);
 
     private long SlotOf(byte[] key) => JournalKey.ToInt64(key.AsSpan(Prefix.Length));
