@@ -55,9 +55,19 @@ public sealed class PaxiCache : IDistributedCache
         var keys = KeysOf(key);
         var found = (await _client.ScanPageAsync(new Scan(KeyRange.Prefix(keys.Folder)), token).ConfigureAwait(false)).Entries;
         var expiry = found.FirstOrDefault(entry => entry.Key == keys.Expiry);
-        return expiry is null || await UseAsync(keys, expiry, token).ConfigureAwait(false)
-            ? found.FirstOrDefault(entry => entry.Key == keys.Value)?.Value.ToArray()
-            : null;
+        try
+        {
+            if (expiry is not null && !await UseAsync(keys, expiry, token).ConfigureAwait(false))
+            {
+                return null;
+            }
+        }
+        catch (PaxiFailedException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.Full })
+        {
+            // A full store still serves reads. The entry has not expired, and keeps the expiry that it had.
+        }
+
+        return found.FirstOrDefault(entry => entry.Key == keys.Value)?.Value.ToArray();
     }
 
     /// <inheritdoc/>

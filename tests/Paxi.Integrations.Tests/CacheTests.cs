@@ -175,6 +175,23 @@ public sealed class CacheTests : IClassFixture<ReplicaFixture>
         }
     }
 
+    [Theory]
+    [InlineData(1.25)]
+    [InlineData(24)]
+    public async Task AFullStoreServesASlidingEntryWithoutExtendingIt(double limitHours)
+    {
+        await _cache.SetAsync(
+            "k", [1], new() { SlidingExpiration = Hour, AbsoluteExpirationRelativeToNow = limitHours * Hour });
+        var full = new Reply { Outcome = Outcome.Failed, Error = "full", Store = new StoreRefusal(StoreFault.Full, 0) };
+        _line.Intercept = command => command is Conditional or GrantLease ? Task.FromResult(full) : null;
+
+        _clock.Now += Hour / 2;
+        Assert.Equal([1], await _cache.GetAsync("k"));
+        await Assert.ThrowsAnyAsync<PaxiFailedException>(() => _cache.RefreshAsync("k"));
+        _clock.Now += Hour / 2;
+        Assert.Null(await _cache.GetAsync("k"));
+    }
+
     [Fact]
     public async Task TheLeaseTakesAnExpiredEntryOutOfTheStore()
     {
