@@ -122,6 +122,76 @@ public sealed class QuotaTests
         Assert.InRange(Figure(cluster, cluster.Replicas[0], "quota_used"), ValueBytes, ValueBytes + 1000);
     }
 
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("epaxos")]
+    [InlineData("wpaxos")]
+    [InlineData("abd")]
+    public void The_data_of_a_removed_replica_that_keeps_running_does_not_block_writes(string name)
+    {
+        using var cluster = Start(name);
+        var client = cluster.AddClient([cluster.Replicas[0]]);
+        Assert.Equal(Outcome.Done, client.Execute(Large("large", 150_000)).Outcome);
+        cluster.World.Advance(Settle);
+        cluster.ChangeMembers(cluster.Replicas[0], [], [cluster.Replicas[2]]);
+        cluster.World.Advance(2 * Settle);
+        Assert.Equal(Outcome.Done, client.Execute(new Delete("large")).Outcome);
+        cluster.World.Advance(4 * Settle);
+
+        Assert.Null(client.Execute(Large("at a voter", 60_000)).Error);
+        Assert.Null(cluster.AddClient([cluster.Replicas[2]], zone: 3).Execute(Large("passed on", 60_000)).Error);
+        cluster.ThrowIfFailed();
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_replica_that_missed_the_deletes_frees_their_space_when_it_returns(string name)
+    {
+        using var cluster = Start(name);
+        var client = cluster.AddClient([cluster.Replicas[0]]);
+        Assert.Equal(Outcome.Done, client.Execute(Large("large", 150_000)).Outcome);
+        cluster.World.Advance(Settle);
+        cluster.Nodes[2].Crash();
+        cluster.World.Advance(2 * Settle);
+        Assert.Equal(Outcome.Done, client.Execute(new Delete("large")).Outcome);
+        cluster.World.Advance(Settle);
+        cluster.Nodes[2].Start();
+        cluster.World.Advance(8 * Settle);
+
+        Assert.Null(client.Execute(Large("again", 100_000)).Error);
+        cluster.ThrowIfFailed();
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void A_key_that_moved_to_another_zone_is_freed_in_every_zone(string name)
+    {
+        using var cluster = Start(name);
+        var (near, far) = (cluster.AddClient([cluster.Replicas[0]]), cluster.AddClient([cluster.Replicas[2]], zone: 3));
+        Assert.Equal(Outcome.Done, near.Execute(Large("large", 150_000)).Outcome);
+        for (var read = 0; read < 10; read++)
+        {
+            Assert.Equal(Outcome.Done, far.Execute(new Get("large")).Outcome);
+        }
+
+        Assert.Equal(Outcome.Done, far.Execute(new Delete("large")).Outcome);
+        cluster.World.Advance(4 * Settle);
+        Assert.All(cluster.Replicas, replica => Assert.InRange(Figure(cluster, replica, "quota_used"), 0, 10_000));
+        cluster.ThrowIfFailed();
+    }
+
+    [Fact]
+    public void No_change_can_use_up_the_versions()
+    {
+        using var cluster = new PlainCluster("paxos", 1, 3, "store.quota = 200k");
+        Assert.NotNull(Change(long.MaxValue).Error);
+        Assert.Null(Change(int.MaxValue).Error);
+        Assert.Null(Change(int.MaxValue + 1L).Error);
+
+        QuotaChanged Change(long version) =>
+            Assert.IsType<QuotaChanged>(cluster.AskReplica(cluster.Replicas[0], new ChangeQuota(version, Quota)));
+    }
+
     [Fact]
     public void A_replica_without_the_data_refuses_writes_that_a_peer_has_no_room_for()
     {

@@ -25,11 +25,15 @@ internal sealed class ClusterQuota
     /// <summary>Intervals between two notes that only repeat a change.</summary>
     private const int RepeatEvery = 8;
 
+    /// <summary>Limits how far one change advances the version, so that there is always a higher one.</summary>
+    private const long MaxVersionStep = int.MaxValue;
+
     private static readonly byte[] Key = "store-quota"u8.ToArray();
 
     private readonly ReplicaContext _context;
     private readonly IActorRef _gateway;
     private readonly long _defaultBytes;
+    private readonly bool _isInvolved;
     private readonly Dictionary<ReplicaId, (ReplicaFill Fill, long Tick)> _reports = [];
 
     /// <summary>The other voters, and non-voters that pass requests on. The links bound their number.</summary>
@@ -44,17 +48,18 @@ internal sealed class ClusterQuota
     public ClusterQuota(ReplicaContext context, IActorRef gateway, long defaultBytes)
     {
         (_context, _gateway, _defaultBytes) = (context, gateway, defaultBytes);
+        _isInvolved = context.Epoch.Involves(context.Self);
         _listeners = [.. context.Epoch.Members.Remove(context.Self)];
         _change = Read(context.Store);
         _durableVersion = _change.Version;
     }
 
-    /// <summary>The replica with the least room, this one included.</summary>
+    /// <summary>The replica with the least room among those that take part in the protocol.</summary>
     public ReplicaFill Fullest
     {
         get
         {
-            var fullest = Own;
+            var fullest = Counted;
             foreach (var (fill, _) in _reports.Values)
             {
                 fullest = fill.FreeBytes < fullest.FreeBytes ? fill : fullest;
@@ -78,6 +83,9 @@ internal sealed class ClusterQuota
     private ReplicaFill Own =>
         new(_context.Self, _context.Usage.Bytes, _change.Bytes > 0 ? _change.Bytes : _defaultBytes);
 
+    /// <summary>A replica that takes no part in the protocol learns of no deletes, so its data limits nobody.</summary>
+    private ReplicaFill Counted => _isInvolved ? Own : Own with { UsedBytes = 0 };
+
     /// <summary>Without one, a voter may be of release 0.1.0, or a peer may belong to another cluster.</summary>
     private bool HasClusterId => _context.Epoch.Identity is not null;
 
@@ -94,6 +102,8 @@ internal sealed class ClusterQuota
     {
         var error = !HasClusterId ? "the cluster has no ID yet; finish the upgrade of all voters and retry"
             : change is { Version: <= 0 } or { Bytes: < 0 } ? "the version and the size must be positive"
+            : change.Version - _change.Version > MaxVersionStep
+                ? $"the version is too high; use one above the current version, which is {_change.Version}"
             : change != _change && !Adopt(change) ? "the quota was changed at the same time; check it and retry"
             : null;
         return new QuotaChanged(error);
@@ -105,8 +115,9 @@ internal sealed class ClusterQuota
         {
             Adopt(note.Change);
 
-            // A sender that has missed a change reports against a quota that no longer applies.
-            if (note.Change == _change)
+            // A sender that has missed a change reports against a quota that no longer applies. One that was
+            // removed may not know it yet.
+            if (note.Change == _change && _context.Epoch.Involves(note.Fill.Replica))
             {
                 _reports[note.Fill.Replica] = (note.Fill, _tick);
             }
@@ -127,7 +138,7 @@ internal sealed class ClusterQuota
             }
         }
 
-        var isHalfFull = Own is var own && own.UsedBytes >= own.FreeBytes;
+        var isHalfFull = Counted is var own && own.UsedBytes >= own.FreeBytes;
         if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatEvery == 1))
         {
             SendNotes();

@@ -45,9 +45,8 @@ internal sealed class QuotaEndpoint(ReplicaAccess access, MemberChangeAccess cha
             return (StatusCodes.Status403Forbidden, $"the quota is protected like the members: {refusal}");
         }
 
-        // A version of 32 bits always leaves room for a higher one.
         if (!TryParseSize(path.Parameter("size")!, out var bytes)
-            || !int.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version))
+            || !long.TryParse(path.Parameter("version"), CultureInfo.InvariantCulture, out var version))
         {
             return (StatusCodes.Status400BadRequest, $"write /{Path}?size=SIZE&version=N, with a size such as 2g or "
                 + $"{Default}, and N one above the highest quota_version in the /status of the replicas");
