@@ -110,6 +110,13 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                 var options = new WatchOptions { FromRevision = revision.Value + 1 };
                 await foreach (var batch in client.WatchBatchesAsync(KeyRange.Prefix(_prefix), options, disposed).ConfigureAwait(false))
                 {
+                    if (batch.Revision < revision)
+                    {
+                        // To the watch this looks like a start in the future, but the scan has seen that revision.
+                        throw new InvalidOperationException(
+                            $"the store was reset: it went back from revision {revision} to {batch.Revision}");
+                    }
+
                     waiting.AddRange(batch.Changes);
                     Announce(Apply(waiting, batch.Revision));
                     pause = batch.Changes.Count > 0 ? FirstPause : pause;
@@ -117,7 +124,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             }
             catch (Exception fault)
             {
-                var isBehind = fault is PaxiException { Reply.Store: StoreRefusal { Fault: StoreFault.Compacted } };
+                var isBehind = fault is StoreRefusedException { Fault: StoreFault.Compacted, IsReset: false };
                 if (!isBehind && !disposed.IsCancellationRequested)
                 {
                     Report(fault);

@@ -107,7 +107,8 @@ internal static class PaxiCommandLine
         [
             .. RunVerbs.Create(context), .. StoreVerbs.Create(context), ShellVerb.Create(context, new ShellCommands(Create, RunAsync)), .. StatusVerbs.Create(context), .. HistoryVerbs.Create(context),
             .. MemberVerbs.Create(context), .. FaultVerbs.Create(context), .. ProofVerbs.Create(context),
-            BackupVerbs.Backup(context), BackupVerbs.Restore(context), QuotaVerb.Create(context),
+            BackupVerbs.Backup(context), BackupVerbs.Restore(context), RevisionBump.Create(context),
+            QuotaVerb.Create(context),
         ])
         {
             if (verb.InShell || !context.InShell)

@@ -97,6 +97,23 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     }
 
     [Fact]
+    public async Task AStoreThatWentBackIsReportedAndLoadedAgain()
+    {
+        await WriteAsync(("a", "1"));
+        using var configuration = Build();
+        await WriteAsync(("a", "2"));
+        await Eventually.TrueAsync(() => configuration["a"] == "2");
+
+        var empty = new Reply { Outcome = Outcome.Done, Store = new ChangesResult([], 2, 0) { Revision = 1 } };
+        _line.Intercept = command => command is ReadChanges ? Task.FromResult(empty) : null;
+        await Eventually.TrueAsync(() => !_errors.IsEmpty);
+        await WriteAsync(("a", "3"));
+        await Eventually.TrueAsync(() => configuration["a"] == "3");
+        Assert.All(
+            _errors, static error => Assert.Contains("the store was reset", error.Message, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task OfKeysThatAreOneTheLastWrittenCounts()
     {
         await WriteAsync(("mail/host", "first"));

@@ -80,8 +80,10 @@ internal sealed class ClusterQuota
         Figure("quota_version", _durableVersion),
     ];
 
-    private ReplicaFill Own =>
-        new(_context.Self, _context.Usage.Bytes, _change.Bytes > 0 ? _change.Bytes : _defaultBytes);
+    /// <summary>The quota of this replica.</summary>
+    public long QuotaBytes => _change.Bytes > 0 ? _change.Bytes : _defaultBytes;
+
+    private ReplicaFill Own => new(_context.Self, _context.Usage.Bytes, QuotaBytes);
 
     /// <summary>A replica that takes no part in the protocol learns of no deletes, so its data limits nobody.</summary>
     private ReplicaFill Counted => _isInvolved ? Own : Own with { UsedBytes = 0 };

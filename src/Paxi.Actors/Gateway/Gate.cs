@@ -65,6 +65,11 @@ internal abstract class Gate(Action<IncomingBatch> pass, Action<IncomingBatch, R
     {
     }
 
+    /// <summary>This replica's quota in bytes; called periodically where it has one.</summary>
+    public virtual void FollowQuota(long bytes)
+    {
+    }
+
     /// <summary>The gateway stops.</summary>
     public virtual void Interrupt()
     {

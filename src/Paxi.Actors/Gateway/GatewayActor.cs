@@ -131,6 +131,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
                 break;
             case QuotaNote or QuotaDue:
                 _quota?.Take((IGateMessage)message);
+                _gate.FollowQuota(_quota?.Cluster.QuotaBytes ?? long.MaxValue);
                 break;
             case ChangeQuota change:
                 Sender.Tell(_quota?.Cluster.Change(change) ?? new QuotaChanged("this replica has no quota"));

@@ -12,8 +12,8 @@ namespace Paxi.Actors.StoreGates;
 
 /// <summary>
 /// Lets a <see cref="StoreCommand"/> go on only where the protocol offers it and the voters have agreed to it
-/// (<see cref="VoterConsent"/>), and proposes what the store needs of a replica: the beginning of revisions, and ticks.
-/// Until one of those is needed it has no timer and sends nothing.
+/// (<see cref="VoterConsent"/>), and proposes what the store needs of a replica: the beginning of revisions, ticks, and
+/// the trimming of old versions. Until one of those is needed it has no timer and sends nothing.
 /// </summary>
 /// <param name="actor">The gateway's.</param>
 internal sealed class StoreGate(
@@ -28,7 +28,11 @@ internal sealed class StoreGate(
     private readonly TimeSpan _startedAt = actor.System.Scheduler.MonotonicClock;
     private readonly string _revisions = context.Settings.GetString("store.revisions");
     private readonly bool _hasOneLog = protocol.Promises.OneLog;
+
+    /// <summary>The levels for which commands have waited since the queue was last empty.</summary>
+    private readonly SortedSet<FeatureLevel> _awaited = [];
     private LeaseClock? _clock;
+    private long _quotaBytes = long.MaxValue;
     private ReplicaId? _leader;
 
     public override IEnumerable<KeyValuePair<string, string>> Status
@@ -53,6 +57,13 @@ internal sealed class StoreGate(
 
     private GatewaySession Session => field ??= new GatewaySession(_self, Time, context.Random("gateway session"), Pass);
 
+    /// <summary>Null without a total order, and while a voter may be of release 0.1.0.</summary>
+    private VersionTrimmer? Trimmer =>
+        field ??= _hasOneLog && context is { StoreWatch: { } watch, Epoch.Identity: not null }
+        ? new VersionTrimmer(
+            watch, Consent, gateway.Timers, () => new GatewaySession(_self, Time, context.Random("trim session"), Pass))
+        : null;
+
     private bool IsStore
     {
         get
@@ -70,6 +81,7 @@ internal sealed class StoreGate(
     public override void Start()
     {
         FollowStore();
+        CheckVersions();
         if (_revisions == "on" && context.StoreWatch is not null && protocol.Promises.Transactions)
         {
             gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, AskInterval, BeginInterval);
@@ -78,6 +90,7 @@ internal sealed class StoreGate(
 
     public override void Take(IncomingBatch batch)
     {
+        CheckVersions();
         var reader = new BatchReader(batch);
         reader.NextBlock();
         while (reader.NextCommand())
@@ -92,7 +105,11 @@ internal sealed class StoreGate(
         Pass(batch);
     }
 
-    public override void Take(IClientReply reply) => Session.Take(reply);
+    public override void Take(IClientReply reply)
+    {
+        Session.Take(reply);
+        Trimmer?.Take(reply);
+    }
 
     public override void Take(IGateMessage message)
     {
@@ -100,10 +117,15 @@ internal sealed class StoreGate(
         if (message is ConsentNote note)
         {
             Consent.Take(note);
-            if (Consent.IsGiven)
+            if (note.Level <= FeatureLevel.Supported && Consent.IsGiven(note.Level))
             {
                 Release(TimeSpan.MaxValue);
+                Trimmer?.Resume(_quotaBytes);
             }
+        }
+        else if (signal == StoreSignal.TrimBegan || signal == StoreSignal.TrimDue)
+        {
+            Trimmer?.Resume(_quotaBytes);
         }
         else if (signal == StoreSignal.Ticked)
         {
@@ -134,11 +156,26 @@ internal sealed class StoreGate(
         _leader = leader;
     }
 
+    public override void FollowQuota(long bytes)
+    {
+        _quotaBytes = bytes;
+        CheckVersions();
+    }
+
     /// <summary>What waits is answered.</summary>
     public override void Interrupt() => Release(TimeSpan.MaxValue);
 
     private bool IsGated(ReadOnlySpan<byte> body) =>
         StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && IsStore);
+
+    /// <summary>A store that has no old versions may not have been made yet, and the consent needs it.</summary>
+    private void CheckVersions()
+    {
+        if (context.StoreWatch is { OldVersionBytes: > 0 } or { IsTrimming: true })
+        {
+            Trimmer?.Check(_quotaBytes);
+        }
+    }
 
     private void FollowStore()
     {
@@ -159,14 +196,14 @@ internal sealed class StoreGate(
         // Without an identity a voter may be of 0.1.0, which counts each question as a fault.
         if (IsStore && context.Epoch.Identity is not null)
         {
-            Consent.Ask();
+            Consent.Ask(FeatureLevel.Revisions);
         }
 
-        if (!IsStore || (_hasOneLog ? context.StoreWatch!.HasBegun : Consent.IsGiven))
+        if (!IsStore || (_hasOneLog ? context.StoreWatch!.HasBegun : Consent.IsGiven(FeatureLevel.Revisions)))
         {
             gateway.Timers.Cancel(StoreSignal.BeginDue);
         }
-        else if (Consent.IsGiven)
+        else if (Consent.IsGiven(FeatureLevel.Revisions))
         {
             Session.Propose(MarkedBegin());
         }
@@ -183,8 +220,12 @@ internal sealed class StoreGate(
             return;
         }
 
-        Consent.Ask();
-        if (Consent.IsGiven)
+        foreach (var level in _awaited)
+        {
+            Consent.Ask(level);
+        }
+
+        if (_awaited.All(Consent.IsGiven))
         {
             Release(TimeSpan.MaxValue);
         }
@@ -200,6 +241,11 @@ internal sealed class StoreGate(
         while (TakeWaiting(until) is { } batch)
         {
             Sort(batch, mayWait: false);
+        }
+
+        if (!HasWaiting)
+        {
+            _awaited.Clear();
         }
     }
 
@@ -223,21 +269,30 @@ internal sealed class StoreGate(
             return new(Way.Refuse, never, CommandStatus.Invalid);
         }
 
-        if (Consent.IsGiven)
+        var code = StoreBodies.CodeOf((StoreRequest.IsOne(body.Span) ? StoreRequest.CommandOf(body) : body).Span);
+        var level = StoreBodies.LevelOf(code);
+        if (Consent.IsGiven(level))
         {
             return new(Way.Pass, Admitted(body));
         }
 
+        // To look at the retention must not end the way back to an earlier release.
+        if (batch.Mode == ReadMode.Any && code == StoreCode.GetRetention)
+        {
+            return new(Way.ReadHere, Admitted(body));
+        }
+
         if (mayWait)
         {
+            _awaited.Add(level);
             return new(Way.Wait, body);
         }
 
         // A status needs no revisions; but in a log, versions would differ in whether it is a read. And what this replica
         // holds may be stale, which no other mode allows.
-        return batch.Mode == ReadMode.Any && StoreBodies.CodeOf(Admitted(body).Span) == StoreCode.Status
+        return batch.Mode == ReadMode.Any && code == StoreCode.Status
             ? new(Way.ReadHere, Admitted(body))
-            : new(Way.Refuse, StoreRefusals.Body(StoreFault.NotBegun, Consent.Obstacle));
+            : new(Way.Refuse, StoreRefusals.Body(StoreFault.NotBegun, Consent.Obstacle(level)));
     }
 
     /// <summary>Why every gateway refuses it; null when none does for good.</summary>
@@ -251,9 +306,7 @@ internal sealed class StoreGate(
         // Without its request it has been let in by another gateway, or is that one's own.
         var isRequest = StoreRequest.IsOne(body.Span);
         var command = (isRequest ? StoreRequest.CommandOf(body) : body).Span;
-        var code = StoreBodies.CodeOf(command);
-        var isOfClients = code is not (StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick);
-        if (isRequest ? !isOfClients : batch.Hops == 0)
+        if (isRequest ? !StoreBodies.IsOfClients(StoreBodies.CodeOf(command)) : batch.Hops == 0)
         {
             return Encoding.UTF8.GetBytes(StoreRefusals.Unknown((StoreCode)command[0]).Message);
         }

@@ -2,11 +2,13 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StoreGates;
 
-// Between gateways: whether the commands of Store/ may go into the log. Nothing is sent until one of them is needed.
+// Between gateways: whether the commands of a FeatureLevel may go into the log. Nothing is sent until one of them is
+// needed.
 //
 //   Gateway that is asked          Voter
 //     | ConsentNote, asks -------> |     a version without the message passes it over, and so never agrees
@@ -19,8 +21,11 @@ namespace Paxi.Actors.StoreGates;
 // A cluster that has had its identity since epoch 1 was bootstrapped by release 0.2.0 or later. No replica of 0.1.0 has
 // ever taken part in it or can, so a silent voter will execute these commands like any other. There, asking only lets
 // a voter object: the consent counts as given by all when a majority agrees and no other voter objects in time.
+//
+// The levels above revisions need every voter, in every cluster. A replica of a lower level that joins or returns
+// afterwards takes no part, because the links add the agreed level to the fingerprint of their envelopes.
 
-/// <summary>What a replica says to the commands of <c>Store/</c>.</summary>
+/// <summary>What a replica says to the commands of a <see cref="FeatureLevel"/>.</summary>
 internal enum Consent : byte
 {
     /// <summary>It has <c>store.revisions = off</c>.</summary>
@@ -34,19 +39,44 @@ internal enum Consent : byte
 }
 
 /// <param name="Asks">Whether it wants a note back.</param>
-internal sealed record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireMessage, IGateMessage
+internal record ConsentNote(ReplicaId From, Consent Consent, bool Asks) : IWireMessage, IGateMessage
 {
     private const byte Tag = 7;
+    private const byte LevelTag = 31;
 
-    public static void Register(WireRegistry registry) => registry.Register<ConsentNote>(Tag, KernelRoles.Gateway,
-        static (note, writer) =>
+    /// <summary>What the note is about.</summary>
+    public FeatureLevel Level => this is LevelNote note ? note.Higher : FeatureLevel.Revisions;
+
+    public static ConsentNote Of(FeatureLevel level, ReplicaId from, Consent consent, bool asks) =>
+        level == FeatureLevel.Revisions
+            ? new ConsentNote(from, consent, asks) : new LevelNote(from, consent, asks, level);
+
+    public static void Register(WireRegistry registry)
+    {
+        registry.Register<ConsentNote>(
+            Tag, KernelRoles.Gateway, Write, static (ref WireReader reader, ReplicaId from) =>
+            new ConsentNote(from, ReadConsent(ref reader), reader.Bool()));
+        registry.Register<LevelNote>(
+            LevelTag, KernelRoles.Gateway, Write, static (ref WireReader reader, ReplicaId from) =>
+            new LevelNote(from, ReadConsent(ref reader), reader.Bool(), (FeatureLevel)reader.Byte()));
+    }
+
+    private static Consent ReadConsent(ref WireReader reader) => (Consent)reader.Byte((byte)Consent.GivenByAll);
+
+    private static void Write(ConsentNote note, WireWriter writer)
+    {
+        writer.Byte((byte)note.Consent);
+        writer.Bool(note.Asks);
+        if (note is LevelNote)
         {
-            writer.Byte((byte)note.Consent);
-            writer.Bool(note.Asks);
-        },
-        static (ref WireReader reader, ReplicaId from) =>
-            new ConsentNote(from, (Consent)reader.Byte((byte)Consent.GivenByAll), reader.Bool()));
+            writer.Byte((byte)note.Level);
+        }
+    }
 }
+
+/// <summary>The note for a level above revisions. It has its own tag, so that release 0.2.0 passes it over.</summary>
+internal sealed record LevelNote(ReplicaId From, Consent Consent, bool Asks, FeatureLevel Higher)
+    : ConsentNote(From, Consent, Asks);
 
 /// <summary>What one gateway knows of the consent of the voters.</summary>
 /// <param name="gateway">Gets <see cref="Persisted"/>.</param>
@@ -64,112 +94,135 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
     private static readonly byte[] Key = "store-consent"u8.ToArray();
 
     private readonly ImmutableArray<ReplicaId> _peers = context.Epoch.Members.Remove(context.Self);
-    private readonly Dictionary<ReplicaId, Consent> _heard = [];
+    private readonly Dictionary<(FeatureLevel, ReplicaId), Consent> _heard = [];
 
     /// <summary>Null until the journal was looked into.</summary>
-    private bool? _isKept;
+    private FeatureLevel? _kept;
     private int _roundsWithMajority;
 
-    /// <summary>By all voters that must give it.</summary>
-    /// <exception cref="JournalException">The journal is damaged.</exception>
-    public bool IsGiven => context.StoreWatch is { HasBegun: true } || IsKept;
+    /// <summary>
+    /// The value of the journal's row is the level. Release 0.2.0 writes 1, and reads only whether it is there.
+    /// </summary>
+    private FeatureLevel Kept => _kept ??= Announced(context.Store.ReadDurable(KernelTable, Key).Take(1)
+        .Where(static row => row.Key.AsSpan().SequenceEqual(Key))
+        .Select(static row => row.Value is [var level] ? (FeatureLevel)level : FeatureLevel.Revisions)
+        .FirstOrDefault());
 
-    /// <summary>One line, while it is not <see cref="IsGiven"/>.</summary>
-    public string Obstacle
-    {
-        get
-        {
-            var against = agrees ? _peers.Where(peer => _heard.GetValueOrDefault(peer, Consent.Given) == Consent.Withheld).ToArray()
-                : [context.Self];
-            var silent = _peers.Where(peer => !_heard.ContainsKey(peer)).ToArray();
-            if (IsBootstrappedWithId && against.Length == 0)
-            {
-                return HasMajority ? "the first use of this command waits a moment for the other voters; retry"
-                    : "the first use of this command needs a majority of the voters, and replica "
-                        + $"{string.Join(" and ", silent.Take(3))} has not answered: down or out of reach";
-            }
-
-            return "the first use of this command needs every voter, and " + (
-                against.Length > 0 ? $"replica {against[0]} has paxi.store.revisions = off"
-                : silent.Length > 0
-                    ? $"replica {string.Join(" and ", silent.Take(3))} has not answered: down, out of reach, or of an earlier Paxi"
-                : "they have not yet agreed on the id of the deployment, which follows their upgrade; retry");
-        }
-    }
-
-    private bool IsBootstrappedWithId => context.Epoch.Identity is { Since: 1 };
-
-    /// <summary>Whether a majority of the voters agrees, and none is known to object.</summary>
+    /// <summary>Whether a majority of the voters agrees to revisions, and none is known to object.</summary>
     private bool HasMajority
     {
         get
         {
-            var members = context.Epoch.Members;
-            var agreeing = members.Count(id => id == context.Self || _heard.GetValueOrDefault(id) == Consent.Given);
-            return agrees && !_heard.ContainsValue(Consent.Withheld) && 2 * agreeing > members.Length;
+            var (members, level) = (context.Epoch.Members, FeatureLevel.Revisions);
+            var agreeing = members.Count(id => id == context.Self || Heard(level, id) == Consent.Given);
+            return agrees && _peers.All(peer => Heard(level, peer) != Consent.Withheld)
+                && 2 * agreeing > members.Length;
         }
     }
 
-    private bool IsKept =>
-        _isKept ??= context.Store.ReadDurable(KernelTable, Key).Take(1).Any(static row => row.Key.AsSpan().SequenceEqual(Key));
+    /// <summary>By all voters that must give it.</summary>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public bool IsGiven(FeatureLevel level) => context.StoreWatch?.Level >= level || Kept >= level;
+
+    /// <summary>One line, while it is not <see cref="IsGiven"/>.</summary>
+    public string Obstacle(FeatureLevel level)
+    {
+        var against = agrees ? _peers.Where(peer => Heard(level, peer) == Consent.Withheld).ToArray() : [context.Self];
+        var silent = string.Join(" and ", _peers.Where(peer => Heard(level, peer) is null).Take(3));
+        if (IsMajorityEnough(level) && against.Length == 0)
+        {
+            return HasMajority ? "the first use of this command waits a moment for the other voters; retry"
+                : "the first use of this command needs a majority of the voters, and replica "
+                    + $"{silent} has not answered: down or out of reach";
+        }
+
+        return "the first use of this command needs every voter, and " + (
+            against.Length > 0 ? $"replica {against[0]} has paxi.store.revisions = off"
+            : silent.Length > 0 ? $"replica {silent} has not answered: down, out of reach, or of an earlier Paxi"
+            : "they have not yet agreed on the id of the deployment, which follows their upgrade; retry");
+    }
 
     /// <summary>Asks those who have not agreed.</summary>
-    public void Ask()
+    public void Ask(FeatureLevel level)
     {
-        _roundsWithMajority = IsBootstrappedWithId && HasMajority ? _roundsWithMajority + 1 : 0;
-        Count();
-        foreach (var peer in IsGiven ? [] : _peers)
+        if (level == FeatureLevel.Revisions)
         {
-            if (_heard.GetValueOrDefault(peer) != Consent.Given)
+            _roundsWithMajority = IsMajorityEnough(level) && HasMajority ? _roundsWithMajority + 1 : 0;
+        }
+
+        Count(level);
+        foreach (var peer in IsGiven(level) ? [] : _peers)
+        {
+            if (Heard(level, peer) != Consent.Given)
             {
-                context.Links.Send(peer, Note(asks: true));
+                context.Links.Send(peer, Note(level, asks: true));
             }
         }
     }
 
     public void Take(ConsentNote note)
     {
+        if (note.Level > FeatureLevel.Supported)
+        {
+            // Silence withholds the consent, as it does for a release that does not know the note.
+            return;
+        }
+
         // Between epochs of different numbers, nothing else tells a gateway of another deployment from one of this.
         if (note.Consent == Consent.GivenByAll && context.Epoch.Identity is not null)
         {
-            Keep();
+            Keep(note.Level);
         }
         else if (_peers.Contains(note.From))
         {
-            _heard[note.From] = note.Consent;
-            Count();
+            _heard[(note.Level, note.From)] = note.Consent;
+            Count(note.Level);
         }
 
         if (note.Asks)
         {
-            context.Links.Send(note.From, Note(asks: false));
+            context.Links.Send(note.From, Note(note.Level, asks: false));
         }
     }
 
-    private ConsentNote Note(bool asks) =>
-        new(context.Self, IsGiven ? Consent.GivenByAll : agrees ? Consent.Given : Consent.Withheld, asks);
+    private bool IsMajorityEnough(FeatureLevel level) =>
+        level == FeatureLevel.Revisions && context.Epoch.Identity is { Since: 1 };
 
-    private void Count()
+    private Consent? Heard(FeatureLevel level, ReplicaId peer) =>
+        _heard.TryGetValue((level, peer), out var consent) ? consent : null;
+
+    private ConsentNote Note(FeatureLevel level, bool asks) => ConsentNote.Of(
+        level, context.Self, IsGiven(level) ? Consent.GivenByAll : agrees ? Consent.Given : Consent.Withheld, asks);
+
+    private void Count(FeatureLevel level)
     {
-        var isEnough = _peers.All(peer => _heard.GetValueOrDefault(peer) == Consent.Given)
-            || _roundsWithMajority >= RoundsToObject;
-        if (!IsGiven && agrees && context.Epoch.Identity is not null && isEnough)
+        var isEnough = _peers.All(peer => Heard(level, peer) == Consent.Given)
+            || (IsMajorityEnough(level) && _roundsWithMajority >= RoundsToObject);
+        if (!IsGiven(level) && agrees && context.Epoch.Identity is not null && isEnough)
         {
-            Keep();
+            Keep(level);
             foreach (var peer in _peers)
             {
-                context.Links.Send(peer, Note(asks: false));
+                context.Links.Send(peer, Note(level, asks: false));
             }
         }
     }
 
     /// <summary>Nobody waits for the disk: who loses the row asks again.</summary>
-    private void Keep()
+    private void Keep(FeatureLevel level)
     {
-        if (!IsKept)
+        if (Kept < level)
         {
-            _isKept = true;
-            context.Journal.Tell(new Persist([JournalWrite.Put(KernelTable, Key, new byte[] { 1 })], Key), gateway);
+            _kept = Announced(level);
+            context.Journal.Tell(
+                new Persist([JournalWrite.Put(KernelTable, Key, new[] { (byte)level })], Key), gateway);
         }
+    }
+
+    /// <summary>The links learn of a level before any command of it is let in.</summary>
+    private FeatureLevel Announced(FeatureLevel level)
+    {
+        context.StoreWatch?.Raise(level);
+        return level;
     }
 }

@@ -7,6 +7,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
+using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -48,6 +49,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private ImmutableArray<ReplicaId> _members;
     private ulong _start;
     private uint _fingerprint;
+    private StoreWatch? _store;
     private long _epoch;
     private ulong _cluster;
     private bool _isPaused;
@@ -112,6 +114,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 AskForStamps();
                 break;
             case AttachRoles attach:
+                _store = attach.Context.StoreWatch;
                 Attach(attach.Context);
                 break;
             case AttachEpochs attach:
@@ -282,7 +285,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
     {
         var messages = link.TakeQueue();
-        var envelope = new Envelope(_self, _fingerprint, messages)
+        var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default);
+        var envelope = new Envelope(_self, fingerprint, messages)
         {
             Epoch = _epoch,
             Count = messages,
@@ -361,7 +365,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>A replica that decides or executes by other rules is not heard at all; said once, and again when it has changed.</summary>
     private bool HasOurSettings(Envelope envelope, PeerLink link)
     {
-        if (envelope.Epoch != _epoch || envelope.Settings == _fingerprint || _fingerprint == 0)
+        if (envelope.Epoch != _epoch || _fingerprint == 0 || LevelFingerprint.Matches(_fingerprint, envelope.Settings))
         {
             // In another epoch there are other voters, so the fingerprints cannot be compared; of such an envelope only the epochs and the gateway take something. Neither relies on the
             // settings: epochs are decided by majorities, whatever the quorums of the protocol, and a gateway hands on commands and their results. Once both are in one epoch they compare.
@@ -450,7 +454,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             {
                 _early.TryAdd(early);
             }
-            else if (early.Epoch == _epoch && early.Settings == _fingerprint && Route(early.Message.GetType(), isOfEpoch: true, out _) is { } role)
+            else if (early.Epoch == _epoch && LevelFingerprint.Matches(_fingerprint, early.Settings)
+                && Route(early.Message.GetType(), isOfEpoch: true, out _) is { } role)
             {
                 role.Tell(early.Message, ActorRefs.NoSender);
             }

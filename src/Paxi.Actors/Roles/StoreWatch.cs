@@ -12,6 +12,8 @@ internal sealed record StoreSignal(string Name) : IGateMessage, INoSerialization
     public static readonly StoreSignal TickDue = new(nameof(TickDue));
     public static readonly StoreSignal AskDue = new(nameof(AskDue));
     public static readonly StoreSignal BeginDue = new(nameof(BeginDue));
+    public static readonly StoreSignal TrimBegan = new(nameof(TrimBegan));
+    public static readonly StoreSignal TrimDue = new(nameof(TrimDue));
 }
 
 /// <summary>
@@ -25,6 +27,10 @@ internal sealed class StoreWatch(LocalStore local)
     private StorePulse _ticked;
     private bool _isSignalled;
     private long _revision;
+    private long _oldVersionBytes;
+    private long _maxContentBytes = long.MaxValue;
+    private volatile bool _isTrimming;
+    private volatile FeatureLevel _level;
 
     /// <summary>Whether the state machine is the key-value store; null until one was made.</summary>
     public bool? IsStore { get; private set; }
@@ -34,11 +40,37 @@ internal sealed class StoreWatch(LocalStore local)
 
     public bool HasBegun => Revision > 0;
 
+    /// <summary>The highest level on which this replica knows that the voters have agreed.</summary>
+    public FeatureLevel Level => _level == FeatureLevel.Plain && HasBegun ? FeatureLevel.Revisions : _level;
+
+    public long OldVersionBytes => Volatile.Read(ref _oldVersionBytes);
+
+    /// <summary>The store's own bound.</summary>
+    public long MaxContentBytes => Volatile.Read(ref _maxContentBytes);
+
+    /// <summary>
+    /// Whether versions remain to be dropped. A voter's gateway gets <see cref="StoreSignal.TrimBegan"/>.
+    /// </summary>
+    public bool IsTrimming => _isTrimming;
+
+    /// <summary>Raises <see cref="Level"/> to at least that.</summary>
+    public void Raise(FeatureLevel level)
+    {
+        if (level > _level)
+        {
+            lock (_gate)
+            {
+                _level = level > _level ? level : _level;
+            }
+        }
+    }
+
     /// <returns>The same one.</returns>
     public IStateMachine Attach(IStateMachine machine)
     {
         var store = IWrappedMachine.StoreWithin(machine);
         store?.Pulsed = OnPulse;
+        store?.Retained = OnRetained;
         IsStore = store is not null;
         return machine;
     }
@@ -52,6 +84,25 @@ internal sealed class StoreWatch(LocalStore local)
             (_gateway, _isSignalled) = (gateway, false);
             return _ticked;
         }
+    }
+
+    private void OnRetained(RetentionPulse pulse)
+    {
+        Volatile.Write(ref _oldVersionBytes, pulse.OldVersionBytes);
+        Volatile.Write(ref _maxContentBytes, pulse.MaxContentBytes);
+        Raise(pulse.Level);
+        if (pulse.IsTrimming == _isTrimming)
+        {
+            return;
+        }
+
+        IActorRef? gateway;
+        lock (_gate)
+        {
+            (_isTrimming, gateway) = (pulse.IsTrimming, pulse.IsTrimming ? _gateway : null);
+        }
+
+        gateway?.Tell(StoreSignal.TrimBegan, ActorRefs.NoSender);
     }
 
     private void OnPulse(StorePulse pulse)

@@ -360,6 +360,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         public string? Obstacle => Security.RemoteAccess.Find(context.System) is { } access ? access.Obstacle ?? access.Unreached : null;
 
+        public bool IsClusterReplaced => client._transport is AkkaTransport { IsClusterReplaced: true };
+
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 
         public ulong ChooseSession(ulong floor) => SessionIds.Choose(context.System.Scheduler.Now, client._random, floor);

@@ -1,4 +1,6 @@
+using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
 
@@ -37,10 +39,16 @@ internal sealed partial class ClientSession
 
     private static Reply NotBegun(string error) => Replies.Failed(error) with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
 
+    /// <summary>Release 0.1.0 does not know the request, and a later one may not know the command in it.</summary>
+    private static bool IsOfEarlierRelease(PendingCommand command, ReadOnlySpan<byte> refusal) =>
+        refusal.SequenceEqual(StoreRequest.Unknown)
+        || (command.Command is GetRetention or SetRetention or BumpRevision
+            && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)));
+
     /// <summary>A command that has left the window.</summary>
     private void FinishStore(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
-        if (status == CommandStatus.Invalid && body.Span.SequenceEqual(StoreRequest.Unknown))
+        if (status == CommandStatus.Invalid && IsOfEarlierRelease(command, body.Span))
         {
             var reason = $"the first use of this command needs every voter, and replica {from.Leader} is of an earlier Paxi";
             End(command, command.IsRead || command.Copies == 1

@@ -107,6 +107,10 @@ internal sealed partial class ClientSession
 
                 GiveUp(command, "timed out");
             }
+            else if (command.Command is Store.ReadChanges && _sink.IsClusterReplaced)
+            {
+                GiveUp(command, "the watch ended");
+            }
         });
         if (now >= _pausedUntil)
         {

@@ -232,6 +232,7 @@ internal sealed partial class ClientSession
     private Reply Ending(PendingCommand command, string reason)
     {
         var why = (command.Denial ?? _sink.Obstacle) is { } obstacle ? $"; {obstacle}" : "";
+        why += _sink.IsClusterReplaced ? $". {Remoting.ClusterPin.Replaced}" : "";
         return command.Copies == 0
             ? Replies.Failed($"{reason} before it was sent{why}")
             : Replies.Unknown($"{reason} before it was answered{why}");
@@ -398,6 +399,9 @@ internal interface IRequestSink
 {
     /// <summary>Why no replica may answer, as far as the transport knows.</summary>
     string? Obstacle => null;
+
+    /// <summary>Whether most of the client's addresses lead to another cluster than its own.</summary>
+    bool IsClusterReplaced => false;
 
     void Send(ReplicaId to, ClientRequests requests);
 

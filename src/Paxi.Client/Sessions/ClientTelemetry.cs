@@ -66,6 +66,8 @@ public static class ClientTelemetry
         GetLease => "lease_get",
         ListLeases => "lease_list",
         GetStoreStatus => "status",
+        GetRetention or SetRetention => "retention",
+        BumpRevision => "bump_revision",
         _ => "invoke",
     };
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
 using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
@@ -26,7 +27,7 @@ internal sealed class LeaseRenewer(StoreClient store)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         var sentAt = store.Now;
-        var grant = new GrantLease(timeToLive) { HasPriority = true };
+        var grant = new GrantLease(timeToLive) { Id = NewId(), HasPriority = true };
         var granted = await store.DoAsync<LeaseResult>(grant, cancellation).ConfigureAwait(false);
         var lease = new HeldLease(store, granted.Id, granted.TimeToLive);
         lock (_gate)
@@ -93,6 +94,12 @@ internal sealed class LeaseRenewer(StoreClient store)
             _sooner.Set();
         }
     }
+
+    /// <summary>
+    /// A store that was put back from a copy would choose its IDs again, and two holders would then renew one lease.
+    /// </summary>
+    private static long NewId() =>
+        Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
 
     private void Confirm(HeldLease lease, long sentAt)
     {

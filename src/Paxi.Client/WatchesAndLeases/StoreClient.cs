@@ -48,6 +48,7 @@ internal sealed class StoreClient
     /// </summary>
     public bool IsPassing(Reply reply) => reply switch
     {
+        { Error: { } error } when error.EndsWith(Remoting.ClusterPin.Replaced, StringComparison.Ordinal) => false,
         { Outcome: Outcome.Unknown } => true,
         { Store: StoreRefusal { Fault: StoreFault.NotBegun } } => _hasSeenRevisions,
         { Outcome: Outcome.Failed, Store: null, Error: { } error } => error.StartsWith("timed out", StringComparison.Ordinal)

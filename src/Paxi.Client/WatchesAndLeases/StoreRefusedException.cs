@@ -19,6 +19,19 @@ public sealed class StoreRefusedException : PaxiFailedException
     /// <summary>With <see cref="StoreFault.Compacted"/>: the first revision that can still be read and watched from.</summary>
     public long OldestRevision { get; }
 
+    /// <inheritdoc cref="StoreRefusal.IsReset"/>
+    public bool IsReset => Reply.Store is StoreRefusal { IsReset: true };
+
+    /// <summary>
+    /// A linearizable read found the store at a revision below one that was seen before the read was sent.
+    /// </summary>
+    internal static StoreRefusedException WentBack(long seen, long revision) =>
+        new(Replies.Failed(FormattableString.Invariant(
+        $"{Revisions.StoreRefusals.Reset}: it went back from revision {seen} to {revision}; load the keys again")) with
+    {
+        Store = new StoreRefusal(StoreFault.Compacted, revision + 1) { Revision = revision, IsReset = true },
+    });
+
     internal static StoreRefusedException Of(StoreFault fault, string error) =>
         new(Replies.Failed(error) with { Store = new StoreRefusal(fault, 0) });
 }

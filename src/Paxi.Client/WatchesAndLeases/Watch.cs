@@ -22,6 +22,10 @@ internal sealed class Watch
     private long _bytes;
     private WatchCursor _cursor;
     private bool _isPolled;
+    private long _seen;
+
+    /// <summary>Ends the watch when its buffer is empty.</summary>
+    private StoreRefusedException? _reset;
 
     /// <summary>The listener waits for a batch, so the next one does not stay in the buffer.</summary>
     private bool _isAsked;
@@ -52,6 +56,9 @@ internal sealed class Watch
             }
         }
     }
+
+    /// <summary>The highest revision at which a read for this watch has found the store.</summary>
+    public long Seen => Volatile.Read(ref _seen);
 
     private WatchBounds Bounds => _store.Watches.Bounds;
 
@@ -96,10 +103,13 @@ internal sealed class Watch
     }
 
     /// <summary>From the poller: all changes of its range from <paramref name="start"/> up to <paramref name="end"/>.</summary>
-    public void Offer(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor start, WatchCursor end)
+    /// <param name="revision">The store's, when it answered.</param>
+    public void Offer(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor start, WatchCursor end, long revision)
     {
         lock (_gate)
         {
+            Volatile.Write(ref _seen, Math.Max(_seen, revision));
+
             // Changes do not tell their index, so a watch in the middle of a revision needs a page that begins just there.
             if (!_isPolled || !_cursor.IsBefore(end) || (_cursor.Index > 0 && _cursor != start))
             {
@@ -113,6 +123,19 @@ internal sealed class Watch
             }
 
             Take(changes, bytes, end);
+        }
+    }
+
+    /// <summary>The store has gone back to that revision. A watch that has seen a later one fails.</summary>
+    public void Reset(long revision)
+    {
+        lock (_gate)
+        {
+            if (_seen > revision)
+            {
+                _reset ??= StoreRefusedException.WentBack(_seen, revision);
+                Release();
+            }
         }
     }
 
@@ -177,6 +200,11 @@ internal sealed class Watch
                     return next.Batch;
                 }
 
+                if (_reset is { } reset)
+                {
+                    throw reset;
+                }
+
                 _isAsked = !(wait < TimeSpan.FromMilliseconds(1) / 2);
                 if (!_isAsked)
                 {
@@ -218,7 +246,9 @@ internal sealed class Watch
         await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
-            return await _store.InsistAsync<ChangesResult>(from.Read([Range], WantsPrevious), cancellation).ConfigureAwait(false);
+            var (read, seen) = (from.Read([Range], WantsPrevious), Seen);
+            var page = await _store.InsistAsync<ChangesResult>(read, cancellation).ConfigureAwait(false);
+            return page.Revision >= seen ? page : throw StoreRefusedException.WentBack(seen, page.Revision);
         }
         finally
         {
@@ -230,6 +260,7 @@ internal sealed class Watch
     {
         lock (_gate)
         {
+            Volatile.Write(ref _seen, Math.Max(_seen, page.Revision));
             Take(page.Changes, SizeOf(page.Changes), WatchCursor.After(page));
             if (page.NextRevision > page.Revision)
             {

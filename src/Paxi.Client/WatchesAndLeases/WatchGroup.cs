@@ -35,16 +35,19 @@ internal sealed class WatchGroup(bool wantsPrevious)
     }
 
     /// <summary>From the watch that is furthest behind; null when none is left.</summary>
-    public ReadChanges? NextRead()
+    /// <param name="seen">The highest revision of the store that one of them has seen so far.</param>
+    public ReadChanges? NextRead(out long seen)
     {
         WatchCursor? least = null;
+        seen = 0;
         foreach (var alike in _watches)
         {
             foreach (var watch in alike)
             {
-                if (watch.PolledCursor is { } cursor && (least is null || cursor.IsBefore(least.Value)))
+                if (watch.PolledCursor is { } cursor)
                 {
-                    least = cursor;
+                    least = least is null || cursor.IsBefore(least.Value) ? cursor : least;
+                    seen = Math.Max(seen, watch.Seen);
                 }
             }
         }
@@ -63,7 +66,7 @@ internal sealed class WatchGroup(bool wantsPrevious)
             var bytes = Watch.SizeOf(part);
             foreach (var watch in _watches[at])
             {
-                watch.Offer(part, bytes, start, end);
+                watch.Offer(part, bytes, start, end, page.Revision);
             }
         }
     }
@@ -74,6 +77,15 @@ internal sealed class WatchGroup(bool wantsPrevious)
         foreach (var watch in _watches.SelectMany(static alike => alike))
         {
             watch.Release();
+        }
+    }
+
+    /// <inheritdoc cref="Watch.Reset"/>
+    public void Reset(long revision)
+    {
+        foreach (var watch in _watches.SelectMany(static alike => alike))
+        {
+            watch.Reset(revision);
         }
     }
 

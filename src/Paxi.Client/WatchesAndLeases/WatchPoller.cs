@@ -106,7 +106,7 @@ internal sealed class WatchPoller(StoreClient store)
 
     private async Task<Found> PollAsync(WatchGroup group)
     {
-        if (group.NextRead() is not { } read)
+        if (group.NextRead(out var seen) is not { } read)
         {
             return Found.Nothing;
         }
@@ -123,6 +123,13 @@ internal sealed class WatchPoller(StoreClient store)
 
         if (reply is { Outcome: Outcome.Done, Store: ChangesResult page })
         {
+            // The read is linearizable, and was sent after that revision was seen. No lagging replica can explain this.
+            if (page.Revision < seen)
+            {
+                group.Reset(page.Revision);
+                return Found.NoAnswer;
+            }
+
             group.Share(read, page);
             return page.NextRevision <= page.Revision ? Found.More : page.Changes.Count > 0 ? Found.Changes : Found.Nothing;
         }

@@ -25,6 +25,12 @@ internal enum StoreCode : byte
     ListLeases = 20,
     Status = 21,
     Tick = 22,
+
+    // From here on, StoreBodies.Signature follows the code.
+    GetRetention = 23,
+    SetRetention = 24,
+    TrimVersions = 25,
+    BumpRevision = 26,
 }
 
 /// <summary>
@@ -32,9 +38,36 @@ internal enum StoreCode : byte
 /// </summary>
 internal static class StoreBodies
 {
-    /// <summary>By the first byte alone.</summary>
-    public static StoreCode CodeOf(ReadOnlySpan<byte> body) =>
-        !body.IsEmpty && (StoreCode)body[0] is >= StoreCode.Begin and <= StoreCode.Tick ? (StoreCode)body[0] : StoreCode.None;
+    /// <summary>
+    /// Follows each code above <see cref="StoreCode.Tick"/>. Releases 0.1.0 and 0.2.0 let any bytes with such a code
+    /// into the log and refuse them there, and every later version must do the same when it executes that log.
+    /// </summary>
+    public static ReadOnlySpan<byte> Signature => [0xE3, 0x1B, 0x76, 0xA9, 0x40, 0xCD, 0x58];
+
+    /// <summary>By the first bytes alone.</summary>
+    public static StoreCode CodeOf(ReadOnlySpan<byte> body) => (StoreCode)(body.IsEmpty ? 0 : body[0]) switch
+    {
+        < StoreCode.Begin => StoreCode.None,
+        <= StoreCode.Tick and var code => code,
+        <= StoreCode.BumpRevision and var code when body[1..].StartsWith(Signature) => code,
+        _ => StoreCode.None,
+    };
+
+    /// <summary>The level on which the voters must have agreed before such a command enters the log.</summary>
+    public static FeatureLevel LevelOf(StoreCode code) => code switch
+    {
+        StoreCode.None => FeatureLevel.Plain,
+        <= StoreCode.Tick => FeatureLevel.Revisions,
+        _ => FeatureLevel.Retention,
+    };
+
+    /// <summary>Whether a client may send it. The others are made or marked by a gateway.</summary>
+    public static bool IsOfClients(StoreCode code) => code is not (
+        StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick
+            or StoreCode.TrimVersions);
+
+    /// <summary>Whether it affects all clients, so that it needs an operator's permission.</summary>
+    public static bool IsAdministrative(StoreCode code) => code is StoreCode.SetRetention or StoreCode.BumpRevision;
 
     /// <summary>The marked body of <see cref="BeginRevisions"/>.</summary>
     public static byte[] MarkedBegin(long historyBytes, long leaseSeed = 0)
@@ -67,6 +100,7 @@ internal static class StoreBodies
     public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
     {
         StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status => true,
+        StoreCode.GetRetention => true,
         StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
         _ => false,
     };
@@ -74,7 +108,7 @@ internal static class StoreBodies
     /// <summary>Whether it changes nothing, whatever the store holds.</summary>
     public static bool IsReadOnly(StoreCommand command) => command switch
     {
-        Scan or ReadChanges or GetLease or ListLeases or GetStoreStatus => true,
+        Scan or ReadChanges or GetLease or ListLeases or GetStoreStatus or GetRetention => true,
         Conditional conditional => OnlyReads(conditional, 1),
         _ => false,
     };

@@ -35,6 +35,14 @@ internal ref struct StoreCommandReader
     private StoreCommand Command()
     {
         var code = (StoreCode)_reader.Byte();
+        foreach (var expected in code > StoreCode.Tick ? StoreBodies.Signature : [])
+        {
+            if (_reader.Byte() != expected)
+            {
+                throw Malformed();
+            }
+        }
+
         return code switch
         {
             StoreCode.Begin or StoreCode.MarkedBegin => new BeginRevisions { HistoryBytes = Number(), LeaseSeed = Number() },
@@ -48,6 +56,15 @@ internal ref struct StoreCommandReader
             StoreCode.ListLeases => new ListLeases(Number()),
             StoreCode.Status => new GetStoreStatus(),
             StoreCode.Tick => new Tick(Number(), new TimeSpan(Number())) { Allowance = new TimeSpan(Number()) },
+            StoreCode.GetRetention => new GetRetention(),
+            StoreCode.SetRetention => new SetRetention
+            {
+                HistoryBytes = Optional(),
+                MaxVersions = Optional() is { } versions ? int.CreateSaturating(versions) : null,
+                MaxOldVersionBytes = Optional(),
+            },
+            StoreCode.TrimVersions => new TrimVersions(Number()),
+            StoreCode.BumpRevision => new BumpRevision(Number()) { ExpiresLeases = _reader.Bool() },
             _ => Operation(code, 1),
         };
     }
@@ -168,6 +185,8 @@ internal ref struct StoreCommandReader
     private GetLease Lease(bool wantsKeys) => new(Number()) { WantsKeys = wantsKeys };
 
     private KeyRange Range() => new(_reader.Bytes(), _reader.Bytes());
+
+    private long? Optional() => Number() is not 0 and var number ? number - 1 : null;
 
     private long Number() => (long)_reader.VarUInt();
 }

@@ -38,7 +38,20 @@ internal static class StoreCommandRules
                 AtMost(renew.Ids.Count, RenewLeases.MaxIds, "leases in a renewal");
                 break;
             case BeginRevisions begin:
-                Require(begin.HistoryBytes is >= 0 and <= StoreLimits.MaxHistoryBytes, "the history has 0 bytes to 1 TiB");
+                CheckHistory(begin.HistoryBytes);
+                break;
+            case SetRetention set:
+                CheckHistory(set.HistoryBytes ?? 0);
+                CheckOldVersions(set.MaxOldVersionBytes ?? 0);
+                Require(set.MaxVersions is null or (>= 1 and <= StoreLimits.MaxVersions),
+                    "a key keeps 1 to 10000 versions");
+                break;
+            case TrimVersions trim:
+                CheckOldVersions(trim.MaxOldVersionBytes);
+                break;
+            case BumpRevision bump:
+                Require(
+                    bump.Revision is >= 0 and <= StoreLimits.MaxBumpedRevision, "a revision is bumped to at most 2^58");
                 break;
             case Tick tick:
                 Require(tick.Elapsed >= TimeSpan.Zero && tick.Allowance >= TimeSpan.Zero, "a tick cannot set the clock back");
@@ -54,6 +67,12 @@ internal static class StoreCommandRules
             throw TooLarge(count, most, what);
         }
     }
+
+    private static void CheckHistory(long bytes) =>
+        Require(bytes is >= 0 and <= StoreLimits.MaxHistoryBytes, "the history has 0 bytes to 1 TiB");
+
+    private static void CheckOldVersions(long bytes) =>
+        Require(bytes is >= 0 and <= StoreLimits.MaxOldVersionBytes, "the limit of old versions is 0 bytes to 1 TiB");
 
     private static InvalidCommandException TooLarge(long count, long most, string what) =>
         StoreRefusals.Of(StoreFault.TooLarge, Invariant($"there may be at most {most} {what}; here are {count}"));

@@ -19,6 +19,9 @@ namespace Paxi.Actors.Revisions;
 /// changes     := flags (previous), range*, revision, index
 /// compact     := revision            grant  := time-to-live, id       renew  := id*          revoke := id
 /// get-lease   := flags (keys), id    list   := id                     status := nothing      tick   := after, elapsed, allowance
+/// retention   := signature           trim   := signature, old-version-bytes
+/// set         := signature, history-bytes, versions, old-version-bytes; each plus 1, or 0 to leave it
+/// bump        := signature, revision, expires-leases (0 | 1)
 /// range       := start, end; these, key and value are bytes after their length
 /// </code>
 /// </summary>
@@ -93,6 +96,7 @@ internal static class StoreCommandWriter
             default:
                 var (code, numbers) = OfNumbers(command);
                 writer.Byte((byte)code);
+                writer.Raw(code > StoreCode.Tick ? StoreBodies.Signature : []);
                 Numbers(writer, numbers);
                 break;
         }
@@ -108,6 +112,11 @@ internal static class StoreCommandWriter
         ListLeases list => (StoreCode.ListLeases, [list.From]),
         GetStoreStatus => (StoreCode.Status, []),
         Tick tick => (StoreCode.Tick, [tick.After, tick.Elapsed.Ticks, tick.Allowance.Ticks]),
+        GetRetention => (StoreCode.GetRetention, []),
+        SetRetention set => (StoreCode.SetRetention,
+            [(set.HistoryBytes + 1) ?? 0, (set.MaxVersions + 1) ?? 0, (set.MaxOldVersionBytes + 1) ?? 0]),
+        TrimVersions trim => (StoreCode.TrimVersions, [trim.MaxOldVersionBytes]),
+        BumpRevision bump => (StoreCode.BumpRevision, [bump.Revision, bump.ExpiresLeases ? 1 : 0]),
         _ => throw new InvalidCommandException($"{command.GetType().Name} is not a command of the key-value store"),
     };
 

@@ -6,6 +6,16 @@ internal static class StoreLimits
     public const long DefaultHistoryBytes = 64 << 20;
     public const long MaxHistoryBytes = 1L << 40;
 
+    /// <summary>The most that <c>SetRetention</c> accepts.</summary>
+    public const int MaxVersions = 10_000;
+    public const long MaxOldVersionBytes = 1L << 40;
+
+    /// <summary>Leaves room for further revisions and lease IDs below what a snapshot may hold.</summary>
+    public const long MaxBumpedRevision = 1L << 58;
+
+    /// <summary>Keys that one command visits to drop their old versions.</summary>
+    public const int TrimmedKeys = 25_000;
+
     /// <summary>Of a command, and of the entries of its result.</summary>
     public const int PageBytes = 2 << 20;
 

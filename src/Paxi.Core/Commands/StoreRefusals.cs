@@ -15,6 +15,9 @@ internal static partial class StoreRefusals
     public const string NotBegun =
         "revisions have not begun: every voter must be of a version that has them, and must have said so";
 
+    /// <summary>The start of the line of a refusal with <see cref="StoreRefusal.IsReset"/>.</summary>
+    public const string Reset = "the store was reset";
+
     /// <summary>To be thrown by the store.</summary>
     public static InvalidCommandException Of(StoreFault fault, string line, long oldest = 0, long revision = 0) =>
         new(Reason(fault, line, oldest, revision));
@@ -34,7 +37,7 @@ internal static partial class StoreRefusals
     /// </summary>
     public static StoreRefusal? Read(string reason, out string line)
     {
-        if (UnknownCommand().IsMatch(reason))
+        if (IsUnknown(reason))
         {
             line = NotBegun;
             return new StoreRefusal(StoreFault.NotBegun, 0);
@@ -42,10 +45,16 @@ internal static partial class StoreRefusals
 
         var match = Figures().Match(reason);
         line = match.Success ? reason[..match.Index] : reason;
-        return match.Success ? new StoreRefusal((StoreFault)Number(1), Number(2)) { Revision = Number(3) } : null;
+        var isReset = reason.StartsWith(Reset, StringComparison.Ordinal);
+        return match.Success
+            ? new StoreRefusal((StoreFault)Number(1), Number(2)) { Revision = Number(3), IsReset = isReset }
+            : null;
 
         long Number(int group) => long.Parse(match.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
     }
+
+    /// <summary>Whether the reason is that of <see cref="Unknown"/>.</summary>
+    public static bool IsUnknown(string reason) => UnknownCommand().IsMatch(reason);
 
     private static string Reason(StoreFault fault, string line, long oldest, long revision) =>
         string.Create(CultureInfo.InvariantCulture, $"{line} [fault {(byte)fault}, oldest {oldest}, revision {revision}]");

@@ -16,6 +16,7 @@ namespace Paxi.Actors.Revisions;
 /// list        := count, id{count}, more (0 | 1)
 /// status      := oldest revision, keys, leases, bytes
 /// tick        := last tick, leases, behind (0 | 1), counted (0 | 1)
+/// retention   := history bytes + 1 or 0, versions, limit of old versions + 1 or 0, their bytes, trimming (0 | 1)
 /// entry       := key, state
 /// state       := create revision, mod revision, version, lease, value
 /// </code>
@@ -50,6 +51,9 @@ internal ref struct StoreResultReader
         ListLeases => new LeasesResult(Numbers(_reader.Count()), _reader.Bool()) { Revision = _revision },
         GetStoreStatus => new StoreStatus(Number(), Number(), Number(), Number()) { Revision = _revision },
         Tick => new TickResult(Number(), Number(), _reader.Bool()) { Counted = _reader.Bool(), Revision = _revision },
+        GetRetention or SetRetention or TrimVersions =>
+            new RetentionResult(
+                Optional(), (int)Number(), Optional(), Number(), _reader.Bool()) { Revision = _revision },
         _ => new StoreResult { Revision = _revision },
     };
 
@@ -118,6 +122,8 @@ internal ref struct StoreResultReader
     }
 
     private TimeSpan Time() => new(Number());
+
+    private long? Optional() => Number() is not 0 and var number ? number - 1 : null;
 
     private long Number() => (long)_reader.VarUInt();
 }

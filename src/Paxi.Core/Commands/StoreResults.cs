@@ -66,7 +66,14 @@ public sealed record StoreStatus(long OldestRevision, long Keys, long Leases, lo
 
 /// <summary>Why a <see cref="StoreCommand"/> failed, without effect; the reply's error says it in words.</summary>
 /// <param name="OldestRevision">The first that can still be read and watched from.</param>
-public sealed record StoreRefusal(StoreFault Fault, long OldestRevision) : StoreResult;
+public sealed record StoreRefusal(StoreFault Fault, long OldestRevision) : StoreResult
+{
+    /// <summary>
+    /// With <see cref="StoreFault.Compacted"/> from a watch: the store was restored or went back in time, so changes
+    /// that the watch has reported may be undone.
+    /// </summary>
+    public bool IsReset { get; init; }
+}
 
 /// <summary>The refusals that a program may want to tell apart.</summary>
 public enum StoreFault : byte

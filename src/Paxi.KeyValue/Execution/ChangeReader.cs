@@ -5,9 +5,16 @@ namespace Paxi.Actors.Revisions;
 /// <summary>Executes <see cref="ReadChanges"/>.</summary>
 internal static class ChangeReader
 {
-    public static void Execute(ReadChanges read, RevisedKeys store, Effort effort)
+    /// <param name="reset">The revision to which the store was last bumped, or 0.</param>
+    public static void Execute(ReadChanges read, RevisedKeys store, Effort effort, long reset)
     {
         var (from, oldest) = (read.FromRevision == 0 ? store.Revision + 1 : read.FromRevision, store.History.Oldest);
+        if (from < reset)
+        {
+            throw store.Refusal(StoreFault.Compacted,
+                $"{StoreRefusals.Reset} and continues at revision {reset}, so {from} is gone; load the keys again");
+        }
+
         if (from < oldest)
         {
             throw store.Refusal(StoreFault.Compacted, $"revision {from} is compacted; the history begins at {oldest}");

@@ -27,6 +27,11 @@ public sealed partial class KeyValueStore
     /// </summary>
     internal Action<StorePulse>? Pulsed { get; set; }
 
+    /// <summary>Called after each command and each restore, under the same rules as <see cref="Pulsed"/>.</summary>
+    internal Action<RetentionPulse>? Retained { get; set; }
+
+    internal Retention Retention { get; private set; } = new();
+
     private StoreExecutor Executor =>
         _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
 
@@ -53,6 +58,11 @@ public sealed partial class KeyValueStore
             Executor.Execute(Read(command), result);
         }
 
+        if (code > StoreCode.Tick && !StoreBodies.IsReadOnly(command) && StoreBodies.LevelOf(code) > Retention.Level)
+        {
+            Retention.Level = StoreBodies.LevelOf(code);
+        }
+
         if (Pulsed is { } pulsed && Pulse is var after && after != before)
         {
             pulsed(after);
@@ -61,7 +71,7 @@ public sealed partial class KeyValueStore
 
     private void ExecuteWithoutRevisions(StoreCode code, ReadOnlySpan<byte> body, IBufferWriter<byte> result)
     {
-        if (code is not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status))
+        if (code is not (StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Status or > StoreCode.Tick))
         {
             throw StoreRefusals.Unknown(code);
         }
@@ -96,9 +106,13 @@ public sealed partial class KeyValueStore
         return StoreCommandReader.Read(_command.AsMemory(0, body.Length));
     }
 
-    private void Restored(StoredKeys keys, RevisedKeys? revised)
+    private void Restored(StoredKeys keys, RevisedKeys? revised, Retention retention)
     {
-        (_keys, _revised, _executor) = (keys, revised, null);
+        (_keys, _revised, _executor, Retention) = (keys, revised, null, retention);
         Pulsed?.Invoke(Pulse);
+        ReportRetention();
     }
+
+    private void ReportRetention() => Retained?.Invoke(
+        new RetentionPulse(Retention.Level, _keys.OldVersionBytes, Retention.TrimFrom is not null, _mostContentBytes));
 }

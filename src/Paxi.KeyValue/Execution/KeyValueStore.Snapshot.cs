@@ -9,12 +9,17 @@ namespace Paxi.Actors.StateMachines;
 //   snapshot := count varint, (key, versions){count}
 //   versions := count varint from 1, value{count}, the newest first
 //
-// Once revisions have begun it is a RevisedSnapshot.
+// Once revisions have begun it is a RevisedSnapshot. A RetentionSnapshot wraps either form.
 public sealed partial class KeyValueStore : IPartedStateMachine
 {
     /// <inheritdoc/>
     public void WriteSnapshot(IBufferWriter<byte> snapshot)
     {
+        if (Retention.Level >= FeatureLevel.Retention)
+        {
+            RetentionSnapshot.WriteHead(Retention, snapshot);
+        }
+
         if (_revised is null)
         {
             _keys.Write(snapshot);
@@ -36,8 +41,12 @@ public sealed partial class KeyValueStore : IPartedStateMachine
 
     /// <inheritdoc/>
     /// <remarks>What it takes is bounded by what is written until it is disposed of.</remarks>
-    public ISnapshotParts BeginSnapshot() => _revised is null ? _keys.Freeze() : new RevisedSnapshot(_revised);
+    public ISnapshotParts BeginSnapshot()
+    {
+        ISnapshotParts parts = _revised is null ? _keys.Freeze() : new RevisedSnapshot(_revised);
+        return Retention.Level >= FeatureLevel.Retention ? new RetentionSnapshot(Retention, parts) : parts;
+    }
 
     /// <inheritdoc cref="ReadSnapshot"/>
-    public ISnapshotTarget BeginRestore() => new KeysTarget(MaxVersions, Restored);
+    public ISnapshotTarget BeginRestore() => new KeysTarget(_configuredVersions, Restored);
 }

@@ -49,6 +49,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
 
     private readonly ArrayBufferWriter<byte> _results = new();
     private readonly List<(byte[] Key, byte[] Packed, KeyVersions? Ring)> _undo = [];
+    private readonly int _configuredVersions;
     private StoredKeys _keys = new();
 
     /// <summary>Where objects are ordered each for itself there is no bound over all of them.</summary>
@@ -58,11 +59,11 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public KeyValueStore(int maxVersions = DefaultMaxVersions)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxVersions, 1);
-        MaxVersions = maxVersions;
+        _configuredVersions = maxVersions;
     }
 
-    /// <summary>How many versions of a key are kept, at most.</summary>
-    public int MaxVersions { get; }
+    /// <summary>How many versions of a key are kept, at most. <see cref="Store.SetRetention"/> changes it.</summary>
+    public int MaxVersions => Retention.MaxVersions ?? _configuredVersions;
 
     /// <summary>
     /// The most bytes of all keys and versions, each with its length; the same on every replica. A write that would exceed it costs its key the older versions; one that would exceed it even so is refused.
@@ -105,6 +106,8 @@ public sealed partial class KeyValueStore : IBuiltInStore
         {
             ExecuteRevised(code, command, result);
         }
+
+        ReportRetention();
     }
 
     /// <inheritdoc/>
@@ -189,7 +192,8 @@ public sealed partial class KeyValueStore : IBuiltInStore
     {
         var added = BufferWriting.SizeOfBytes(valueBytes) + (before.IsAbsent ? BufferWriting.SizeOfBytes(keyBytes) : 0);
         var room = _mostContentBytes - ContentBytes;
-        return added <= room ? MaxVersions : added - before.Size <= Math.Max(room, 0) ? 1 : 0;
+        return added <= room && Retention.HasRoomFor(in before, _keys) ? MaxVersions
+            : added - before.Size <= Math.Max(room, 0) ? 1 : 0;
     }
 
     private static bool IsRead(KeyValueOperation operation) => operation is KeyValueOperation.Get or KeyValueOperation.History;

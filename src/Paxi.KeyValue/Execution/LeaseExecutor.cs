@@ -106,6 +106,21 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
         effort.Result.Bool(counts);
     }
 
+    /// <summary>
+    /// No lease can be renewed any more. It ends as many as a tick does, and the next ticks end the others.
+    /// </summary>
+    public void ExpireAll()
+    {
+        // A deadline of 0 would mean that the time of the lease has not begun.
+        _leases.Clock = Math.Max(_leases.Clock, 1);
+        for (var walk = _leases.From(long.MinValue); walk.TryNext(false, out var number);)
+        {
+            _leases.SetDeadline(number, _leases.Clock);
+        }
+
+        EndDue();
+    }
+
     private void EndDue()
     {
         var (keys, bytes) = (store.Keys.Count, store.Keys.Bytes);

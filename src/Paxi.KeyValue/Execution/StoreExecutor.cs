@@ -17,6 +17,7 @@ internal sealed class StoreExecutor
     private readonly Effort _effort;
     private readonly RangeScanner _scanner;
     private readonly LeaseExecutor _leases;
+    private readonly MaintenanceExecutor _maintenance;
     private readonly Queue<bool> _decisions = [];
     private readonly List<int> _deleted = [];
     private readonly byte[] _key = new byte[KeyValueStore.MaxKeyBytes];
@@ -27,6 +28,7 @@ internal sealed class StoreExecutor
         (_bounds, _store, _effort) = (bounds, store, new Effort(store));
         _scanner = new RangeScanner(store, _effort);
         _leases = new LeaseExecutor(store, _effort);
+        _maintenance = new MaintenanceExecutor(bounds, store, _leases, _effort);
     }
 
     public StorePulse Pulse => new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind);
@@ -47,7 +49,7 @@ internal sealed class StoreExecutor
                 Execute(operation);
                 break;
             case ReadChanges read:
-                ChangeReader.Execute(read, _store, _effort);
+                ChangeReader.Execute(read, _store, _effort, _bounds.Retention.ResetRevision);
                 break;
             case Compact compact:
                 Compact(compact.Revision);
@@ -69,6 +71,18 @@ internal sealed class StoreExecutor
                 break;
             case Tick tick:
                 _leases.Tick(tick);
+                break;
+            case GetRetention:
+                _maintenance.Get();
+                break;
+            case SetRetention set:
+                _maintenance.Set(set);
+                break;
+            case TrimVersions trim:
+                _maintenance.Trim(trim);
+                break;
+            case BumpRevision bump:
+                _maintenance.Bump(bump);
                 break;
             case GetStoreStatus:
                 _effort.Add(_store.History.Oldest);

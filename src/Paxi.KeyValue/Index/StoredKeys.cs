@@ -22,6 +22,9 @@ internal sealed class StoredKeys
     /// <summary>Bytes of all keys and versions, each with its length: a function of the state alone.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The part of <see cref="Bytes"/> that is versions other than the newest of each key.</summary>
+    public long OldVersionBytes { get; private set; }
+
     /// <summary>The key's number, and its versions until the next change; -1 and none when it is absent.</summary>
     public int Find(ReadOnlySpan<byte> key, out Versions versions) => _table.Find(key, out versions);
 
@@ -41,6 +44,7 @@ internal sealed class StoredKeys
     public int Add(ReadOnlySpan<byte> key, Versions versions)
     {
         Bytes += BufferWriting.SizeOfBytes(key.Length) + versions.Size;
+        OldVersionBytes += versions.OldSize;
         var number = _table.Add(key, versions);
         _order.Add(number);
         return number;
@@ -66,7 +70,21 @@ internal sealed class StoredKeys
     public void Add(int number, ReadOnlySpan<byte> value, int mostVersions)
     {
         _frozen?.Save(number);
-        Bytes += _table.Records.Add(ref _table.RecordOf(number), value, mostVersions);
+        var replaced = BufferWriting.SizeOfBytes(_table.VersionsOf(number).Newest.Length);
+        var growth = _table.Records.Add(ref _table.RecordOf(number), value, mostVersions);
+        Bytes += growth;
+        OldVersionBytes += growth + replaced - BufferWriting.SizeOfBytes(value.Length);
+    }
+
+    /// <summary>The key of that number keeps at most that many of its newest versions.</summary>
+    public void Trim(int number, int mostVersions)
+    {
+        var before = _table.VersionsOf(number);
+        var kept = before.Take(mostVersions);
+        if (kept.Size < before.Size)
+        {
+            Replace(number, before, kept);
+        }
     }
 
     /// <summary>Replaces all versions of the key; by none, and then it is absent.</summary>
@@ -75,10 +93,7 @@ internal sealed class StoredKeys
         var number = Find(key, out var before);
         if (number >= 0 && !versions.IsAbsent)
         {
-            _frozen?.Save(number);
-            ref var record = ref _table.RecordOf(number);
-            Bytes += versions.Size - before.Size;
-            record = _table.Records.Replace(record, versions);
+            Replace(number, before, versions);
         }
         else if (number >= 0)
         {
@@ -94,7 +109,9 @@ internal sealed class StoredKeys
     public void Remove(int number)
     {
         _frozen?.Save(number);
-        Bytes -= BufferWriting.SizeOfBytes(_table.KeyOf(number).Length) + _table.VersionsOf(number).Size;
+        var versions = _table.VersionsOf(number);
+        Bytes -= BufferWriting.SizeOfBytes(_table.KeyOf(number).Length) + versions.Size;
+        OldVersionBytes -= versions.OldSize;
         _order.Remove(number);
         _table.Remove(number);
     }
@@ -117,6 +134,15 @@ internal sealed class StoredKeys
     public FrozenKeys Freeze(Segments<KeySlot>? slots = null) => _frozen = _frozen is null
         ? new FrozenKeys(_table, _order.Freeze(), slots, Thaw)
         : throw new InvalidOperationException("there is one snapshot at a time; the one before was not disposed of");
+
+    private void Replace(int number, Versions before, Versions versions)
+    {
+        _frozen?.Save(number);
+        ref var record = ref _table.RecordOf(number);
+        Bytes += versions.Size - before.Size;
+        OldVersionBytes += versions.OldSize - before.OldSize;
+        record = _table.Records.Replace(record, versions);
+    }
 
     private void Thaw()
     {

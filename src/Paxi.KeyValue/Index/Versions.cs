@@ -25,6 +25,23 @@ internal readonly ref struct Versions
     /// <summary>How many bytes <see cref="Write"/> writes behind the count.</summary>
     public int Size => Ring is null ? _packed.Length : Ring.PackedBytes;
 
+    /// <summary>The part of <see cref="Size"/> that is not the newest version; there must be one.</summary>
+    public int OldSize => Size - BufferWriting.SizeOfBytes(Newest.Length);
+
+    /// <summary>At most that many of the newest versions. A ring that has more is copied.</summary>
+    public Versions Take(int count)
+    {
+        if (Ring is null)
+        {
+            ushort each = 0;
+            return new Versions(_packed[..PackedVersions.LengthOf(_packed, count, ref each)]);
+        }
+
+        var ring = Ring.Count > count ? Ring.Copy() : Ring;
+        ring.Trim(count, int.MaxValue);
+        return new Versions(ring);
+    }
+
     /// <summary>Writes the count and the versions, the newest first.</summary>
     public void Write(IBufferWriter<byte> writer)
     {

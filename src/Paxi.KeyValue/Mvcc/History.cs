@@ -23,7 +23,7 @@ internal sealed class History(long mostBytes, long oldest)
     /// <summary>Keys that are absent, each with the number of its last change as its value.</summary>
     public StoredKeys Deleted { get; private set; } = new();
 
-    public long MostBytes => mostBytes;
+    public long MostBytes { get; private set; } = mostBytes;
 
     /// <summary>Its changes and all later ones are there. It is the next revision when the last alone was over the bound.</summary>
     public long Oldest { get; private set; } = oldest;
@@ -71,12 +71,29 @@ internal sealed class History(long mostBytes, long oldest)
         Oldest = revision;
     }
 
+    /// <summary>Changes the bound. It searches for what must go, because that may be millions of revisions.</summary>
+    public void Resize(long bytes)
+    {
+        MostBytes = bytes;
+        var (low, high) = (Changes.First, Changes.End);
+        while (low < high)
+        {
+            var middle = (low + high) >> 1;
+            (low, high) = Changes.BytesFrom(middle) > bytes ? (middle + 1, high) : (low, middle);
+        }
+
+        if (low > Changes.First)
+        {
+            Compact(Changes.RevisionOf(low - 1) + 1);
+        }
+    }
+
     /// <summary>Keeps the bound, and frees some of what is forgotten.</summary>
     /// <param name="first">The first change that came since the last call.</param>
     public void Trim(long first)
     {
         var (added, addedBytes) = (Changes.End - first, Changes.BytesFrom(first));
-        while (Changes.Bytes > mostBytes)
+        while (Changes.Bytes > MostBytes)
         {
             Oldest = Changes.RevisionOf(Changes.First) + 1;
             var next = Changes.First + 1;

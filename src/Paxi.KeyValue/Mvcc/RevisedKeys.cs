@@ -132,6 +132,13 @@ internal sealed class RevisedKeys
         _open = History.Changes.End;
     }
 
+    /// <summary>Continues at a later revision, and compacts all before it. No write may be uncommitted.</summary>
+    public void SkipTo(long revision)
+    {
+        Revision = revision;
+        History.Compact(revision);
+    }
+
     /// <summary>Takes back all since <see cref="BeginUndoable"/>.</summary>
     public void Undo()
     {

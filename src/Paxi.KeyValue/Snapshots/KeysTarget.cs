@@ -6,11 +6,14 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the snapshot of a key-value store.</summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>
-/// <param name="take">Takes all keys at the end, and their revisions where they have begun.</param>
-internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys?> take) : ItemsTarget
+/// <param name="take">Takes all keys at the end, their revisions where they have begun, and the retention.</param>
+internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys?, Retention> take) : ItemsTarget
 {
     private readonly StoredKeys _keys = new();
-    private readonly VersionsReader _versions = new(maxVersions);
+    private VersionsReader _versions = new(maxVersions);
+
+    /// <summary>Null unless the snapshot is a <see cref="RetentionSnapshot"/>.</summary>
+    private Retention? _retention;
 
     /// <summary>Not known before the first item.</summary>
     private long? _left;
@@ -23,6 +26,11 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
     private RevisedSnapshotReader? _revised;
 
     protected override bool IsWhole => _revised?.IsWhole ?? _left == 0;
+
+    /// <summary>
+    /// Once the number can change, the keys that are not trimmed yet have more versions, and must keep them.
+    /// </summary>
+    private int KeptVersions => _retention is null ? maxVersions : int.MaxValue;
 
     protected override bool TryItem(PartReader reader)
     {
@@ -47,7 +55,8 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
         return true;
     }
 
-    protected override void Take() => take(_revised?.Store.Keys ?? _keys, _revised?.Store);
+    protected override void Take() =>
+        take(_revised?.Store.Keys ?? _keys, _revised?.Store, _retention ?? new Retention());
 
     private bool TryBegin(PartReader reader)
     {
@@ -62,14 +71,35 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
 
             if (second == RevisedSnapshot.Mark[1])
             {
-                _revised = new RevisedSnapshotReader(maxVersions);
-                return true;
+                var isRead = TryForm(reader);
+                reader.Position = isRead ? reader.Position : start;
+                return isRead;
             }
         }
 
         reader.Position = start;
         _left = reader.TryVarInt(out var count) ? count : null;
         return _left is not null;
+    }
+
+    private bool TryForm(PartReader reader)
+    {
+        var start = reader.Position;
+        if (!reader.TryVarInt(out var form))
+        {
+            return false;
+        }
+
+        if (form == RetentionSnapshot.Form && _retention is null)
+        {
+            _retention = RetentionSnapshot.TryReadHead(reader);
+            _versions = new VersionsReader(KeptVersions);
+            return _retention is not null;
+        }
+
+        reader.Position = start;
+        _revised = new RevisedSnapshotReader(KeptVersions);
+        return true;
     }
 
     private bool TryKey(PartReader reader)

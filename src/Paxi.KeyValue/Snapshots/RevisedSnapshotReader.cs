@@ -81,7 +81,7 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
         if (form != RevisedSnapshot.Form)
         {
             throw new WireFormatException(
-                $"a snapshot of the store has form {form}; this version knows up to {RevisedSnapshot.Form}");
+                $"a snapshot of the store has form {form}; this version knows up to {RetentionSnapshot.Form}");
         }
 
         if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest) && reader.TryVarInt(out var historyBytes)

@@ -64,7 +64,7 @@ internal sealed class Watcher(
         }
         catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.Compacted } refusal)
         {
-            await EndAsync(refusal.OldestRevision);
+            await EndAsync(refusal.OldestRevision, refusal.IsReset ? $"paxi: {fault.Reply.Error}" : "");
         }
         catch (RevisionTooLargeException fault)
         {

@@ -13,7 +13,10 @@ public enum Rights
     /// <summary>Write and delete keys.</summary>
     Write = 2,
 
-    /// <summary>Change who votes, as far as <c>paxi.epochs.changes</c> lets.</summary>
+    /// <summary>
+    /// Change who votes, as far as <c>paxi.epochs.changes</c> lets. With <see cref="Write"/>, also change the store's
+    /// retention and bump its revision.
+    /// </summary>
     Members = 4,
 
     /// <summary>Inject faults, where <c>paxi.admin</c> is on.</summary>

@@ -74,6 +74,9 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     /// <summary>The cluster ID that this client expects; 0 for none.</summary>
     internal ulong PinnedCluster => _pin?.Id ?? 0;
 
+    /// <inheritdoc cref="ClusterPin.IsReplaced"/>
+    internal bool IsClusterReplaced => _pin is { IsReplaced: true };
+
     /// <summary>The replica listens at this address from now on.</summary>
     public void Move(ReplicaId id, Address address)
     {

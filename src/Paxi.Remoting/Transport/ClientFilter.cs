@@ -10,6 +10,8 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Security;
@@ -19,6 +21,7 @@ namespace Paxi.Actors.Security;
 /// <code>
 /// a command that the replica's state machine calls read-only   read
 /// another command, whose result may tell what was there        read and write
+/// a change of the retention, a bump of the revision            read, write and members
 /// traces, Identify, the epoch, the handout                     any right
 /// the status                                                   read
 /// a change of the members                                      members
@@ -155,13 +158,14 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
             throw new WireFormatException("commands of a session that is not its own");
         }
 
-        if (Rights.HasFlag(Rights.Read | Rights.Write))
+        var mayWrite = Rights.HasFlag(Rights.Read | Rights.Write);
+        if (mayWrite && (Rights.HasFlag(Rights.Members) || !HasAdministrative(block)))
         {
             return (payload, null);
         }
 
         var mayRead = Rights.HasFlag(Rights.Read);
-        if (mayRead && !access.KnowsCommands)
+        if (mayRead && !mayWrite && !access.KnowsCommands)
         {
             // The replica starts a moment after its system listens, and clients ask again.
             return (null, null);
@@ -171,7 +175,7 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         while (block.NextCommand())
         {
             // An empty body opens the session, which reads need too.
-            if (mayRead && (block.Body.IsEmpty || access.IsRead(block.Body)))
+            if (mayWrite ? !IsAdministrative(block.Body) : mayRead && (block.Body.IsEmpty || access.IsRead(block.Body)))
             {
                 kept.Add((block.Sequence, block.Body));
             }
@@ -183,8 +187,29 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
         return denied.Count == 0 ? (payload, null) : (
             kept.Count == 0 ? null : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
-            Write(Denials.Of(requests.Session, denied, Report(Rights.Read | Rights.Write))));
+            Write(
+                Denials.Of(requests.Session, denied, Report(mayWrite ? Rights.Members : Rights.Read | Rights.Write))));
     }
+
+    private static bool HasAdministrative(BatchReader block)
+    {
+        while (block.NextCommand())
+        {
+            if (IsAdministrative(block.Body))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>
+    /// A gateway refuses such a command from a client unless it comes as a <see cref="StoreRequest"/>.
+    /// </summary>
+    private static bool IsAdministrative(ReadOnlyMemory<byte> body) =>
+        StoreRequest.IsOne(body.Span)
+            && StoreBodies.IsAdministrative(StoreBodies.CodeOf(StoreRequest.CommandOf(body).Span));
 
     private bool MayAny() => Rights != Rights.None || May(Rights.Read);
 

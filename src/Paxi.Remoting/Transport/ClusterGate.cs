@@ -157,6 +157,11 @@ internal sealed class ClusterGate(
                 _access.Obstacle = null;
             }
 
+            if (state.Peer != 0)
+            {
+                pin?.NoteReported(remote, state.IsForeign);
+            }
+
             if (state.IsForeign != _foreign is not null)
             {
                 _foreign = state.IsForeign ? new ForeignPeer(PeerInfo.NameOf(remote), _uid) : null;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Epochs;
@@ -21,11 +22,22 @@ internal readonly record struct ProbeAnswer(ulong? Cluster, ulong Addresses);
 /// <param name="configured">The configured ID; 0 to pin the first one seen; null to accept every cluster.</param>
 internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? configured)
 {
+    /// <summary>Part of the error of a command while <see cref="IsReplaced"/>.</summary>
+    public const string Replaced = "Most of the addresses of this client lead to another cluster";
+
     /// <summary>How long silent addresses are waited for, if no ID has a majority without them.</summary>
     private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
 
     private readonly ulong _addresses = ClusterIds.HashOf(replicas);
     private readonly TaskCompletionSource<ulong?> _pinned = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>For each address that has reported a cluster ID: whether it was that of another cluster.</summary>
+    private readonly ConcurrentDictionary<string, bool> _isForeign = new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// Whether a majority of the addresses last reported another cluster, as they do after a restore.
+    /// </summary>
+    public bool IsReplaced => 2 * _isForeign.Count(static address => address.Value) > replicas.Length;
 
     /// <summary>0 while none is pinned.</summary>
     public ulong Id => IsConfigured ? configured!.Value : _pinned.Task.IsCompleted ? _pinned.Task.Result!.Value : 0;
@@ -34,6 +46,8 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
 
     /// <summary>Whether an ID is still to be chosen.</summary>
     public bool IsOpen => configured == 0 && !_pinned.Task.IsCompleted;
+
+    public void NoteReported(Address replica, bool isForeign) => _isForeign[PeerInfo.NameOf(replica)] = isForeign;
 
     /// <summary>Pins an ID if the replicas have one. Completes synchronously when no other replica is asked.</summary>
     /// <param name="contact">The replica that has answered.</param>

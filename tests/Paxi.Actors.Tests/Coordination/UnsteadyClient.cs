@@ -74,6 +74,24 @@ internal sealed class UnsteadyClient : IPaxiClient, IDisposable
 
     public long Put(string key, string value = "") => Do<PutResult>(new Put(key, Encoding.UTF8.GetBytes(value))).Revision;
 
+    /// <summary>Copies the store; the result puts that copy back.</summary>
+    public Action Copy()
+    {
+        var copy = new WireWriter();
+        lock (_store)
+        {
+            _store.WriteSnapshot(copy);
+        }
+
+        return () =>
+        {
+            lock (_store)
+            {
+                _store.ReadSnapshot(copy.WrittenMemory);
+            }
+        };
+    }
+
     public string[] Keys() => [.. Do<ScanResult>(new Scan(KeyRange.All)).Entries.Select(static entry => entry.Key)];
 
     public async Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)

@@ -65,7 +65,8 @@ public sealed class RevisionsTests
 
     [Fact]
     public void A_later_form_is_named() => Assert.Contains(
-        "form 3", Assert.Throws<WireFormatException>(() => new KeyValueStore().ReadSnapshot(new byte[] { 1, 0, 3 })).Message,
+        "form 4",
+        Assert.Throws<WireFormatException>(() => new KeyValueStore().ReadSnapshot(new byte[] { 1, 0, 4 })).Message,
             StringComparison.Ordinal);
 
     [Fact]

@@ -32,6 +32,7 @@ public sealed class RuledReplica : IAsyncLifetime
             writer { token = of-writer, may = [read, write] }
             feeder { token = of-feeder, may = [write] }
             operator { token = of-operator, may = [read, members, faults] }
+            admin { token = of-admin, may = [read, write, members] }
           }
         }
         """;
@@ -84,6 +85,23 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
             var reply = await client.SendAsync(write with { Timeout = SecureNode.Patience });
             Assert.Contains("reader lacks the right write", reply.Error, StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task Only_a_writer_who_may_change_the_members_changes_the_retention_or_bumps_the_revision()
+    {
+        await using var writer = Node.Connect(Authority.Issue("any"), "of-writer");
+        await using var admin = Node.Connect(Authority.Issue("any"), "of-admin");
+        foreach (var change in (StoreCommand[])[new SetRetention { MaxVersions = 16 }, new BumpRevision(0)])
+        {
+            var command = change with { Timeout = SecureNode.Patience };
+            var (denied, other) = (writer.SendAsync(command), writer.SendAsync(new Set("beside", default)));
+            Assert.Contains("writer lacks the right members", (await denied).Error, StringComparison.Ordinal);
+            Assert.Null((await other).Error);
+            Assert.Null((await admin.SendAsync(command)).Error);
+        }
+
+        Assert.Null((await writer.SendAsync(new GetRetention { Timeout = SecureNode.Patience })).Error);
     }
 
     [Theory]

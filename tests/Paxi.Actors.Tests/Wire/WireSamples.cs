@@ -81,6 +81,7 @@ internal static class WireSamples
                 new Heartbeat(Two, Top, long.MaxValue),
                 new HeartbeatAck(Two, Ballot.Zero, 0),
                 new ConsentNote(Two, Consent.GivenByAll, true),
+                new LevelNote(Two, Consent.Given, true, Paxi.Actors.Revisions.FeatureLevel.Retention),
                 new RefusalQuery(Two, "group 1", 0, long.MaxValue),
                 new RefusalReport(Two, "", ulong.MaxValue, 0, 1, long.MaxValue, true, [new(2, [1]), new(3, [0, 128])]) { Source = One },
                 new SnapshotWish(Two, "", long.MaxValue),

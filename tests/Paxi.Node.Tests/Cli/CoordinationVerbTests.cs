@@ -50,6 +50,63 @@ public sealed class CoordinationVerbTests : CommandLineSpec, IClassFixture<Coord
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
+    public async Task A_prefix_that_is_too_large_for_one_command_is_deleted_in_pieces()
+    {
+        foreach (var keys in Enumerable.Range(0, 26_000).Chunk(1000))
+        {
+            await Client.SendAsync(
+                new Conditional([], [.. keys.Select(static key => new Put($"log/{key}", default))], []));
+        }
+
+        await PutAsync("log0", []);
+        var run = await RunAsync("delete log/ --prefix");
+        Assert.Equal((0, "deleted 26000\n"), (run.Status, run.Out));
+        Assert.Equal("deleted 10000 of 26000 keys\ndeleted 20000 of 26000 keys\n", run.Error);
+        Assert.Equal(1, await Client.CountAsync(KeyRange.All));
+    }
+
+    [Fact]
+    public async Task Retention_is_changed_and_shown()
+    {
+        const string Shown = "history: 32 MiB\nmax versions: 4\nold versions: 0 bytes of 1 GiB\n";
+        Assert.Equal(Shown, await OutAsync("retention --history 32m --max-versions 4 --old-versions 1g"));
+        Assert.Equal(Shown, await OutAsync("retention"));
+        var json = (await RunAsync("retention --history 64m --max-versions 16 --json")).Json;
+        Assert.Equal(1 << 30, json.GetProperty("max_old_version_bytes").GetInt64());
+        Assert.Equal(2, (await RunAsync("retention --max-versions 0")).Status);
+    }
+
+    [Fact]
+    public async Task Restore_and_bump_revision_continue_above_and_only_the_latter_ends_leases()
+    {
+        var saved = await PutAsync("k", []);
+        await OutAsync($"backup {PathOf("file")}");
+        await OutAsync("put leased v --ttl 600");
+        await OutAsync($"restore {PathOf("file")} --overwrite");
+        var restored = (await Client.GetEntryAsync("k"))!.ModRevision;
+        Assert.InRange(restored, Math.Max(saved + 3, 1_000_000_000), long.MaxValue);
+        Assert.NotNull(await Client.GetEntryAsync("leased"));
+
+        var bumped = (await RunAsync($"bump-revision --above {restored + 5_000_000_000_000} --json")).Json;
+        Assert.InRange(bumped.GetProperty("revision").GetInt64(), restored + 5_001_000_000_000, long.MaxValue);
+        Assert.Equal("k\n", (await RunAsync("get", "", "--prefix", "--keys-only")).Out);
+        var watch = await RunAsync($"watch k --from {restored}");
+        Assert.Equal(1, watch.Status);
+        Assert.Contains("the store was reset", watch.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_second_restore_of_one_file_continues_above_the_first()
+    {
+        var now = new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        var saved = Backups.RevisionBump.Target(7, now) + 100;
+        var first = Backups.RevisionBump.Target(saved, now.AddMinutes(1));
+        Assert.InRange(Backups.RevisionBump.Target(saved, now.AddMinutes(2)), first + 50_000_000, 1L << 53);
+        Assert.Equal(saved + 1_000_000_000, Backups.RevisionBump.Target(saved, now.AddDays(-1)));
+    }
+
+    [Fact]
     public async Task A_watch_prints_a_line_for_each_change()
     {
         var first = await PutAsync("a/1", "x\ny"u8.ToArray());

@@ -8,7 +8,8 @@ public sealed class HelpTests : CommandLineSpec
     private static readonly string[] Names =
     [
         "up", "server", "get", "put", "delete", "cas", "history", "consensus", "owner", "status", "crash", "drop", "slow", "flaky", "partition", "shell", "simulate", "check",
-        "watch", "lease", "compact", "export", "import", "backup", "restore", "init", "quota",
+        "watch", "lease", "compact", "export", "import", "backup", "restore", "init", "quota", "retention",
+        "bump-revision",
     ];
 
     public static TheoryData<string> Verbs { get; } = [.. Names];

@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
@@ -60,6 +61,9 @@ public sealed class ForeignClusterTests
         await using var any = Connect(cluster, "any");
         await UntilDoneAsync(cluster, pinned);
         await UntilDoneAsync(cluster, any);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        await using var ofPinned = pinned.WatchBatchesAsync(KeyRange.All, new(), timeout.Token).GetAsyncEnumerator();
+        await ofPinned.MoveNextAsync();
 
         await cluster.StopAsync(1);
         await cluster.StartAsync(1);
@@ -68,6 +72,8 @@ public sealed class ForeignClusterTests
         await UntilRefusedAsync(cluster, pinned, "bootstrapped again or restored, restart this client");
         Assert.Equal("", await cluster.GetAsync(1, "k"));
         await UntilDoneAsync(cluster, any);
+        var ended = await Assert.ThrowsAnyAsync<PaxiException>(async () => await ofPinned.MoveNextAsync());
+        Assert.Contains("lead to another cluster", ended.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -87,6 +87,7 @@ internal static class BackupVerbs
             Notes =
             [
                 "Format and checksum are checked before anything is written. Keys that had a lease are left out.",
+                "Revisions and fences continue above those of the old cluster, and every running watch fails.",
                 "Exit status: 0 done, 1 failed or it has keys, 2 the file is cut or damaged, 3 unknown whether the last keys were written.",
             ],
         };
@@ -103,7 +104,7 @@ internal static class BackupVerbs
                     !parsed.GetValue(overwrite) && await AnyKeyAsync(call, cluster.Settings, cancellation) is { } key
                         ? call.NotDone(Outcome.Failed, "failed, without effect",
                             $"the deployment has keys, as '{key}'; restore into a new one, or give --overwrite")
-                        : await RestoreAsync(call, source, summary, cancellation), cancellation);
+                        : await RestoreAsync(context, call, source, summary, cancellation), cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
@@ -216,8 +217,9 @@ internal static class BackupVerbs
 
     /// <summary>By plain writes, which every protocol has.</summary>
     private static async Task<int> RestoreAsync(
-        StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
+        CliContext context, StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
     {
+        await RevisionBump.BeforeRestoreAsync(context, call, summary.Revision, cancellation);
         var written = 0L;
         try
         {

@@ -4,7 +4,7 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli.Coordination;
 
-/// <summary><c>watch</c>, <c>compact</c> and <c>delete --prefix</c>.</summary>
+/// <summary><c>watch</c> and <c>compact</c>.</summary>
 internal static class RevisionVerbs
 {
     public static Verb Watch(CliContext context)
@@ -20,7 +20,8 @@ internal static class RevisionVerbs
             [
                 "A line for each change, with tabs between: the revision, put or delete, the key, the value. With --json one object a line.",
                 "It waits through outages and misses nothing. Standard error says when it has begun.",
-                "Exit status: 0 after --limit, 1 refused or behind the history, 3 not begun in time, 130 ended by Ctrl-C.",
+                "Exit status: 0 after --limit, 1 refused, behind the history or the store was reset, "
+                    + "3 not begun in time or the cluster was replaced, 130 ended by Ctrl-C.",
             ],
         };
         verb.Add(key);
@@ -54,16 +55,6 @@ internal static class RevisionVerbs
             },
             cancellation));
         return verb;
-    }
-
-    public static async Task<int> DeleteAsync(StoreCall call, string prefix)
-    {
-        var result = await call.DoAsync<DeleteResult>(new DeleteRange(KeyRange.Prefix(prefix)));
-        return call.Done($"deleted {result.Deleted}", json =>
-        {
-            json.WriteNumber("revision", result.Revision);
-            json.WriteNumber("deleted", result.Deleted);
-        });
     }
 
     private static async Task<int> WatchAsync(

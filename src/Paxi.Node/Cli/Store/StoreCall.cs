@@ -74,7 +74,7 @@ internal sealed class StoreCall
     public async Task<T> DoAsync<T>(StoreCommand command)
         where T : StoreResult
     {
-        Writes = command is not (Scan or GetLease or ListLeases);
+        Writes = command is not (Scan or GetLease or ListLeases or GetStoreStatus or GetRetention);
         var reply = await Client.SendAsync(command with { Timeout = Timeout, Mode = command.Mode ?? ReadMode.Log }, _cancellation);
         return reply.Outcome switch
         {

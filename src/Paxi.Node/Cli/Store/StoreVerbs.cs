@@ -17,7 +17,8 @@ internal static class StoreVerbs
     public static IEnumerable<Verb> Create(CliContext context) =>
     [
         Get(context), Put(context), Delete(context), Cas(context), RevisionVerbs.Watch(context), LeaseVerb.Create(context),
-        LockVerb.Create(context), RevisionVerbs.Compact(context), ExportVerbs.Export(context), ExportVerbs.Import(context),
+        LockVerb.Create(context), RevisionVerbs.Compact(context), RetentionVerb.Create(context),
+        ExportVerbs.Export(context), ExportVerbs.Import(context),
     ];
 
     private static Verb Get(CliContext context)
@@ -121,7 +122,8 @@ internal static class StoreVerbs
     private static Verb Delete(CliContext context)
     {
         var key = Inputs.Key();
-        var prefix = StoreInputs.Flag("--prefix", "all keys that begin with KEY, in one revision");
+        var prefix =
+            StoreInputs.Flag("--prefix", "all keys that begin with KEY: up to 25,000 atomically, more in pieces");
         var all = StoreInputs.Flag("--all", "with --prefix: KEY may be '', for every key");
         var common = new CommonOptions();
         var verb = new Verb("delete", VerbGroup.Store, "Make a key absent", "paxi delete 42") { Notes = [Outcomes] };
@@ -136,7 +138,9 @@ internal static class StoreVerbs
                 // An empty one is what a script passes whose variable is not set.
                 return name.Length == 0 && !parsed.GetValue(all)
                     ? throw new UsageException("an empty prefix deletes every key; add --all if that is meant")
-                    : await StoreCall.RunAsync(context, common, parsed, cluster, call => RevisionVerbs.DeleteAsync(call, name), cancellation);
+                    : await StoreCall.RunAsync(
+                        context, common, parsed, cluster, call =>
+                            new PrefixDelete(context, call).RunAsync(name), cancellation);
             }
 
             var reply = await common.SendAsync(parsed, cluster, new Delete(name), cancellation);

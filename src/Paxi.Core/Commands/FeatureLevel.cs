@@ -1,0 +1,21 @@
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// Which commands of the store a replica can execute. Each level includes the lower ones, and a command enters the log
+/// only after the voters have agreed on its level. To add commands, add a level here, raise <see cref="Supported"/>,
+/// and give their codes that level in <see cref="StoreBodies.LevelOf"/>.
+/// </summary>
+internal enum FeatureLevel : byte
+{
+    /// <summary>The plain commands of release 0.1.0.</summary>
+    Plain = 0,
+
+    /// <summary>Revisions, ranges, conditions and leases, since release 0.2.0.</summary>
+    Revisions = 1,
+
+    /// <summary>Retention settings and revision bumps, since release 0.3.0.</summary>
+    Retention = 2,
+
+    /// <summary>The highest level that this version executes.</summary>
+    Supported = Retention,
+}

@@ -1,0 +1,53 @@
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Reads how much of the past the store keeps: a <see cref="RetentionResult"/>. Unless its mode is <c>Any</c>, its
+/// first use needs every voter to run release 0.3.0 or later, and fails with <see cref="StoreFault.NotBegun"/> until
+/// then.
+/// </summary>
+public sealed record GetRetention : StoreCommand;
+
+/// <summary>
+/// Changes how much of the past the store keeps: a <see cref="RetentionResult"/>. A value that is null stays as it is.
+/// It needs the permission <c>members</c>, and fails with <see cref="StoreFault.NotBegun"/> until every voter supports
+/// it.
+/// </summary>
+public sealed record SetRetention : StoreCommand
+{
+    /// <summary>The size of the history of revisions, from 0 bytes to 1 TiB. Setting it begins revisions.</summary>
+    public long? HistoryBytes { get; init; }
+
+    /// <summary>The versions that are kept of each key, the current one included, from 1 to 10,000.</summary>
+    public int? MaxVersions { get; init; }
+
+    /// <summary>The size of the old versions of all keys together, from 0 bytes to 1 TiB.</summary>
+    public long? MaxOldVersionBytes { get; init; }
+}
+
+/// <summary>The result of <see cref="GetRetention"/> and <see cref="SetRetention"/>.</summary>
+/// <param name="HistoryBytes">The limit of the history of revisions; null until revisions begin.</param>
+/// <param name="MaxVersions">The versions that are kept of each key, the current one included.</param>
+/// <param name="MaxOldVersionBytes">The limit of the old versions of all keys; null while none is set.</param>
+/// <param name="OldVersionBytes">What the old versions of all keys take now.</param>
+/// <param name="IsTrimming">Whether the replicas are still dropping versions after a limit was lowered.</param>
+public sealed record RetentionResult(
+    long? HistoryBytes, int MaxVersions, long? MaxOldVersionBytes, long OldVersionBytes, bool IsTrimming) : StoreResult;
+
+/// <summary>
+/// Moves a store that was restored, or put back from a copy, past the revisions and lease IDs that clients saw before.
+/// All earlier revisions are compacted, so every watch fails with <see cref="StoreRefusal.IsReset"/>. The result is a
+/// plain <see cref="StoreResult"/>. It needs the permission <c>members</c>, and fails with
+/// <see cref="StoreFault.NotBegun"/> until every voter supports it.
+/// </summary>
+/// <param name="Revision">The store continues from this revision, or from just above its own. At most 2^58.</param>
+public sealed record BumpRevision(long Revision) : StoreCommand
+{
+    /// <summary>Whether all leases expire, which deletes their keys and so releases all locks.</summary>
+    public bool ExpiresLeases { get; init; }
+}
+
+/// <summary>
+/// A gateway's own command. It lowers the limit of the old versions to at most this size, and drops the next part of
+/// the versions that are over the limits. Its result is a <see cref="RetentionResult"/>.
+/// </summary>
+internal sealed record TrimVersions(long MaxOldVersionBytes) : StoreCommand;

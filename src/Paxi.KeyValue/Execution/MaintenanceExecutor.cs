@@ -1,0 +1,66 @@
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>Executes the commands of <see cref="FeatureLevel.Retention"/>.</summary>
+internal sealed class MaintenanceExecutor(KeyValueStore owner, RevisedKeys store, LeaseExecutor leases, Effort effort)
+{
+    private Retention Retention => owner.Retention;
+
+    public void Get()
+    {
+        effort.Add(store.Revision == 0 ? 0 : store.History.MostBytes + 1);
+        effort.Add(owner.MaxVersions);
+        effort.Add((Retention.MaxOldVersionBytes + 1) ?? 0);
+        effort.Add(store.Keys.OldVersionBytes);
+        effort.Result.Bool(Retention.TrimFrom is not null);
+    }
+
+    public void Set(SetRetention set)
+    {
+        if (set.HistoryBytes is { } historyBytes)
+        {
+            RequireRevisions();
+            store.History.Resize(historyBytes);
+        }
+
+        // A pass that is under way has visited its first keys under the former limits, so it begins again.
+        var keepsLess = set.MaxVersions < owner.MaxVersions || set.MaxOldVersionBytes < store.Keys.OldVersionBytes;
+        Retention.MaxVersions = set.MaxVersions ?? Retention.MaxVersions;
+        Retention.MaxOldVersionBytes = set.MaxOldVersionBytes ?? Retention.MaxOldVersionBytes;
+        Retention.TrimFrom = keepsLess ? [] : Retention.TrimFrom;
+        Retention.Trim(store.Keys, owner.MaxVersions);
+        Get();
+    }
+
+    public void Trim(TrimVersions trim) => Set(trim.MaxOldVersionBytes >= Retention.MaxOldVersionBytes
+        ? new SetRetention()
+        : new SetRetention { MaxOldVersionBytes = trim.MaxOldVersionBytes });
+
+    public void Bump(BumpRevision bump)
+    {
+        RequireRevisions();
+        if (bump.ExpiresLeases)
+        {
+            leases.ExpireAll();
+        }
+
+        // A watch that is up to date reads from the next revision, so that one is skipped too.
+        var revision = Math.Max(bump.Revision, store.Revision + 2);
+
+        // The counter of the lease IDs skips as far as the revision does.
+        store.Leases.Drawn += revision - store.Revision;
+        store.SkipTo(revision);
+        Retention.ResetRevision = revision;
+    }
+
+    /// <summary>The client begins revisions when it gets this refusal, and sends the command again.</summary>
+    private void RequireRevisions()
+    {
+        if (store.Revision == 0)
+        {
+            throw StoreRefusals.Of(StoreFault.NotBegun, StoreRefusals.NotBegun);
+        }
+    }
+}

@@ -1,0 +1,88 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Node.Cli;
+using Paxi.Node.Cli.Coordination;
+
+namespace Paxi.Node.Backups;
+
+/// <summary>
+/// Moves the revision past all that clients may have seen: <c>bump-revision</c>, and the first step of <c>restore</c>.
+/// </summary>
+internal static class RevisionBump
+{
+    private const long Margin = 1_000_000_000;
+
+    public static Verb Create(CliContext context)
+    {
+        var above =
+            StoreInputs.Number("--above", "R", "a revision or fence that clients saw, if this clock may be behind");
+        var common = new CommonOptions();
+        var verb = new Verb(
+            "bump-revision", VerbGroup.Run, "Continue safely after a cold copy was put back", "paxi bump-revision")
+        {
+            InShell = false,
+            Notes =
+            [
+                "Revisions, fences and lease IDs continue above all earlier ones. Every watch fails, and every lease "
+                    + "expires with its keys and locks. Other keys do not change.",
+                "It needs the permission members, and every voter running. "
+                    + "It is safe to repeat while clients are stopped.",
+                StoreVerbs.Outcomes,
+            ],
+        };
+        common.AddTo(verb, above);
+        verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
+            context, common, parsed, cluster,
+            async call =>
+            {
+                var revision = await BumpAsync(call, parsed.GetValue(above) ?? 0, expiresLeases: true);
+                return call.Done(
+                    $"the store continues at revision {revision}; all leases have expired",
+                    json => json.WriteNumber("revision", revision));
+            },
+            cancellation));
+        return verb;
+    }
+
+    /// <summary>
+    /// A cluster that cannot bump its revision, such as one of release 0.2.0, can still be restored into.
+    /// </summary>
+    /// <param name="saved">The revision of the backup; 0 if it has none.</param>
+    /// <exception cref="PaxiException">The outcome is unknown, or the call was cancelled.</exception>
+    public static async Task BeforeRestoreAsync(
+        CliContext context, StoreCall call, long saved, CancellationToken cancellation)
+    {
+        try
+        {
+            await BumpAsync(call, saved, expiresLeases: false);
+        }
+        catch (PaxiFailedException fault) when (!cancellation.IsCancellationRequested)
+        {
+            // Nothing can repeat if the new cluster has no revisions, or if the old one had none.
+            if (saved > 0 && fault.Reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder })
+            {
+                context.Error.WriteLine("warning: Revisions and fences will repeat those of the old cluster, because "
+                    + $"the revision could not be bumped: {ValueText.Escape(fault.Reply.Error ?? "")}. "
+                    + "Correct that and run `paxi bump-revision` before you start the clients.");
+            }
+        }
+    }
+
+    /// <summary>
+    /// The old cluster ran on after the backup, and may itself have been restored from the same file, so no fixed
+    /// margin is enough. Microseconds pass faster than a store makes revisions, and their count is exact in a JSON
+    /// number.
+    /// </summary>
+    /// <param name="seen">The highest revision that is known to have been used.</param>
+    internal static long Target(long seen, DateTimeOffset now) =>
+        (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond is var clock && clock > seen
+            ? clock
+            : Math.Min(seen, long.MaxValue - Margin) + Margin;
+
+    private static async Task<long> BumpAsync(StoreCall call, long seen, bool expiresLeases)
+    {
+        var status = await call.DoAsync<StoreStatus>(new GetStoreStatus());
+        var target = Target(Math.Max(seen, status.Revision), DateTimeOffset.UtcNow);
+        return (await call.DoAsync<StoreResult>(new BumpRevision(target) { ExpiresLeases = expiresLeases })).Revision;
+    }
+}

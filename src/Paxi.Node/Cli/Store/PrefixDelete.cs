@@ -1,0 +1,78 @@
+using System.Text;
+using System.Text.Json;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Cli.Coordination;
+
+/// <summary>
+/// <c>delete --prefix</c>: one command where the store accepts that, and otherwise one piece after the other.
+/// </summary>
+internal sealed class PrefixDelete(CliContext context, StoreCall call)
+{
+    /// <summary>
+    /// Well below what one command may delete, which leaves room for keys that are written meanwhile.
+    /// </summary>
+    private const int PieceKeys = 10_000;
+
+    private long _deleted;
+    private long _revision;
+
+    /// <exception cref="PaxiException">The first command is not done, for another reason than its size.</exception>
+    public async Task<int> RunAsync(string prefix)
+    {
+        var range = KeyRange.Prefix(prefix);
+        try
+        {
+            await DeleteAsync(range);
+        }
+        catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.TooLarge })
+        {
+            return await InPiecesAsync(range);
+        }
+
+        return call.Done($"deleted {_deleted}", Write);
+    }
+
+    /// <summary>Each piece begins behind the last, so writers of earlier keys cannot keep it going.</summary>
+    private async Task<int> InPiecesAsync(KeyRange rest)
+    {
+        var scan = new Scan(rest) { KeysOnly = true, Limit = PieceKeys };
+        var page = await call.DoAsync<ScanResult>(scan);
+        var total = page.Count;
+        try
+        {
+            while (page.HasMore)
+            {
+                var last = page.Entries[^1].Key;
+                await DeleteAsync(rest with { End = Encoding.UTF8.GetBytes(last + '\0') });
+                context.Error.WriteLine($"deleted {_deleted} of {total} keys");
+                rest = rest.After(last);
+                page = await call.DoAsync<ScanResult>(scan with { Range = rest });
+                total = _deleted + page.Count;
+            }
+
+            await DeleteAsync(rest);
+        }
+        catch (PaxiException fault)
+        {
+            return call.Stopped(
+                fault.Reply.Outcome, _deleted, $"{total} keys",
+                $"{fault.Reply.Error}; run it again to delete the rest", Write);
+        }
+
+        return call.Done($"deleted {_deleted}", Write);
+    }
+
+    private async Task DeleteAsync(KeyRange range)
+    {
+        var result = await call.DoAsync<DeleteResult>(new DeleteRange(range));
+        (_deleted, _revision) = (_deleted + result.Deleted, result.Revision);
+    }
+
+    private void Write(Utf8JsonWriter json)
+    {
+        json.WriteNumber("revision", _revision);
+        json.WriteNumber("deleted", _deleted);
+    }
+}
