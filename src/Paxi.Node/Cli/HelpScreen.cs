@@ -14,8 +14,7 @@ internal static class HelpScreen
         (VerbGroup.Run, "Run"),
         (VerbGroup.Store, "Read and write"),
         (VerbGroup.Inspect, "Look inside"),
-        (VerbGroup.Break, "Break"),
-        (VerbGroup.Prove, "Prove"),
+        (VerbGroup.Break, "Break and check"),
     ];
 
     public static void Print(CliContext context, Command root)

@@ -11,7 +11,6 @@ internal enum VerbGroup
     Store,
     Inspect,
     Break,
-    Prove,
 }
 
 /// <summary>One verb of the program: its arguments, what it does, and an example that works as it stands.</summary>

@@ -11,7 +11,7 @@ internal static class ProofVerbs
     private static Verb Check(CliContext context)
     {
         var (file, json) = (Inputs.Text("FILE", "the history: JSON Lines, or Paxi's key,input,output,start,end"), Inputs.Json());
-        var verb = new Verb("check", VerbGroup.Prove, "Judge whether a history is linearizable", "paxi check history.jsonl")
+        var verb = new Verb("check", VerbGroup.Break, "Judge whether a history is linearizable", "paxi check history.jsonl")
         {
             InShell = false,
             // The checker looks at nothing but its own limits: a signal ends the process at once, as that of any program that has nothing to put in order.

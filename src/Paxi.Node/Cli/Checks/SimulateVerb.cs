@@ -34,7 +34,7 @@ internal static class SimulateVerb
         var film = Inputs.Word("--film", "FILE", "write a page that plays the run: the first that fails, shortened, or else the first");
         var transcript = Inputs.Word("--transcript", "FILE", "with --film and nothing else: play this scenario instead of a seed");
         var json = Inputs.Json();
-        var verb = new Verb("simulate", VerbGroup.Prove, "Run worlds of faults and check everything", "paxi simulate --algorithm paxos --seeds 1..100")
+        var verb = new Verb("simulate", VerbGroup.Break, "Run worlds of faults and check everything", "paxi simulate --algorithm paxos --seeds 1..100")
         {
             InShell = false,
             Notes =
