@@ -109,7 +109,8 @@ public sealed record SeatRequest(ReplicaId From, ulong Journal) : IWireMessage;
 public sealed record SeatRefusal(ReplicaId From, string Reason) : IWireMessage;
 
 /// <summary>
-/// Vote for no epoch without me for a while: asked of all voters by a replica that serves reads alone. Only where a protocol leaves voters out; EpochsActor.Leases.cs has the rules.
+/// Vote for no epoch without me for a while: asked of all voters by a replica that serves reads alone.
+/// Only where a protocol leaves voters out; ReadLeases.cs has the rules.
 /// </summary>
 /// <param name="Number">The sender's epoch.</param>
 /// <param name="Round">The sender's number for this question.</param>
@@ -118,7 +119,9 @@ public sealed record LeaseQuery(ReplicaId From, long Number, long Round) : IWire
 /// <summary>The answer: yes.</summary>
 public sealed record LeaseGrant(ReplicaId From, long Number, long Round) : IWireMessage;
 
-/// <summary>With each <see cref="EpochBeat"/>, only where a protocol leaves voters out; EpochsActor.Pulses.cs has the rules.</summary>
+/// <summary>
+/// With each <see cref="EpochBeat"/>, only where a protocol leaves voters out; HeartbeatEchoes.cs has the rules.
+/// </summary>
 /// <param name="Number">The newest epoch known, durably.</param>
 /// <param name="Round">The sender's number for this one.</param>
 /// <param name="Heard">The last <paramref name="Round"/> of the receiver that came; 0 for none.</param>

@@ -8,6 +8,9 @@ public sealed record EpochOptions
     /// <summary>A ballot with a counter from here on comes from no correct peer.</summary>
     internal const uint LargestCounter = uint.MaxValue / 2;
 
+    /// <summary>While nothing depends on heartbeats, one is sent in this many heartbeat intervals.</summary>
+    internal const int IdleHeartbeatIntervals = 20;
+
     /// <summary>Members tell each other what they know this often.</summary>
     public TimeSpan BeatInterval { get; init; } = TimeSpan.FromMilliseconds(500);
 
@@ -42,6 +45,9 @@ public sealed record EpochOptions
 
     /// <summary>Leases are asked for this often.</summary>
     public TimeSpan LeaseInterval { get; init; }
+
+    /// <summary>Whether the epochs maintain an in-sync set (<see cref="Lineup"/>) for the protocol.</summary>
+    internal bool HasInSyncSet => LeavesOutAfter > TimeSpan.Zero;
 
     /// <summary>With what the protocol wants of the epochs.</summary>
     /// <param name="leavesOutAfter">By <see cref="Replicas.IProtocol.LeavesOutAfter"/>.</param>

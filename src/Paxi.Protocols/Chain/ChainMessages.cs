@@ -28,13 +28,13 @@ namespace Paxi.Protocols.Chain;
 // CRAQ: every replica answers reads, and the tail says to all at once what is decided. One that has a write of the key which it does not know to be decided asks the tail how far that is, and answers with the state after that slot. It never waits for the
 // write itself: whatever the tail has decided is here.
 //
-// A chain never decides by itself who is dead. Its epochs do, by a majority of the voters (Epochs/EpochsActor.Lineup.cs): who is silent is left out, who has caught up is put behind the tail. In a new epoch the head, which has all
+// A chain never decides by itself who is dead. Its epochs do, by a majority of the voters (Epochs/InSyncSet.cs): who is silent is left out, who has caught up is put behind the tail. In a new epoch the head, which has all
 // that was ever decided, writes what it has beyond that again, in the ballot of the epoch, and an empty batch behind it: the epoch's beginning. Who has that one has everything before it. No number of a
 // ballot goes over the wire, for a message is taken in its own epoch only.
 //
 // When the only replica that had everything loses its disk, the head of the next epoch first gathers the log from all the others (ChainActor.Gather.cs).
 //
-// Who serves reads alone must know that nothing is decided without it, so it needs a lease (EpochsActor.Leases.cs). Without one a read waits for a slot.
+// Who serves reads alone must know that nothing is decided without it, so it needs a lease (Epochs/ReadLeases.cs). Without one a read waits for a slot.
 //
 // [1] van Renesse and Schneider: Chain Replication for Supporting High Throughput and Availability. OSDI 2004.
 // [2] Terrace and Freedman: Object Storage on CRAQ. USENIX ATC 2009.

@@ -1,0 +1,197 @@
+using System.Collections.Immutable;
+using Akka.Event;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Detects peers with another cluster ID, and suspends this replica if their cluster has precedence.</summary>
+/// <remarks>
+/// Two clusters arise if a replica with an outdated configuration file bootstraps one beside its former peers, or if a
+/// file lists replicas that each bootstrapped their own. They ignore each other's messages, but both would serve, and
+/// clients may take them for one. So a replica that learns of another cluster surveys its peers, and
+/// <see cref="RivalClusters"/> then decides whether it stops.
+/// </remarks>
+/// <param name="configured">The voters that the configuration lists.</param>
+internal sealed class ClusterIdConflicts(
+    IEpochHost host, IEpochState state, EpochOptions options, ImmutableArray<ReplicaId> configured,
+    LocalJournal journal, MemberJournals journals, RivalClusters rivals, EpochHeartbeats heartbeats,
+    RoleControl roles)
+{
+    /// <summary>A survey ends after this many heartbeat intervals: if peers are down, this replica serves.</summary>
+    private const int SurveyIntervals = 4;
+
+    private readonly HashSet<(ReplicaId Peer, ulong Cluster)> _logged = [];
+    private readonly SortedSet<ReplicaId> _unanswered = [];
+    private TimeSpan? _surveyStart;
+    private bool _awaitsFirstSurvey;
+
+    /// <summary>The cluster for which this replica has stopped, and what the operator was told about it.</summary>
+    private (ulong Cluster, bool IsEarlier, bool HasSummary)? _yieldsTo;
+
+    /// <summary>Whether the roles must not run now, in any epoch.</summary>
+    public bool IsSuspended => _awaitsFirstSurvey || _yieldsTo is not null;
+
+    /// <summary>Keeps the roles from starting until the peers have been asked for their cluster IDs.</summary>
+    public void SurveyBeforeServing()
+    {
+        _awaitsFirstSurvey = true;
+        BeginSurvey();
+    }
+
+    /// <summary>A voter that never joined may come up with the real data, and this cluster must then stop.</summary>
+    public void QueryNeverJoined()
+    {
+        if (state.IsNew)
+        {
+            return;
+        }
+
+        foreach (var voter in RivalClusters.NeverJoined(state.Current).Where(voter => !rivals.Contains(voter)))
+        {
+            heartbeats.Query(voter);
+        }
+    }
+
+    /// <summary>Repeats the unanswered queries of a survey, or checks whether a stopped replica may resume.</summary>
+    public void OnInterval()
+    {
+        if (_surveyStart is null)
+        {
+            if (_yieldsTo is not null)
+            {
+                // Other replicas of this cluster may have come back.
+                Resolve();
+            }
+        }
+        else if (!TryEndSurvey())
+        {
+            foreach (var peer in _unanswered)
+            {
+                heartbeats.Query(peer);
+            }
+        }
+    }
+
+    public void OnSummary(JournalSummary summary) => rivals.Note(summary);
+
+    /// <summary>Also handles peers whose other messages the links drop: they may not know this replica yet.</summary>
+    public void OnIdentity(EpochIdentity identity)
+    {
+        // A question from another cluster is not its answer, which comes with the summary of its journal.
+        if (!identity.Asks || !RivalClusters.IsForeign(identity, state.Current.Identity))
+        {
+            _unanswered.Remove(identity.From);
+        }
+
+        var wasRival = rivals.Contains(identity.From);
+        if (!state.IsNew && state.Current.Identity is not null)
+        {
+            Compare(identity);
+        }
+
+        if (identity.Asks || (!wasRival && rivals.Contains(identity.From)))
+        {
+            heartbeats.Send(identity.From, withIdentity: true);
+        }
+
+        TryEndSurvey();
+    }
+
+    /// <summary>Checks an epoch that a peer has sent, and notes the peer's cluster ID.</summary>
+    /// <returns>Whether the epoch can follow those in this journal.</returns>
+    public bool CheckEpoch(ReplicaId from, Epoch epoch)
+    {
+        var isOurs = state.Held is not { } held || epoch.CanFollow(held);
+        if (!state.IsNew && epoch.Identity is { } cluster && (state.Current.Identity is not null || !isOurs))
+        {
+            // A peer's newest epoch says as much about that peer as its identity would.
+            Compare(new EpochIdentity(from, cluster.Id, cluster.JournalOf(from))
+            {
+                Number = epoch.Number,
+                Voters = epoch.Members.Contains(from) ? epoch.Voters.Length : 0,
+            });
+        }
+
+        return isOurs;
+    }
+
+    /// <summary>Call this when the replica enters a cluster or loses its vote.</summary>
+    public void Reset()
+    {
+        (_surveyStart, _awaitsFirstSurvey, _yieldsTo) = (null, false, null);
+        rivals.Clear();
+        _unanswered.Clear();
+    }
+
+    private void Compare(EpochIdentity identity)
+    {
+        if (rivals.Note(identity, state.Current.Identity))
+        {
+            BeginSurvey();
+        }
+    }
+
+    private void BeginSurvey()
+    {
+        if (_surveyStart is null)
+        {
+            _surveyStart = host.Now;
+            _unanswered.UnionWith(configured.Union(state.Current.Members).Where(other => other != state.Self));
+            OnInterval();
+        }
+    }
+
+    private bool TryEndSurvey()
+    {
+        if (_surveyStart is not { } start
+            || (_unanswered.Count > 0 && host.Now - start < SurveyIntervals * options.BeatInterval))
+        {
+            return false;
+        }
+
+        _surveyStart = null;
+        _unanswered.Clear();
+        Resolve();
+        return true;
+    }
+
+    private void Resolve()
+    {
+        var epoch = state.Current;
+        var present = journals.Identities.Count(IsMemberOfOwnCluster) + (epoch.Members.Contains(state.Self) ? 1 : 0);
+        var earlier = rivals.FindEarlier(epoch, journal.Summary);
+        if ((earlier ?? rivals.FindLarger(epoch, present)) is { } rival)
+        {
+            Yield(rival, isEarlier: earlier is not null);
+            return;
+        }
+
+        foreach (var peer in rivals.Peers.Where(peer => _logged.Add((peer.From, peer.Deployment))))
+        {
+            host.Log.Warning("{0}", Report(peer).PeerIsIgnored);
+        }
+
+        if (IsSuspended)
+        {
+            (_awaitsFirstSurvey, _yieldsTo) = (false, null);
+            roles.ClearDenial();
+            roles.StartRoles(epoch);
+        }
+    }
+
+    private bool IsMemberOfOwnCluster(EpochIdentity peer) =>
+        peer.From != state.Self && peer.Voters > 0 && peer.Deployment == (state.Current.Identity?.Id ?? 0)
+        && !rivals.Contains(peer.From);
+
+    private void Yield(EpochIdentity rival, bool isEarlier)
+    {
+        var known = (rival.Deployment, isEarlier, rivals.SummaryOf(rival.From) is not null);
+        if (_yieldsTo != known)
+        {
+            _yieldsTo = known;
+            roles.Deny(isEarlier ? Report(rival).BootstrappedWithoutPeer : Report(rival).PeerIsLarger);
+        }
+    }
+
+    private RivalReport Report(EpochIdentity peer) =>
+        new(journal.Identity(), journal.Summary(), peer, rivals.SummaryOf(peer.From), host.WallClock);
+}

@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>
+/// Creates the components of <see cref="EpochsActor"/> from the journal. Each receives only components that were
+/// created before it, so their dependencies cannot form a cycle.
+/// </summary>
+internal sealed class EpochComponents
+{
+    /// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>
+    public EpochComponents(
+        IEpochHost host, ReplicaContext context, EpochOptions options,
+        Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf)
+    {
+        var (store, configured, changesMembers) = (context.Store, context.Configured, context.ChangesMembers);
+        var isNew = context.FirstStart is not null;
+        var past = isNew ? EpochJournal.FindPast(store) : null;
+        var (epoch, vote) = EpochJournal.Read(store, context.Epoch, isOpen: isNew);
+        var isStored = EpochJournal.Find(store) is not null;
+        var state = new EpochState(context.Self, epoch, isStored, context.FirstStart, past, context.UnderRepair);
+        var random = context.Random(KernelRoles.Epochs);
+        var acceptor = new EpochAcceptor(context.Self, vote);
+        var rivals = new RivalClusters();
+
+        State = state;
+        Journal = new(host, state, store, random);
+        Journals = new(host, state, options, Journal, Peers, random);
+        Leases = new(host, state, options, context.Random("lease"));
+        Liveness = new(host, state, options);
+        Echoes = new(host, state, options, Liveness, context.Random("pulse"));
+        Heartbeats = new(host, state, options, configured, Journal, Peers, Liveness, Echoes, rivals);
+        InSync = new(state, options, Peers, Journals, Liveness);
+        Proposer = new(host, state, options, acceptor, random);
+
+        var roles = new RoleControl(host, state, quorumsOf);
+        var rules = new MembershipRules(state, options, quorumsOf, Peers, Journals, InSync);
+        var probe = new QuorumProbe(host, state, options, Journals, rules);
+        var report = new LostJournalReport(state, options, store, changesMembers, Journals);
+        Conflicts = new(host, state, options, configured, Journal, Journals, rivals, Heartbeats, roles);
+        Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles);
+        Changer = new(host, state, options, Journals, InSync, rules, probe, Proposer, Removal);
+        Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer);
+        Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
+
+        Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
+        Planner = new(state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap);
+        Learner = new(
+            host, state, store, changesMembers, Journal, Peers, acceptor, Proposer, Liveness, Leases, Heartbeats, roles,
+            Conflicts, Removal, Changer, Replacement);
+    }
+
+    public IEpochState State { get; }
+
+    public EpochPeers Peers { get; } = new();
+
+    public PendingRemoval Removal { get; } = new();
+
+    public LocalJournal Journal { get; }
+
+    public MemberJournals Journals { get; }
+
+    public ReadLeases Leases { get; }
+
+    public VoterLiveness Liveness { get; }
+
+    public HeartbeatEchoes Echoes { get; }
+
+    public EpochHeartbeats Heartbeats { get; }
+
+    public InSyncSet InSync { get; }
+
+    public EpochProposer Proposer { get; }
+
+    public ClusterIdConflicts Conflicts { get; }
+
+    public ClusterBootstrap Bootstrap { get; }
+
+    public MembershipChanger Changer { get; }
+
+    public VoterReplacement Replacement { get; }
+
+    public VoterEviction Eviction { get; }
+
+    public EpochVoter Voter { get; }
+
+    public EpochPlanner Planner { get; }
+
+    public EpochLearner Learner { get; }
+}

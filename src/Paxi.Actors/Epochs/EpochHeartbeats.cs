@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Reports this replica's epoch to its peers, and sends the newest epoch to a peer that is behind.</summary>
+/// <param name="configured">The voters that the configuration lists.</param>
+internal sealed class EpochHeartbeats(
+    IEpochHost host, IEpochState state, EpochOptions options, ImmutableArray<ReplicaId> configured,
+    LocalJournal journal, EpochPeers peers, VoterLiveness liveness, HeartbeatEchoes echoes, RivalClusters rivals)
+{
+    private const string Timer = "heartbeat";
+
+    /// <summary>A peer is sent the same epoch at most this many times in a heartbeat interval.</summary>
+    private const int NoticesPerInterval = 4;
+
+    private long _intervals;
+
+    /// <summary>
+    /// The epoch that heartbeats report. The steps of a change of the voters rely on it, so there it must be on disk.
+    /// </summary>
+    private long ReportedNumber =>
+        !state.IsNew && state.Durable is { } durable
+        && (durable.IsJoint || state.Current.IsJoint || !durable.Voters.SequenceEqual(state.Current.Voters))
+            ? durable.Number
+            : state.Number;
+
+    private bool HasVote => !state.IsNew && state.IsVoter;
+
+    public void Start() => host.StartPeriodicTimer(Timer, HeartbeatDue.Instance, options.BeatInterval);
+
+    /// <summary>Sends heartbeats in every interval while something depends on them, and rarely otherwise.</summary>
+    /// <param name="isChanging">Whether this replica drives a membership change.</param>
+    public void OnInterval(bool isChanging)
+    {
+        var isIdleRound = ++_intervals % EpochOptions.IdleHeartbeatIntervals == 0;
+        if (isIdleRound || isChanging || options.RemovesUnreachable || options.HasInSyncSet || state.Current.IsJoint
+            || !HasVote)
+        {
+            Broadcast(withIdentity: isIdleRound);
+        }
+
+        if (isIdleRound && HasVote)
+        {
+            // A configured replica that is no member may bootstrap another cluster from an outdated configuration file.
+            // It has no other way to learn of this one.
+            foreach (var other in configured.Except(state.Current.Members))
+            {
+                Send(other, withIdentity: true);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Sends a heartbeat to all members. A replica without a vote always adds its identity, because a vote is given to
+    /// the journal that it reports.
+    /// </summary>
+    public void Broadcast(bool withIdentity)
+    {
+        peers.Note(state.Self, ReportedNumber, state.IsSynced, host.Now);
+        echoes.BeginRound();
+        foreach (var member in state.Current.Members)
+        {
+            Send(member, withIdentity || !HasVote);
+        }
+    }
+
+    public void Send(ReplicaId to, bool withIdentity) => Send(to, withIdentity, wantsReply: false);
+
+    /// <summary>Sends a heartbeat that asks the peer for its own heartbeat and identity.</summary>
+    public void Query(ReplicaId peer) => Send(peer, withIdentity: true, wantsReply: true);
+
+    /// <summary>Sends the newest epoch to a peer that is behind, or asks a peer that is ahead for its epoch.</summary>
+    /// <remarks>
+    /// Both are rate-limited where two replicas could otherwise answer each other without end. That happens if both
+    /// know an epoch that their slow disks have not stored yet. It also happens to a replaced journal, which reports
+    /// epoch 0 while its envelopes carry its last epoch, so that a peer of another cluster takes it to be ahead.
+    /// </remarks>
+    public void Reconcile(ReplicaId peer, long number)
+    {
+        if (number < state.Number)
+        {
+            if (TryNotify(peer, state.Current.Number))
+            {
+                host.Send(peer, new EpochNotice(state.Self, state.Current));
+            }
+        }
+        else if (number > state.Number && (!state.IsNew || state.Held is null || TryNotify(peer, 0)))
+        {
+            host.Send(peer, new EpochBeat(state.Self, ReportedNumber, state.IsSynced));
+        }
+    }
+
+    /// <summary>This is for the status only. It tolerates the loss of one idle heartbeat.</summary>
+    public bool WasHeardRecently(ReplicaId voter) => voter == state.Self
+        || peers.IsHeardSince(
+            voter, host.Now - (((2 * EpochOptions.IdleHeartbeatIntervals) + 1) * options.BeatInterval));
+
+    private bool TryNotify(ReplicaId peer, long number) =>
+        peers.TryTell(peer, number, host.Now, options.BeatInterval / NoticesPerInterval);
+
+    private void Send(ReplicaId to, bool withIdentity, bool wantsReply)
+    {
+        if (options.HasInSyncSet && state.IsRepairing)
+        {
+            host.Send(to, new EpochRepairing(state.Self));
+        }
+
+        host.Send(to, new EpochBeat(state.Self, ReportedNumber, state.IsSynced) { Missed = liveness.Missed() });
+        if (options.HasInSyncSet)
+        {
+            host.Send(to, echoes.EchoTo(to));
+        }
+
+        if (journal.IsDurable && withIdentity)
+        {
+            if (rivals.Contains(to))
+            {
+                host.Send(to, journal.Summary());
+            }
+
+            host.Send(to, journal.Identity() with { Asks = wantsReply });
+        }
+    }
+
+    public sealed record HeartbeatDue : INoSerializationVerificationNeeded
+    {
+        public static readonly HeartbeatDue Instance = new();
+    }
+}

@@ -1,0 +1,190 @@
+using Akka.Event;
+using Paxi.Actors.Journal;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>The learner of the Synod protocol: it adopts decided epochs, stores them and starts the roles.</summary>
+/// <param name="changesMembers">Whether the protocol supports membership changes.</param>
+internal sealed class EpochLearner(
+    IEpochHost host, EpochState state, IJournalStore store, bool changesMembers, LocalJournal journal,
+    EpochPeers peers, EpochAcceptor acceptor, EpochProposer proposer, VoterLiveness liveness, ReadLeases leases,
+    EpochHeartbeats heartbeats, RoleControl roles, ClusterIdConflicts conflicts, PendingRemoval removal,
+    MembershipChanger changer, VoterReplacement replacement)
+{
+    /// <summary>Whether this replica's proposal was decided, so that it must announce the epoch.</summary>
+    private bool _mustAnnounce;
+
+    /// <summary>Stores the configured epoch if the replica starts in it. From then on the journal counts.</summary>
+    public void Start()
+    {
+        if (!state.IsNew && EpochJournal.Find(store) is null)
+        {
+            host.Persist([EpochJournal.Decided(state.Current)]);
+        }
+    }
+
+    /// <summary>Handles an epoch that a peer reports as decided.</summary>
+    public void Learn(ReplicaId from, Epoch epoch)
+    {
+        if (epoch.Number <= state.Number || !conflicts.CheckEpoch(from, epoch))
+        {
+            return;
+        }
+
+        if (state.IsNew)
+        {
+            LearnAsNew(from, epoch);
+        }
+        else if (epoch.Members.Contains(state.Self) && !epoch.Seats(state.Self, journal.Id))
+        {
+            state.LoseVote(replacement.IsRequesting);
+            conflicts.Reset();
+            LearnAsNew(from, epoch);
+        }
+        else
+        {
+            Adopt(epoch);
+        }
+    }
+
+    /// <summary>Handles the epoch that this replica's own proposal has decided.</summary>
+    public void OnDecided(Epoch epoch)
+    {
+        if (state.IsNew && !epoch.Seats(state.Self, journal.Id))
+        {
+            // Others chose the first epoch without this replica, so it waits to be admitted like any latecomer.
+            host.Send(state.Current.Members, new EpochNotice(state.Self, epoch));
+            LearnAsNew(state.Self, epoch);
+            return;
+        }
+
+        _mustAnnounce = true;
+        Adopt(epoch);
+    }
+
+    /// <summary>Puts an adopted epoch into effect, now that it is on disk.</summary>
+    /// <returns>False if a newer epoch has been adopted in the meantime.</returns>
+    public bool TryActivate(Epoch epoch)
+    {
+        if (epoch != state.Current)
+        {
+            return false;
+        }
+
+        var before = state.Durable;
+        state.MarkDurable();
+        host.Log.Info("{0} begins at {1}", epoch, state.Self);
+        removal.Begin(before, epoch);
+        if (before?.Members.Contains(state.Self) == true && !epoch.Members.Contains(state.Self))
+        {
+            // A node exits when its roles start without a vote.
+            removal.WhenConfirmed(() => StartRoles(epoch));
+        }
+        else
+        {
+            StartRoles(epoch);
+        }
+
+        if (changer.IsActive || _mustAnnounce)
+        {
+            // A member that misses this notice asks for the epoch when it sees it in a heartbeat.
+            host.Send(epoch.Members, new EpochNotice(state.Self, epoch));
+            _mustAnnounce = false;
+        }
+
+        changer.OnEpochDurable();
+        heartbeats.Broadcast(withIdentity: true);
+        foreach (var removed in before?.Members.Except(epoch.Members).Where(other => other != state.Self) ?? [])
+        {
+            heartbeats.Send(removed, withIdentity: false);
+        }
+
+        removal.Check(peers);
+        return true;
+    }
+
+    /// <summary>
+    /// Reports at once that the roles are synced. The joint epoch waits for that, and the shorter it lasts, the fewer
+    /// requests are interrupted twice.
+    /// </summary>
+    public void OnSynced(long number)
+    {
+        if (state.TryMarkSynced(number))
+        {
+            heartbeats.Broadcast(withIdentity: false);
+        }
+    }
+
+    /// <summary>Asks the voters that have yet to confirm an epoch that removes others.</summary>
+    public void QueryUnconfirmed()
+    {
+        foreach (var voter in removal.ToAsk(peers))
+        {
+            heartbeats.Query(voter);
+        }
+    }
+
+    private void LearnAsNew(ReplicaId from, Epoch epoch)
+    {
+        if (state.Past is { } past && epoch.Number < past.Number && epoch.Identity?.Id == past.Identity?.Id)
+        {
+            return;
+        }
+
+        state.NotePast(epoch);
+        proposer.Abandon();
+
+        // A journal in memory is expected to be lost. If no new vote can be given, the replica keeps its old one,
+        // because it would otherwise be unavailable until all replicas restart.
+        var keepsVote = store.IsVolatile && (epoch.Identity is null || !changesMembers);
+        var self = state.Self;
+        if (!epoch.Members.Contains(self) || keepsVote || (epoch.Identity is not null && epoch.Seats(self, journal.Id)))
+        {
+            Adopt(epoch);
+        }
+        else if (epoch.Identity is null)
+        {
+            roles.Deny($"{self} has no journal, but a vote in {epoch}, and {from} runs a version that cannot tell "
+                + $"whether it ever used it; remove {self} from the members, then start it with --join");
+        }
+        else if (epoch.Identity.JournalOf(self) != 0)
+        {
+            if (state.FirstStart!.Asks)
+            {
+                replacement.BeginRequesting();
+            }
+
+            // Even after a restart, the replica must not bootstrap a cluster beside the one that has the data.
+            host.Persist([EpochJournal.Past(epoch)]);
+            replacement.ReportLostJournal();
+        }
+    }
+
+    private void Adopt(Epoch epoch)
+    {
+        if (state.IsNew)
+        {
+            conflicts.Reset();
+        }
+
+        state.Adopt(epoch);
+        if (!conflicts.IsSuspended)
+        {
+            roles.ClearDenial();
+        }
+
+        liveness.Reset();
+        leases.OnNewEpoch();
+        acceptor.MoveBehind(epoch);
+        proposer.OnNewEpoch();
+        host.Persist([EpochJournal.Decided(epoch)], epoch);
+    }
+
+    private void StartRoles(Epoch epoch)
+    {
+        if (!conflicts.IsSuspended)
+        {
+            roles.StartRoles(epoch);
+        }
+    }
+}

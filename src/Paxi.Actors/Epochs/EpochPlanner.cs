@@ -1,0 +1,94 @@
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Decides which epoch this replica proposes next, and when.</summary>
+/// <remarks>
+/// For each kind of epoch, one replica proposes at once. The others propose after a delay, in case that one has failed.
+/// </remarks>
+internal sealed class EpochPlanner(
+    IEpochState state, EpochOptions options, EpochAcceptor acceptor, EpochProposer proposer, MemberJournals journals,
+    VoterLiveness liveness, InSyncSet inSync, MembershipChanger changer, VoterReplacement replacement,
+    ClusterBootstrap bootstrap)
+{
+    /// <summary>
+    /// A replica that has voted for an epoch grants no leases to the replicas that it drops, so it must be decided.
+    /// </summary>
+    private Epoch? Undecided => options.HasInSyncSet ? acceptor.Vote.Epoch : null;
+
+    /// <summary>Starts or schedules a proposal if one is needed. Call it after anything has changed.</summary>
+    public void Advance()
+    {
+        if (proposer.IsBusy)
+        {
+            return;
+        }
+
+        var epoch = state.Current;
+        if (state.IsNew)
+        {
+            replacement.RefreshReport();
+            if (bootstrap.Check() is { } first)
+            {
+                ProposeOrSchedule(isFirst: first == state.Self);
+            }
+        }
+        else if (epoch.IsJoint)
+        {
+            if (state.Majority.IndexOf(state.Self) >= 0 && changer.CanEndJointEpoch)
+            {
+                ProposeOrSchedule(isFirst: changer.IsActive);
+            }
+        }
+        else if (changer.IsActive)
+        {
+            Propose();
+        }
+        else if (journals.NextEpoch() is not null)
+        {
+            ProposeOrSchedule(isFirst: epoch.Voters.First(voter => journals.JournalOf(voter) != 0) == state.Self);
+        }
+        else if (inSync.NextEpoch() is not null)
+        {
+            ProposeOrSchedule(isFirst: liveness.RecentVoters()[0] == state.Self);
+        }
+        else if (Undecided is not null)
+        {
+            proposer.Schedule();
+        }
+    }
+
+    public void OnProposalDue()
+    {
+        proposer.CancelTimer();
+        Propose();
+    }
+
+    private void ProposeOrSchedule(bool isFirst)
+    {
+        if (isFirst)
+        {
+            Propose();
+        }
+        else
+        {
+            proposer.Schedule();
+        }
+    }
+
+    private void Propose()
+    {
+        changer.BeforeProposal();
+        if (NextEpoch() is { } wanted)
+        {
+            proposer.Propose(wanted);
+        }
+        else
+        {
+            proposer.Abandon();
+        }
+    }
+
+    private Epoch? NextEpoch() =>
+        state.IsNew ? bootstrap.FirstEpoch()
+        : state.Current.IsJoint || changer.IsActive ? changer.NextEpoch()
+        : journals.NextEpoch() ?? inSync.NextEpoch() ?? Undecided;
+}

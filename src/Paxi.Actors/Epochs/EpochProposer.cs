@@ -1,0 +1,81 @@
+using Akka.Actor;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>The proposer of the Synod protocol for the next epoch: it chooses ballots and times the retries.</summary>
+internal sealed class EpochProposer(
+    IEpochHost host, IEpochState state, EpochOptions options, EpochAcceptor acceptor, Random random)
+{
+    private const string Timer = "propose";
+
+    /// <summary>Four times the timeout is enough for both phases over any link that the other settings suit.</summary>
+    private const int MaxDoublings = 2;
+
+    private EpochProposal? _proposal;
+    private Ballot _highest = acceptor.Vote.Promised;
+    private int _doublings;
+
+    /// <summary>Whether a proposal is running or scheduled.</summary>
+    public bool IsBusy => _proposal is not null || host.IsTimerActive(Timer);
+
+    /// <summary>The epoch for which the running proposal has requested votes; null before its second phase.</summary>
+    public Epoch? InPhase2 => _proposal is { IsAccepting: true } proposal ? proposal.Value : null;
+
+    /// <summary>Starts phase 1 with a new ballot. <see cref="ProposalDue"/> follows unless it succeeds.</summary>
+    public void Propose(Epoch wanted)
+    {
+        _highest = Ballot.Max(_highest, acceptor.Vote.Promised).Next(state.Self);
+        _proposal = new EpochProposal(_highest, wanted, state.Majority);
+        host.Send(state.Current.Members, new EpochPrepare(state.Self, wanted.Number, _highest));
+
+        // The jitter separates dueling proposers, and the doubling gives answers over slow links time to arrive.
+        var timeout = (1 + random.NextDouble()) * options.RetransmitInterval * (1 << _doublings);
+        host.StartTimer(Timer, ProposalDue.Instance, timeout);
+        _doublings = Math.Min(_doublings + 1, MaxDoublings);
+    }
+
+    /// <summary>Schedules <see cref="ProposalDue"/> late enough that another replica can propose first.</summary>
+    public void Schedule() =>
+        host.StartTimer(Timer, ProposalDue.Instance, (2 + (3 * random.NextDouble())) * options.BeatInterval);
+
+    public void CancelTimer() => host.CancelTimer(Timer);
+
+    public void Abandon()
+    {
+        _proposal = null;
+        CancelTimer();
+    }
+
+    public void OnNewEpoch()
+    {
+        (_highest, _doublings) = (Ballot.Zero, 0);
+        Abandon();
+    }
+
+    /// <summary>Records another proposer's ballot for the next epoch.</summary>
+    public void Observe(Ballot ballot) => _highest = Ballot.Max(_highest, ballot);
+
+    public void OnPromise(EpochPromise promise)
+    {
+        if (_proposal?.Promise(promise) == true)
+        {
+            host.Send(state.Current.Members, new EpochAccept(state.Self, _proposal.Ballot, _proposal.Value));
+        }
+    }
+
+    /// <returns>The epoch if this vote decides it, and null otherwise.</returns>
+    public Epoch? OnAccepted(EpochAccepted accepted) => _proposal?.Accepted(accepted) == true ? _proposal.Value : null;
+
+    public void OnReject(EpochReject reject)
+    {
+        if (reject.Number == acceptor.Vote.Number && reject.Promised.Counter < EpochOptions.LargestCounter)
+        {
+            Observe(reject.Promised);
+        }
+    }
+
+    public sealed record ProposalDue : INoSerializationVerificationNeeded
+    {
+        public static readonly ProposalDue Instance = new();
+    }
+}

@@ -1,0 +1,81 @@
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>
+/// Decides which requests of the Synod protocol reach the <see cref="EpochAcceptor"/>, and stores its state before an
+/// answer is sent.
+/// </summary>
+internal sealed class EpochVoter(
+    IEpochHost host, IEpochState state, EpochAcceptor acceptor, EpochProposer proposer, EpochPeers peers,
+    EpochHeartbeats heartbeats, ClusterBootstrap bootstrap, ReadLeases leases)
+{
+    /// <summary>How many requests were invalid, or arrived while this replica was not allowed to vote.</summary>
+    public long Refused { get; private set; }
+
+    public void OnPrepare(EpochPrepare prepare)
+    {
+        if (MayVote(prepare.From, prepare.Number, prepare.Ballot))
+        {
+            ReplyWhenDurable(prepare.From, acceptor.Promise(prepare.Ballot));
+        }
+    }
+
+    public void OnAccept(EpochAccept accept)
+    {
+        if (MayVote(accept.From, accept.Epoch.Number, accept.Ballot) && !leases.TryDefer(accept))
+        {
+            ReplyWhenDurable(accept.From, acceptor.Accept(accept));
+        }
+    }
+
+    public void OnLeaseQuery(LeaseQuery query) => leases.OnQuery(query, votedFor: acceptor.Vote.Epoch);
+
+    public void OnLeaseExpired()
+    {
+        if (leases.Deferred is { } accept)
+        {
+            OnAccept(accept);
+        }
+    }
+
+    private bool MayVote(ReplicaId from, long number, Ballot ballot)
+    {
+        if (ballot.Owner != from || state.Majority.IndexOf(from) < 0 || ballot.Counter >= EpochOptions.LargestCounter)
+        {
+            Refused++;
+            return false;
+        }
+
+        if (state.IsNew && !bootstrap.MayVote)
+        {
+            if (state.Past is { } past && peers.NumberOf(from) == 0)
+            {
+                // The sender is about to bootstrap a second cluster.
+                host.Send(from, new EpochNotice(state.Self, past));
+            }
+
+            Refused++;
+            return false;
+        }
+
+        if (number != acceptor.Vote.Number)
+        {
+            heartbeats.Reconcile(from, number - 1);
+            return false;
+        }
+
+        proposer.Observe(ballot);
+        if (acceptor.Reject(ballot) is { } reject)
+        {
+            host.Send(from, reject);
+            return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>The token is the answer with its recipient. The actor sends it when the journal confirms.</summary>
+    private void ReplyWhenDurable(ReplicaId to, IWireMessage answer) =>
+        host.Persist([EpochJournal.Voted(acceptor.Vote)], (to, answer));
+}

@@ -1,0 +1,44 @@
+using Paxi.Actors.Journal;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Explains to the operator that this replica has lost its journal, and how to recover.</summary>
+/// <param name="changesMembers">Whether the protocol supports membership changes.</param>
+internal sealed class LostJournalReport(
+    IEpochState state, EpochOptions options, IJournalStore store, bool changesMembers, MemberJournals journals)
+{
+    private string BootstrapAdvice => "To bootstrap a new cluster without the old data, stop all replicas, "
+        + (store.IsVolatile ? "" : "move every data directory aside, ")
+        + (options.MayBootstrap ? "and start them" : "and start them with --bootstrap on");
+
+    /// <param name="past">An epoch in which the replica votes with another journal.</param>
+    /// <param name="refusal">Why a voter has refused to replace the journal; null if none has.</param>
+    public string Describe(Epoch past, DeploymentIdentity cluster, string? refusal) =>
+        $"{state.Self} has lost the journal with which it votes in deployment {cluster}, and answers nothing; "
+        + Advice(past, cluster, refusal);
+
+    private string Advice(Epoch past, DeploymentIdentity cluster, string? refusal)
+    {
+        ReplicaId[] left = [.. past.Voters.Where(voter => voter != state.Self && !journals.HasLost(voter, cluster))];
+        if (left.Length == 0)
+        {
+            return $"so have all other voters, and nobody is left to give it a vote. {BootstrapAdvice}";
+        }
+
+        if (2 * left.Length <= past.Voters.Length)
+        {
+            return $"of its voters only {string.Join(", ", left)} {(left.Length == 1 ? "is" : "are")} left, "
+                + "too few to give it a vote. Only a lost journal brings the cluster back. "
+                + $"The data on {string.Join(", ", left)} may be the last copy, so keep it. "
+                + $"Save it with `paxi backup FILE --read any --id {left[0]}`, or with `paxi backup FILE --data DIR` "
+                + $"if that replica is stopped, and restore it into a new cluster. {BootstrapAdvice}";
+        }
+
+        return !changesMembers ? "its protocol cannot change its members, so only that journal can bring it back"
+            : refusal is not null ? refusal
+            : EpochJournal.Find(store) is not null ? "this one is from before its replacement. To vote again, "
+                + "stop it, move its data directory aside, and start it with --join ADDRESS of another replica"
+            : state.FirstStart!.Asks ? "it asks the other voters for a vote for this empty one"
+            : "to replace it by this empty one, start it with --join ADDRESS of another replica";
+    }
+}

@@ -1,0 +1,91 @@
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Tracks which journal each replica runs with, and compares that with what the epochs list.</summary>
+internal sealed class MemberJournals(
+    IEpochHost host, IEpochState state, EpochOptions options, LocalJournal own, EpochPeers peers, Random random)
+{
+    /// <summary>A report is valid for this many heartbeat intervals, so one of them may be lost.</summary>
+    private const int ValidIntervals = 5 * EpochOptions.IdleHeartbeatIntervals / 2;
+
+    private readonly SortedDictionary<ReplicaId, Report> _reports = [];
+
+    /// <summary>The last identity that each peer has reported, however old it is.</summary>
+    public IEnumerable<EpochIdentity> Identities => _reports.Values.Select(static report => report.Identity);
+
+    /// <returns>Whether this is the first report of that peer.</returns>
+    public bool Note(EpochIdentity identity)
+    {
+        var isFirst = !_reports.ContainsKey(identity.From);
+
+        // The preceding heartbeat, in the same envelope, has shown whether the peer takes part in an epoch.
+        _reports[identity.From] = new Report(identity, host.Now, peers.NumberOf(identity.From) > 0);
+        return isFirst;
+    }
+
+    /// <summary>The journal that a replica reported recently; 0 for none, and for one of another cluster.</summary>
+    public ulong JournalOf(ReplicaId replica)
+    {
+        if (replica == state.Self)
+        {
+            return own.Id;
+        }
+
+        return _reports.TryGetValue(replica, out var report)
+            && host.Now - report.At < ValidIntervals * options.BeatInterval
+            && !RivalClusters.IsForeign(report.Identity, state.Current.Identity)
+            ? report.Identity.Journal
+            : 0;
+    }
+
+    /// <summary>Whether the voter runs as a new replica, with another journal than the one it votes with.</summary>
+    public bool HasLost(ReplicaId voter, DeploymentIdentity cluster) =>
+        peers.NumberOf(voter) == 0 && cluster.JournalOf(voter) != 0
+        && _reports.TryGetValue(voter, out var report) && report.Identity.Journal != cluster.JournalOf(voter);
+
+    public bool HasLost(ReplicaId voter) => state.Current.Identity is { } cluster && HasLost(voter, cluster);
+
+    /// <summary>Adds the reported journals of those members for which the cluster lists none yet.</summary>
+    public DeploymentIdentity WithJournals(DeploymentIdentity cluster, IEnumerable<ReplicaId> members)
+    {
+        foreach (var member in members)
+        {
+            if (cluster.JournalOf(member) == 0 && JournalOf(member) is not 0 and var journal)
+            {
+                cluster = cluster.With(member, journal);
+            }
+        }
+
+        return cluster;
+    }
+
+    /// <summary>Generates a cluster ID, and lists the reported journals of the members under it.</summary>
+    /// <param name="since">The first epoch that has the ID.</param>
+    public DeploymentIdentity NewCluster(long since, IEnumerable<ReplicaId> members) =>
+        WithJournals(new DeploymentIdentity(LocalJournal.NewId(random), since, []), members);
+
+    /// <summary>
+    /// An epoch with the same voters that records a cluster ID or further journals; null if there is nothing to record.
+    /// </summary>
+    public Epoch? NextEpoch()
+    {
+        var epoch = state.Current;
+        if (state.IsNew || epoch.IsJoint || !own.IsDurable || !state.IsVoter || !epoch.Seats(state.Self, own.Id))
+        {
+            return null;
+        }
+
+        if (epoch.Identity is { } cluster)
+        {
+            var extended = WithJournals(cluster, epoch.Voters);
+            return extended.Journals.Count > cluster.Journals.Count ? epoch.ToIdentified(extended) : null;
+        }
+
+        // A cluster of release 0.1.0 gets its ID when every voter has reported a journal with which it takes part.
+        // An empty journal does not count, because it may have replaced a lost one.
+        return epoch.Voters.All(voter => voter == state.Self || (JournalOf(voter) != 0 && _reports[voter].TakesPart))
+            ? epoch.ToIdentified(NewCluster(epoch.Number + 1, epoch.Voters))
+            : null;
+    }
+
+    private readonly record struct Report(EpochIdentity Identity, TimeSpan At, bool TakesPart);
+}

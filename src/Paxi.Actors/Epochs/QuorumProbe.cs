@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+
+namespace Paxi.Actors.Epochs;
+
+/// <summary>Checks, before a membership change begins, that enough members are reachable to complete it.</summary>
+/// <remarks>
+/// All roles restart with each epoch of a change, so nobody leads or owns anything until phase 1 is won again. That
+/// also holds for a rollback. Heartbeats do not show who is reachable: they may be rare, and the last one may come from
+/// a replica that has just died. So the probe sends phase 1 for a slot that is already decided. Every replica answers
+/// with its newest epoch, and votes for nothing.
+/// </remarks>
+internal sealed class QuorumProbe(
+    IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, MembershipRules rules)
+{
+    private const string Timer = "probe";
+
+    /// <summary>The members are probed for this many intervals before the change is refused.</summary>
+    private const int Attempts = 6;
+
+    /// <summary>All attempts together last long enough that a paused process is not taken for dead.</summary>
+    private static readonly TimeSpan s_minInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly SortedDictionary<ReplicaId, TimeSpan> _answeredAt = [];
+    private TimeSpan? _failingSince;
+    private TimeSpan? _probedAt;
+
+    /// <summary>This is at least half a heartbeat interval, because the answers are rate-limited.</summary>
+    private TimeSpan Interval => options.BeatInterval / 2 > s_minInterval ? options.BeatInterval / 2 : s_minInterval;
+
+    public void OnNotice(EpochNotice notice)
+    {
+        // The sender of an older epoch may have died since, which may be why the in-sync set has changed.
+        if (!options.HasInSyncSet || notice.Epoch.Number >= state.Current.Number)
+        {
+            _answeredAt[notice.From] = host.Now;
+        }
+    }
+
+    /// <summary>Probes all members unless enough have answered, and schedules the next proposal attempt.</summary>
+    /// <param name="voters">The voters after the change.</param>
+    /// <param name="since">
+    /// Earlier answers do not count. Their sender may have died since, or be back without its journal and its vote.
+    /// </param>
+    /// <param name="error">Why the change must be refused; null unless the probe has timed out.</param>
+    /// <returns>Whether enough members are reachable.</returns>
+    public bool Check(ImmutableArray<ReplicaId> voters, TimeSpan since, out string? error)
+    {
+        error = null;
+        ReplicaId[] members = [.. state.Current.Voters.Union(voters)];
+        var reachable = members.Where(member => HasAnswered(member, since) || rules.IsCatchingUp(member));
+        if (rules.CheckQuorums(voters, [.. reachable]) is not { } obstacle)
+        {
+            _failingSince = null;
+            host.CancelTimer(Timer);
+            return true;
+        }
+
+        _failingSince ??= host.Now;
+        if (host.Now - _failingSince >= Attempts * Interval)
+        {
+            error = obstacle;
+        }
+        else if (_probedAt is not { } probedAt || host.Now - probedAt >= Interval / 2)
+        {
+            _probedAt = host.Now;
+            var probe = new EpochPrepare(state.Self, state.Current.Number, Ballot.Zero.Next(state.Self));
+            host.Send(members.Where(member => member != state.Self), probe);
+            host.StartTimer(Timer, EpochProposer.ProposalDue.Instance, Interval);
+        }
+
+        return false;
+    }
+
+    /// <summary>Call this when the change has ended.</summary>
+    public void Stop()
+    {
+        (_failingSince, _probedAt) = (null, null);
+        host.CancelTimer(Timer);
+    }
+
+    private bool HasAnswered(ReplicaId member, TimeSpan since) => member == state.Self
+        || (!journals.HasLost(member) && _answeredAt.TryGetValue(member, out var at)
+            && at >= since && host.Now - at < Attempts * Interval);
+}

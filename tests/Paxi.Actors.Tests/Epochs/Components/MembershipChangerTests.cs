@@ -1,0 +1,68 @@
+using Paxi.Actors.Epochs;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Epochs.Components;
+
+public sealed class MembershipChangerTests : EpochComponentSpec
+{
+    private readonly List<ChangeEnded> _outcomes = [];
+
+    [Fact]
+    public void The_joint_epoch_waits_for_the_probe_and_for_the_new_voter()
+    {
+        BeginAddingD();
+        Assert.Null(Parts.Changer.NextEpoch());
+        Assert.Equal([B, C, D], Host.RecipientsOf<EpochPrepare>());
+
+        Answer(B, D);
+        Assert.Null(Parts.Changer.NextEpoch());
+
+        Hear(D);
+        var joint = Parts.Changer.NextEpoch()!;
+        Assert.True(joint.IsJoint);
+        Assert.Equal(JournalOf(D), joint.Identity!.JournalOf(D));
+    }
+
+    [Fact]
+    public void A_change_is_refused_when_the_probe_finds_no_quorum()
+    {
+        BeginAddingD();
+        Assert.Null(Parts.Changer.NextEpoch());
+        Host.Pass(1.5);
+        Assert.Null(Parts.Changer.NextEpoch());
+        Assert.StartsWith("1.2, 1.3 are not heard", Assert.Single(_outcomes).Error);
+        Assert.Empty(Host.Timers);
+    }
+
+    [Fact]
+    public void A_second_change_is_refused_while_the_first_continues()
+    {
+        BeginAddingD();
+        Assert.False(Parts.Changer.TryBegin(new ChangeMembers([], [C]), _outcomes.Add));
+        Assert.EndsWith("one change at a time", Assert.Single(_outcomes).Error);
+        Assert.True(Parts.Changer.IsActive);
+    }
+
+    [Fact]
+    public void A_timeout_in_the_joint_epoch_rolls_the_change_back_before_the_reply()
+    {
+        BeginAddingD();
+        Enter(Current.ToJoint([A, B, C, D]));
+        Assert.True(Parts.Changer.OnTimeout());
+        var rollback = Parts.Changer.NextEpoch()!;
+        Assert.Equal(EpochOf(3, [A, B, C]), rollback);
+        Assert.Empty(_outcomes);
+
+        Enter(rollback);
+        Assert.EndsWith("the members are as before", Assert.Single(_outcomes).Error);
+    }
+
+    private void BeginAddingD()
+    {
+        Start();
+        Assert.True(Parts.Changer.TryBegin(new ChangeMembers([D], []), _outcomes.Add));
+    }
+
+    private void Answer(params ReplicaId[] peers) =>
+        Assert.All(peers, peer => Assert.True(Parts.Changer.OnNotice(new EpochNotice(peer, Current))));
+}

@@ -1,0 +1,46 @@
+using Paxi.Actors.Epochs;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Epochs.Components;
+
+public sealed class VoterReplacementTests : EpochComponentSpec
+{
+    [Fact]
+    public void A_replica_that_lost_its_journal_asks_one_voter_after_the_other()
+    {
+        StartNew();
+        Parts.Learner.Learn(B, EpochOf(1, [A, B, C]));
+        for (var interval = 0; interval < 9; interval++)
+        {
+            Parts.Replacement.OnInterval();
+        }
+
+        Assert.Equal([B, C, B], Host.RecipientsOf<SeatRequest>());
+    }
+
+    [Fact]
+    public void The_reason_for_a_refusal_reaches_the_operator_as_one_line()
+    {
+        StartNew();
+        Parts.Learner.Learn(B, EpochOf(1, [A, B, C]));
+        Parts.Replacement.OnRefusal(new SeatRefusal(B, "not\nnow"));
+        Assert.EndsWith("not now", LastDenial());
+    }
+
+    [Fact]
+    public void A_voter_begins_a_change_only_for_a_journal_that_the_epoch_does_not_list()
+    {
+        Start();
+        Assert.False(Parts.Replacement.OnRequest(new SeatRequest(C, JournalOf(C))));
+        Assert.True(Parts.Replacement.OnRequest(new SeatRequest(C, 99)));
+        Assert.True(Parts.Changer.IsActive);
+    }
+
+    [Fact]
+    public void A_request_is_refused_where_changes_are_switched_off()
+    {
+        Start(new EpochOptions { TakesRequests = false });
+        Assert.False(Parts.Replacement.OnRequest(new SeatRequest(C, 99)));
+        Assert.Equal([C], Host.RecipientsOf<SeatRefusal>());
+    }
+}
