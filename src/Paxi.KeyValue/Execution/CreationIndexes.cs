@@ -23,6 +23,9 @@ internal sealed class CreationIndexes(RevisedKeys store)
     /// <summary>The keys and changes that were read to build and update indexes.</summary>
     public long Work { get; private set; }
 
+    /// <summary>The entries that the indexes have allocated memory for.</summary>
+    public long Capacity => _indexes.Values.Sum(static index => (long)index.Keys.Capacity);
+
     /// <summary>Call this after a rollback, which removes changes that an index may have applied.</summary>
     public void Clear()
     {
@@ -68,6 +71,12 @@ internal sealed class CreationIndexes(RevisedKeys store)
         else if (!index.HasTies)
         {
             Apply(changes, range, index);
+        }
+
+        // The bound counts entries, and a dictionary keeps the memory of those that were removed.
+        if (index.Keys.Count < index.Keys.Capacity / 4)
+        {
+            index.Keys.TrimExcess();
         }
 
         if (_indexes.Count == MaxIndexes || _entries + index.Keys.Count > MaxEntries)

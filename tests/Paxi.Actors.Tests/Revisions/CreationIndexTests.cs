@@ -95,6 +95,27 @@ public sealed class CreationIndexTests
             .Entries.SingleOrDefault()?.Key;
     }
 
+    [Fact]
+    public void The_index_of_a_drained_queue_frees_its_memory()
+    {
+        var store = new RevisedKeys(new StoredKeys(), 1, new History(StoreLimits.DefaultHistoryBytes, 1));
+        for (var key = 0; key < 10_000; key++)
+        {
+            store.Put(-1, BitConverter.GetBytes(key), [], lease: 0, mostVersions: 1);
+            store.Commit();
+        }
+
+        var indexes = new CreationIndexes(store);
+        var oldest = new Scan(KeyRange.All) { SortBy = EntryField.CreateRevision, Limit = 1 };
+        while (indexes.TryFindFirst(oldest, store.Keys.Count, out var first, out _))
+        {
+            store.Delete(first!.Value.Number);
+            store.Commit();
+        }
+
+        Assert.InRange(indexes.Capacity, CreationIndexes.MinKeys, 4 * CreationIndexes.MinKeys);
+    }
+
     private static string Execute(KeyValueStore store, StoreCommand command)
     {
         try
