@@ -83,13 +83,34 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
         Assert.Equal(0, await replica.Client.CountAsync(KeyRange.Prefix(_name)));
     }
 
-    [LinuxFact]
-    public async Task SIGTERM_reaches_all_descendants()
+    [LinuxTheory]
+    [InlineData("TERM", "-", 128 + 15)]
+    [InlineData("TERM", "'exit 6'", 6)]
+    [InlineData("HUP", "-", 128 + 1)]
+    public async Task A_signal_that_stops_the_command_reaches_all_descendants(string signal, string trap, int status)
     {
-        await using var holder = await StartWithDaemonAsync("while :; do sleep 0.05; done");
-        holder.SendTerminate();
-        Assert.Equal(128 + 15, await holder.ExitStatusAsync(Timeout));
+        await using var holder = await StartWithDaemonAsync($"""
+            trap {trap} {signal}; until [ -e daemon ]; do sleep 0.05; done
+            kill -{signal} $PPID; while :; do sleep 0.05; done
+            """);
+        Assert.Equal(status, await holder.ExitStatusAsync(Timeout));
         Assert.False(Exists(await IdAsync("daemon")));
+    }
+
+    [LinuxTheory]
+    [InlineData("TERM")]
+    [InlineData("HUP")]
+    public async Task A_command_that_handles_a_signal_can_let_its_child_finish(string signal)
+    {
+        var script = $"""
+            cat >job <<'END'
+            trap 'touch handled' {signal}
+            (kill -{signal} $PPID; until [ -e handled ]; do sleep 0.05; done; echo finished) &
+            wait; wait
+            END
+            exec env --default-signal "$@" -- sh job
+            """;
+        Assert.Equal((0, "finished"), await RunAsync(script));
     }
 
     [LinuxTheory]
@@ -121,7 +142,7 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
     {
         Directory.CreateDirectory(Folder);
         await File.WriteAllTextAsync(Path.Combine(Folder, "job"), $"{Daemon}\n{command}\n");
-        var holder = Start($"exec \"$@\" -- sh job {redirection}");
+        var holder = Start($"exec env --default-signal \"$@\" -- sh job {redirection}");
         await IdAsync("daemon");
         return holder;
     }

@@ -8,7 +8,6 @@ namespace Paxi.Processes.Tests;
 internal sealed partial class PaxiProcess : IAsyncDisposable
 {
     private const int MaxLines = 1000;
-    private const int Terminate = 15;
     private const int Continue = 18;
     private const int Stop = 19;
 
@@ -111,8 +110,6 @@ internal sealed partial class PaxiProcess : IAsyncDisposable
 
     /// <summary>Ctrl-C.</summary>
     public void SendInterrupt() => Signal(InterruptSignal.Number);
-
-    public void SendTerminate() => Signal(Terminate);
 
     /// <summary>SIGSTOP: it stands still, as a machine does that is paused.</summary>
     public void Pause() => Signal(Stop);

@@ -18,6 +18,9 @@ internal sealed class UnixCommand : IRunningCommand
     /// Waiting for that one would never end.
     /// </summary>
     private readonly HashSet<int> _unrelated = [];
+
+    /// <summary>The signals that were forwarded to the command while it ran.</summary>
+    private readonly HashSet<int> _forwarded = [];
     private readonly byte[] _childSignalAction;
     private readonly byte[]? _terminal;
     private readonly int _id;
@@ -66,14 +69,22 @@ internal sealed class UnixCommand : IRunningCommand
             PosixSignal.SIGQUIT => Libc.SigQuit,
             _ => Libc.SigTerm,
         };
-        if (number is not (Libc.SigInt or Libc.SigQuit) || !Libc.IsInForeground())
+
+        // The terminal has already signaled our process group.
+        var isFromTerminal = number is Libc.SigInt or Libc.SigQuit && Libc.IsInForeground();
+        lock (_gate)
         {
-            Processes().ForEach(id => Libc.Signal(id, number));
-        }
-        else if (_hasExited)
-        {
-            // The terminal has signaled our group. While the command runs, it decides what Ctrl-C means for the rest.
-            Processes().FindAll(static id => !Libc.IsInOwnGroup(id)).ForEach(id => Libc.Signal(id, number));
+            if (_hasExited)
+            {
+                Processes().FindAll(id => !isFromTerminal || !Libc.IsInOwnGroup(id))
+                    .ForEach(id => Libc.Signal(id, number));
+            }
+            else if (!isFromTerminal)
+            {
+                // The command decides what the signal means for its children: it may reload, or let a step finish.
+                _forwarded.Add(number);
+                Libc.Signal(_id, number);
+            }
         }
     }
 
@@ -144,14 +155,15 @@ internal sealed class UnixCommand : IRunningCommand
         var exitStatus = 0;
         while (Libc.Wait(_tracksDescendants ? Libc.AnyChild : _id) is var (id, status))
         {
-            if (id == _id && !_hasExited)
-            {
-                (exitStatus, _hasExited) = (status, true);
-            }
-
-            // Without unrelated children, the kernel says when none is left, which no scan of /proc can miss.
             lock (_gate)
             {
+                if (id == _id && !_hasExited)
+                {
+                    (exitStatus, _hasExited) = (status, true);
+                    StopDescendants(status);
+                }
+
+                // Without unrelated children, the kernel says when none is left, which no scan of /proc can miss.
                 _unrelated.Remove(id);
                 if (_hasExited && _unrelated.Count > 0 && Processes().Count == 0)
                 {
@@ -161,5 +173,15 @@ internal sealed class UnixCommand : IRunningCommand
         }
 
         return exitStatus;
+    }
+
+    /// <summary>Passes on a forwarded signal that ended the command, or else a forwarded SIGTERM.</summary>
+    private void StopDescendants(int exitStatus)
+    {
+        var signal = _forwarded.Contains(exitStatus - 128) ? exitStatus - 128 : Libc.SigTerm;
+        if (_forwarded.Contains(signal))
+        {
+            Processes().ForEach(id => Libc.Signal(id, signal));
+        }
     }
 }

@@ -27,7 +27,7 @@ internal static class LockVerb
             [
                 "The command finds PAXI_LOCK_FENCE, greater than that of every earlier holder, and PAXI_LOCK_KEY in its environment.",
                 "On Linux, the lock is held until the command and all its descendants have ended.",
-                "Signals are forwarded to them, and they are killed when the lock is lost.",
+                "Signals go to the command, and after its end to its descendants. A lost lock kills them all.",
                 "Without a command it prints the fence and the key, and holds the lock until Ctrl-C.",
                 "Exit status: the command's; else 0 released, 1 not acquired, 2 the command cannot be started, 3 lost, 130 interrupted while waiting.",
             ],
