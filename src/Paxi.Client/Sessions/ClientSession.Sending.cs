@@ -107,8 +107,10 @@ internal sealed partial class ClientSession
 
                 GiveUp(command, "timed out");
             }
-            else if (command.Command is Store.ReadChanges && _sink.IsClusterReplaced)
+            else if (command.Command is Store.ReadChanges && command.Copies > 2 * _settings.Replicas.Length
+                && _sink.IsClusterReplaced)
             {
+                // The remaining addresses may still lead to its own cluster, so they were all asked first.
                 GiveUp(command, "the watch ended");
             }
         });
