@@ -1,8 +1,12 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Backups;
 
-/// <summary>Repeats a write of a restore that is not done. Setting the same value twice does no harm.</summary>
+/// <summary>
+/// Repeats a write of a restore until it is done or the store refuses it. Setting the same value twice does no harm,
+/// and neither does a second bump of the revision.
+/// </summary>
 internal static class RepeatedWrite
 {
     public const int Attempts = 5;
@@ -22,7 +26,7 @@ internal static class RepeatedWrite
             }
 
             unknown = reply.Outcome == Outcome.Unknown ? reply : unknown;
-            if (attempt == Attempts || cancellation.IsCancellationRequested)
+            if (attempt == Attempts || reply.Store is StoreRefusal || cancellation.IsCancellationRequested)
             {
                 return unknown ?? reply;
             }

@@ -48,22 +48,30 @@ internal static class RevisionBump
     /// A cluster that cannot bump its revision, such as one of release 0.2.0, can still be restored into.
     /// </summary>
     /// <param name="saved">The revision of the backup; 0 if it has none.</param>
-    /// <exception cref="PaxiException">The outcome is unknown, or the call was cancelled.</exception>
+    /// <exception cref="PaxiException">The call was cancelled.</exception>
     public static async Task BeforeRestoreAsync(
         CliContext context, StoreCall call, long saved, CancellationToken cancellation)
     {
-        try
+        var reply = await RepeatedWrite.SendAsync(TryAsync, cancellation);
+
+        // Nothing can repeat if the new cluster has no revisions, or if the old one had none.
+        if (reply.Outcome != Outcome.Done && saved > 0 && reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder })
         {
-            await BumpAsync(call, saved, expiresLeases: false);
+            context.Error.WriteLine("warning: Revisions and fences may repeat those of the old cluster, because "
+                + $"the bump of the revision was not confirmed: {ValueText.Escape(reply.Error ?? "")}. "
+                + "Correct that and run `paxi bump-revision` before you start the clients.");
         }
-        catch (PaxiFailedException fault) when (!cancellation.IsCancellationRequested)
+
+        async Task<Reply> TryAsync()
         {
-            // Nothing can repeat if the new cluster has no revisions, or if the old one had none.
-            if (saved > 0 && fault.Reply.Store is not StoreRefusal { Fault: StoreFault.NoOrder })
+            try
             {
-                context.Error.WriteLine("warning: Revisions and fences will repeat those of the old cluster, because "
-                    + $"the revision could not be bumped: {ValueText.Escape(fault.Reply.Error ?? "")}. "
-                    + "Correct that and run `paxi bump-revision` before you start the clients.");
+                await BumpAsync(call, saved, expiresLeases: false);
+                return new Reply { Outcome = Outcome.Done };
+            }
+            catch (PaxiException fault) when (!cancellation.IsCancellationRequested)
+            {
+                return fault.Reply;
             }
         }
     }

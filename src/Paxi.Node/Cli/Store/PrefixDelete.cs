@@ -34,9 +34,17 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         return call.Done($"deleted {_deleted}", Write);
     }
 
-    /// <summary>Each piece begins behind the last, so writers of earlier keys cannot keep it going.</summary>
-    private async Task<int> InPiecesAsync(KeyRange rest)
+    private static KeyRange UpTo(KeyRange range, string last) =>
+        range with { End = Encoding.UTF8.GetBytes(last + '\0') };
+
+    /// <summary>
+    /// Each piece begins behind the previous one, and the pieces end at the key that was the last at the start. So
+    /// writers of earlier or later keys cannot keep it going.
+    /// </summary>
+    private async Task<int> InPiecesAsync(KeyRange range)
     {
+        var end = await call.DoAsync<ScanResult>(new Scan(range) { KeysOnly = true, Limit = 1, Descending = true });
+        var rest = end.Entries is [var final] ? UpTo(range, final.Key) : range;
         var scan = new Scan(rest) { KeysOnly = true, Limit = PieceKeys };
         var page = await call.DoAsync<ScanResult>(scan);
         var total = page.Count;
@@ -45,7 +53,7 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
             while (page.HasMore)
             {
                 var last = page.Entries[^1].Key;
-                await DeleteAsync(rest with { End = Encoding.UTF8.GetBytes(last + '\0') });
+                await DeleteAsync(UpTo(rest, last));
                 context.Error.WriteLine($"deleted {_deleted} of {total} keys");
                 rest = rest.After(last);
                 page = await call.DoAsync<ScanResult>(scan with { Range = rest });

@@ -1,0 +1,113 @@
+using System.Reflection;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Xunit;
+
+namespace Paxi.Node.Tests.Cli;
+
+/// <summary>Subcommands of several steps, when replies are lost or other clients write in between.</summary>
+public sealed class InterferenceTests
+    : CommandLineSpec, IClassFixture<CoordinationVerbTests.OneReplica>, IAsyncLifetime
+{
+    private readonly IPaxiClient _client;
+    private readonly Interceptor _interceptor;
+
+    public InterferenceTests(CoordinationVerbTests.OneReplica replica)
+    {
+        _client = replica.Client;
+        Cluster.Store = DispatchProxy.Create<IPaxiClient, Interceptor>();
+        _interceptor = (Interceptor)Cluster.Store;
+        _interceptor.Inner = _client;
+    }
+
+    public Task InitializeAsync() => _client.DeleteRangeAsync(KeyRange.All);
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Theory]
+    [InlineData(typeof(GetStoreStatus), Outcome.Unknown)]
+    [InlineData(typeof(BumpRevision), Outcome.Unknown)]
+    [InlineData(typeof(BumpRevision), Outcome.Failed)]
+    public async Task A_restore_repeats_the_bump_after_a_timeout(Type lost, Outcome outcome)
+    {
+        var saved = await BackUpAsync();
+        var sent = 0;
+        _interceptor.Answer = command => command.GetType() == lost && ++sent == 1 ? TimedOut(outcome) : null;
+
+        var run = await RunAsync($"restore {PathOf("file")} --overwrite");
+        Assert.Equal((0, ""), (run.Status, run.Error));
+        Assert.InRange((await _client.GetEntryAsync("k"))!.ModRevision, saved + 3, long.MaxValue);
+    }
+
+    /// <summary>A replica of 0.2.0 that refuses a bump after it was sent twice causes this outcome.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_restore_warns_and_writes_the_keys_when_the_outcome_of_the_bump_stays_unknown()
+    {
+        await BackUpAsync();
+        await _client.DeleteRangeAsync(KeyRange.All);
+        _interceptor.Answer = static command => command is BumpRevision ? TimedOut(Outcome.Unknown) : null;
+
+        var run = await RunAsync($"restore {PathOf("file")}");
+        Assert.Equal((0, "restored 1 key\n"), (run.Status, run.Out));
+        Assert.Contains("run `paxi bump-revision`", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Category", "swarm")]
+    public async Task A_writer_of_later_keys_cannot_keep_a_prefix_delete_going()
+    {
+        const int MostScans = 8;
+        var (written, scans) = (0, 0);
+        await AppendAsync(26_000);
+        _interceptor.Answer =
+            command => command is Scan && ++scans is > 1 and < MostScans ? RefillAsync(command) : null;
+
+        var run = await RunAsync("delete log/ --prefix");
+        Assert.InRange(scans, 1, MostScans - 2);
+        Assert.Equal(0, run.Status);
+        Assert.Equal(0, await _client.CountAsync(KeyRange.Between("log/", "log/026000")));
+
+        _interceptor.Answer = static _ => null;
+        Assert.Equal($"deleted {written - 26_000}\n", (await RunAsync("delete log/ --prefix")).Out);
+
+        async Task<Reply> RefillAsync(Command scan)
+        {
+            await AppendAsync(10_000);
+            return await _client.SendAsync(scan);
+        }
+
+        async Task AppendAsync(int count)
+        {
+            foreach (var keys in Enumerable.Range(written, count).Chunk(1000))
+            {
+                await _client.SendAsync(
+                    new Conditional([], [.. keys.Select(static key => new Put($"log/{key:d6}", default))], []));
+            }
+
+            written += count;
+        }
+    }
+
+    private static Task<Reply> TimedOut(Outcome outcome) =>
+        Task.FromResult(new Reply { Outcome = outcome, Error = "timed out" });
+
+    private async Task<long> BackUpAsync()
+    {
+        var revision = (await _client.PutAsync(new Put("k", default))).Revision;
+        Assert.Equal(0, (await RunAsync($"backup {PathOf("file")}")).Status);
+        return revision;
+    }
+
+    /// <summary>Passes every call on to a client, except the commands that the test answers.</summary>
+    public class Interceptor : DispatchProxy
+    {
+        internal IPaxiClient? Inner { get; set; }
+
+        internal Func<Command, Task<Reply>?> Answer { get; set; } = static _ => null;
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            (targetMethod!.Name == nameof(IPaxiClient.SendAsync) && args![0] is Command sent ? Answer(sent) : null)
+            ?? targetMethod.Invoke(Inner, args);
+    }
+}
