@@ -1,10 +1,15 @@
+using System.Collections.Immutable;
 using System.Text;
+using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.Paxos;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Xunit;
@@ -44,6 +49,51 @@ public sealed class DivergenceTests
         cluster.Node(s_two).Restart();
         Run(cluster, 1);
         AssertStopped(cluster, s_two, "move its data directory aside");
+    }
+
+    [Fact]
+    public void An_old_copy_stops_although_the_replica_ran_with_an_empty_disk_in_between()
+    {
+        using var cluster = Started("paxos");
+        var copy = cluster.Node(s_two).Disk.TakeImage();
+        Write(cluster, "new");
+        cluster.Node(s_two).Crash();
+        cluster.Node(s_two).Disk.Wipe();
+        cluster.Start();
+        Run(cluster, 3);
+        Restore(cluster, s_two, copy);
+        cluster.Start();
+        Run(cluster, 12);
+        AssertStopped(cluster, s_two, "old or duplicate copy");
+        AssertRun(cluster, s_one, s_three);
+    }
+
+    [Fact]
+    public void A_blockchain_without_votes_does_not_stop_after_a_partition()
+    {
+        using var cluster = Started("blockchain", "protocol.blockchain.finality = depth");
+        foreach (var peer in (ReplicaId[])[s_one, s_two])
+        {
+            cluster.Network.Link(s_three, peer).IsCut = cluster.Network.Link(peer, s_three).IsCut = true;
+        }
+
+        Assert.Equal(Outcome.Done, cluster.AddClient([s_three]).Execute(new Set("key", new byte[1])).Outcome);
+        Write(cluster, "new", times: 3);
+        cluster.Network.Heal();
+        Run(cluster, 12);
+        AssertRun(cluster, s_one, s_two, s_three);
+        Assert.Equal("new", Read(cluster, s_three));
+    }
+
+    [Fact]
+    public void Two_logs_without_names_raise_no_alarm()
+    {
+        using var cluster = Started(new TwoLearners(), Snapshots);
+        Write(cluster, "new", times: 30);
+        cluster.Node(s_three).Restart();
+        Write(cluster, "newer", times: 3);
+        AssertRun(cluster, s_one, s_two, s_three);
+        Assert.Equal("newer", Read(cluster, s_three));
     }
 
     [Fact]
@@ -242,10 +292,13 @@ public sealed class DivergenceTests
         }
     }
 
-    private static SimulatedCluster Started(string algorithm, string settings = "")
+    private static SimulatedCluster Started(string algorithm, string settings = "") =>
+        Started(ProtocolList.Find(algorithm), settings);
+
+    private static SimulatedCluster Started(IProtocol protocol, string settings)
     {
         var options = new ClusterOptions { Settings = $"epochs.beat-interval = 100ms\n{settings}" };
-        var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
+        var cluster = new SimulatedCluster(protocol, options);
         cluster.Start();
         Run(cluster, 3);
         Write(cluster, "old");
@@ -320,4 +373,34 @@ public sealed class DivergenceTests
 
     private static void Run(SimulatedCluster cluster, int seconds) =>
         cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Paxos, and a second learner whose log stays empty.</summary>
+    private sealed class TwoLearners : IProtocol
+    {
+        private readonly PaxosProtocol _paxos = new();
+
+        public string Name => _paxos.Name;
+
+        public ProtocolPromises Promises => _paxos.Promises;
+
+        public IReadOnlyList<RoleDefinition> Roles =>
+        [
+            .. _paxos.Roles,
+            new("second", static context => (PaxosRoles.Log with { Learner = "second" }).DefineLearner()
+                .Props(context with { Store = new MemoryJournalStore() })),
+        ];
+
+        public string ProposerRole => _paxos.ProposerRole;
+
+        public bool ProposesAnywhere => _paxos.ProposesAnywhere;
+
+        public string ReaderRole => _paxos.ReaderRole;
+
+        public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) =>
+            _paxos.CreateQuorums(members, settings);
+
+        public void RegisterMessages(WireRegistry registry) => _paxos.RegisterMessages(registry);
+
+        public void Validate(ReplicaContext context) => _paxos.Validate(context);
+    }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
@@ -25,6 +26,9 @@ public sealed partial class LinksActor
 
         /// <summary>All who vote in the epoch, including those that the protocol leaves out.</summary>
         public ImmutableArray<ReplicaId> Voters { get; init; } = [];
+
+        /// <summary>Says with which journal each of them votes; null if that is not known.</summary>
+        public DeploymentIdentity? Identity { get; init; }
     }
 
     /// <summary>The replica's roles are there: deliver to them.</summary>

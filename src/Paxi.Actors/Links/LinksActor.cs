@@ -107,7 +107,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
                 _guard = start.Guard;
-                _guard?.SetEpoch(start.Cluster, start.Voters);
+                _guard?.SetEpoch(start.Cluster, start.Voters, start.Identity is { } seats ? seats.JournalOf : null);
                 AskForStampsSoon();
                 break;
             case StampsDue:
@@ -260,9 +260,10 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>False if the sender's journal or log has another history, or may have.</summary>
     private bool PassesGuard(Envelope envelope, PeerLink link)
     {
+        var now = Context.System.Scheduler.MonotonicClock;
         if (_guard is null || envelope.Stamp.IsEmpty)
         {
-            return _guard?.Accepts(link.Peer) != false;
+            return _guard?.Accepts(link.Peer, now) != false;
         }
 
         if (Stamp.TryRead(envelope.Stamp) is not { } stamp)
@@ -271,8 +272,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return false;
         }
 
-        var now = Context.System.Scheduler.MonotonicClock;
-        var (accepts, answers) = _guard.Check(link.Peer, stamp, now);
+        var isDuplicated = _transport is AkkaTransport remote && remote.HasDuplicates(link.Peer);
+        var (accepts, answers) = _guard.Check(link.Peer, stamp, now, isDuplicated);
         if (answers)
         {
             Send(link, now, _guard.StampFor(link.Peer, now, isUrgent: true));

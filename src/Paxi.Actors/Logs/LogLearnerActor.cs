@@ -54,11 +54,11 @@ public sealed partial class LogLearnerActor : UntypedActor, IWithTimers, IDispos
         _unanswered = new RoleCounter(LogMetrics.Unanswered, context.Self);
         _last = context.KeptFromLastEpoch<KeptLearnerState>(options.Roles.Learner);
         _state = _last?.State ?? context.ReplicatedState(context.OwnStateMachine, options.Sessions);
-        _hashed = context.HashedLogs.Open(
+        _hashed = options.MayFork ? new HashedLog(context.LogName) : context.HashedLogs.Open(
             context.LogName, context.Epoch.Lineup is null ? context.Members : context.Epoch.Members);
-        if (_last is null)
+        if (_last is null || !_hashed.IsCompared)
         {
-            _hashed.Hash.Reset(LogHash.StartingAt(0));
+            _hashed.Hash.Reset(LogHash.StartingAt(_last?.Executed ?? 0));
         }
 
         _snapshots = new SnapshotStore(context, options, static () => Now, OnSnapshotFailed) { Log = _hashed };

@@ -48,6 +48,12 @@ public sealed record LogOptions
     /// <summary>A proposer whose learner has not executed for this long what it decided cannot lead.</summary>
     public TimeSpan LearnerPatience { get; init; }
 
+    /// <summary>
+    /// Whether the protocol lets replicas execute different entries in the same slot. Their logs are then not compared,
+    /// so such a difference stops no replica. False by default.
+    /// </summary>
+    public bool MayFork { get; init; }
+
     /// <summary>How many client sessions are kept, and how many commands of each may be outstanding.</summary>
     public SessionLimits Sessions { get; init; }
 

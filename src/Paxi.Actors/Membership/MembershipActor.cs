@@ -181,6 +181,10 @@ public sealed class MembershipActor : ReceiveActor
             _transport.Move(id, address);
         }
 
+        _transport.SetDuplicates(id, _members
+            .Where(member => member.Id == id && member.Reachable)
+            .Select(static member => member.Address.Address)
+            .Where(other => !other.Equals(_transport.Find(id))));
         Context.System.EventStream.Publish(View());
     }
 

@@ -329,6 +329,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Cluster = known?.Identity?.Id ?? 0,
             Guard = _guard,
             Voters = epoch.Members,
+            Identity = known?.Identity,
         });
     }
 
@@ -385,6 +386,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         (_reason, _next) = ("", null);
         _starts++;
         _start.Usage.RolesStart();
+        _hashedLogs.RolesStart();
         var links = new ReplicaLinks(_start.Self, _links, _start.Registry, _starts);
         var context = MakeContext(_random.Fork($"start-{_starts}"), links, isNext);
         context = _start.OwnMachine is { } own ? context.WatchedBy((isNext ? _context?.Watch : null) ?? NewWatch(own))
@@ -397,6 +399,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             Cluster = _epoch.Identity?.Id ?? 0,
             Guard = _guard,
             Voters = _epoch.Members,
+            Identity = _epoch.Identity,
         });
         context.Add(KernelRoles.Journal, _journal!);
         context.Add(KernelRoles.Epochs, _epochs!);

@@ -21,8 +21,9 @@ internal sealed class DivergenceGuard(
 
     private readonly Dictionary<ReplicaId, PeerHistory> _peers = [];
     private ImmutableArray<ReplicaId> _voters = [];
+    private Func<ReplicaId, ulong>? _journalOf;
     private ulong _cluster;
-    private bool _hasDispute;
+    private bool _hasDisputeWithVoter;
     private bool _rejects;
     private bool _isStopped = journal.StopReason is not null;
     private volatile string? _objection;
@@ -34,17 +35,23 @@ internal sealed class DivergenceGuard(
     public bool IsDiverged => _isStopped || _objection is not null;
 
     /// <summary>Whether <see cref="ToAsk"/> has any.</summary>
-    public bool HasQuestions => !_isStopped && (_hasDispute || journal.MovedFrom is not null);
+    public bool HasQuestions => !_isStopped && (_hasDisputeWithVoter || journal.MovedFrom is not null);
 
     /// <summary>The peers that must get a stamp even if no message is sent to them.</summary>
-    public IEnumerable<ReplicaId> ToAsk => !HasQuestions ? []
-        : _voters.Union(_peers.Where(static peer => peer.Value.IsDisputed).Select(static peer => peer.Key))
-            .Where(peer => peer != self);
+    /// <remarks>A peer without a vote may be gone for good. If it runs, it asks by itself.</remarks>
+    public IEnumerable<ReplicaId> ToAsk => HasQuestions ? _voters.Where(voter => voter != self) : [];
 
     /// <param name="cluster">0 if the replica has no cluster ID.</param>
-    public void SetEpoch(ulong cluster, ImmutableArray<ReplicaId> voters)
+    /// <param name="journalOf">The ID of the journal with which a replica votes; 0 for none.</param>
+    public void SetEpoch(ulong cluster, ImmutableArray<ReplicaId> voters, Func<ReplicaId, ulong>? journalOf = null)
     {
-        (_cluster, _voters) = (cluster, voters);
+        // Their positions stay in the journal, because a removed replica can be added again with an old copy.
+        foreach (var removed in _voters.Except(voters))
+        {
+            _peers.Remove(removed);
+        }
+
+        (_cluster, _voters, _journalOf) = (cluster, voters, journalOf);
         Decide();
     }
 
@@ -54,7 +61,9 @@ internal sealed class DivergenceGuard(
     public Stamp? StampFor(ReplicaId to, TimeSpan now, bool isUrgent = false, bool asks = false)
     {
         var peer = Peer(to);
-        var isIntroduction = !peer.HasConfirmed
+
+        // A silent peer may be talking to another copy of this replica.
+        var isIntroduction = (!peer.HasConfirmed || now > peer.LastHeard + Interval)
             && (peer.Envelopes < EnvelopesWithoutStamp || journal.PositionOf(to) is not null);
         if (!isUrgent && !isIntroduction && !peer.IsDisputed && now < peer.NextStamp && !SendsSnapshot(to))
         {
@@ -69,24 +78,28 @@ internal sealed class DivergenceGuard(
             | (peer.IsWitness ? StampFlags.Admits : 0)
             | (peer.IsStale && _rejects ? StampFlags.Rejects : 0);
         lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
-        return new Stamp(_cluster, flags, lineage, journal.PositionOf(to), HashesFor(to, peer));
+        var seen = peer.Lineage is { } heard && IsSubstitute(to, heard.Journal) ? heard.Position
+            : journal.PositionOf(to);
+        return new Stamp(_cluster, flags, lineage, seen, HashesFor(to, peer));
     }
 
     /// <summary>Whether the messages of an envelope without a stamp may be delivered.</summary>
-    public bool Accepts(ReplicaId from)
+    public bool Accepts(ReplicaId from, TimeSpan now)
     {
         var peer = Peer(from);
+        peer.LastHeard = now;
         peer.Envelopes = Math.Min(peer.Envelopes + 1, EnvelopesWithoutStamp);
         return !_isStopped && !peer.IsWitness && !peer.Differs;
     }
 
     /// <summary>Checks an envelope with a stamp.</summary>
+    /// <param name="isDuplicated">Several processes run with the sender's ID.</param>
     /// <returns>Whether its messages may be delivered, and whether the peer needs a stamp at once.</returns>
-    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now)
+    public (bool Accepts, bool Answers) Check(ReplicaId from, Stamp stamp, TimeSpan now, bool isDuplicated = false)
     {
         if (_isStopped || (stamp.Cluster != _cluster && stamp.Cluster != 0 && _cluster != 0))
         {
-            return (Accepts(from), false);
+            return (Accepts(from, now), false);
         }
 
         var peer = Peer(from);
@@ -98,12 +111,19 @@ internal sealed class DivergenceGuard(
         if (peer.IsEarlierRun(stamp.Lineage.Position) && !stamp.Has(StampFlags.Admits))
         {
             // The envelope was delayed, which the protocols tolerate.
-            return (Accepts(from), false);
+            return (Accepts(from, now), false);
         }
 
         var wasDisputed = peer.IsDisputed;
-        CheckOwnJournal(from, peer, stamp);
+        (peer.LastHeard, peer.IsDuplicated) = (now, isDuplicated);
         var isCurrent = CheckPeerJournal(from, peer, stamp);
+
+        // All that an old copy knows beyond the current one, it may have heard from an old copy of this replica.
+        if (isCurrent || peer.Lineage is null)
+        {
+            CheckOwnJournal(from, peer, stamp);
+        }
+
         if (isCurrent && !peer.IsWitness && stamp.Cluster == _cluster)
         {
             CompareLogs(from, peer, stamp);
@@ -123,6 +143,12 @@ internal sealed class DivergenceGuard(
 
     private PeerHistory Peer(ReplicaId id) =>
         _peers.TryGetValue(id, out var peer) ? peer : _peers[id] = new PeerHistory(0);
+
+    /// <summary>
+    /// Whether the peer runs on another journal than the one it votes with, whose position must not be forgotten.
+    /// </summary>
+    private bool IsSubstitute(ReplicaId peer, ulong id) =>
+        journal.PositionOf(peer) is { } known && known.Journal != id && known.Journal == _journalOf?.Invoke(peer);
 
     private bool SendsSnapshot(ReplicaId to)
     {
@@ -199,7 +225,7 @@ internal sealed class DivergenceGuard(
         }
 
         peer.IsStale = false;
-        if (position.Journal != 0)
+        if (position.Journal != 0 && !IsSubstitute(from, position.Journal))
         {
             journal.Note(from, position);
         }
@@ -238,8 +264,8 @@ internal sealed class DivergenceGuard(
             report(new GuardEvent.MoveRecorded());
         }
 
-        _hasDispute = _peers.Values.Any(static peer => peer.IsDisputed);
-        if (!_hasDispute)
+        _hasDisputeWithVoter = _voters.Any(voter => _peers.GetValueOrDefault(voter) is { IsDisputed: true });
+        if (!_peers.Values.Any(static peer => peer.IsDisputed))
         {
             _objection = null;
             return;
@@ -284,7 +310,7 @@ internal sealed class DivergenceGuard(
             return $"the journal of {owner} is an old or duplicate copy, which lacks a state that {witness} has seen";
         }
 
-        var log = logs.All.First(log => peer.Find(log)?.DiffersAt is not null);
+        var log = peer.DifferingLog;
         return $"{self} and {id} have executed different entries up to slot {peer.Find(log)!.DiffersAt}"
             + (log.Name.Length == 0 ? "" : $" of {log.Name}");
     }

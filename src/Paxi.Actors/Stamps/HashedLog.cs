@@ -7,11 +7,19 @@ namespace Paxi.Actors.Stamps;
 internal sealed class HashedLog(string name)
 {
     private volatile ReplicaId[] _voters = [];
+    private volatile bool _isCompared;
 
     /// <summary>Empty where the protocol has one log.</summary>
     public string Name => name;
 
     public RunningHash Hash { get; } = new();
+
+    /// <summary>Whether the hash is compared with those of the peers.</summary>
+    public bool IsCompared
+    {
+        get => _isCompared;
+        set => _isCompared = value;
+    }
 
     public ReplicaId[] Voters
     {
@@ -37,18 +45,45 @@ internal sealed class HashedLog(string name)
 internal sealed class HashedLogs
 {
     private readonly Lock _gate = new();
+    private readonly HashSet<string> _opened = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _ambiguous = new(StringComparer.Ordinal);
     private ImmutableArray<HashedLog> _all = [];
 
+    /// <summary>Those that are compared.</summary>
     public ImmutableArray<HashedLog> All => _all;
 
-    /// <summary>The log of that name, which is added if it is new.</summary>
+    /// <summary>The earlier roles have stopped, so each name may be opened again.</summary>
+    public void RolesStart()
+    {
+        lock (_gate)
+        {
+            _opened.Clear();
+        }
+    }
+
+    /// <summary>
+    /// The log of that name, which is added if it is new. A name that two learners use at once does not identify a
+    /// log, and is not compared from then on.
+    /// </summary>
     public HashedLog Open(string name, IEnumerable<ReplicaId> voters)
     {
         lock (_gate)
         {
-            if (_all.FirstOrDefault(log => log.Name == name) is not { } log)
+            var log = _all.FirstOrDefault(log => log.Name == name);
+            if (!_opened.Add(name) && log is not null)
             {
-                _all = _all.Add(log = new HashedLog(name));
+                _ambiguous.Add(name);
+                (_all, log.IsCompared) = (_all.Remove(log), false);
+            }
+
+            if (_ambiguous.Contains(name))
+            {
+                return new HashedLog(name);
+            }
+
+            if (log is null)
+            {
+                _all = _all.Add(log = new HashedLog(name) { IsCompared = true });
             }
 
             log.Voters = [.. voters];

@@ -4,6 +4,7 @@ namespace Paxi.Actors.Stamps;
 internal sealed class PeerHistory(ulong journal)
 {
     private readonly Dictionary<HashedLog, LogComparison> _logs = [];
+    private bool _hasDiffered;
 
     /// <summary>The ID of the peer's journal; 0 if it is not known.</summary>
     public ulong Journal => journal;
@@ -23,16 +24,26 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>It has admitted that its journal lacks a state that this replica knows.</summary>
     public bool IsStale { get; set; }
 
+    /// <summary>Several processes ran with its ID when its last stamp came.</summary>
+    public bool IsDuplicated { get; set; }
+
     /// <summary>One of its logs has other entries.</summary>
-    public bool Differs { get; private set; }
+    public bool Differs =>
+        _hasDiffered && _logs.Any(static log => log.Key.IsCompared && log.Value.DiffersAt is not null);
+
+    /// <summary>The first log with other entries; there must be one.</summary>
+    public HashedLog DifferingLog => _logs.First(static log => log.Value.DiffersAt is not null).Key;
 
     public bool IsDisputed => IsWitness || IsStale || Differs;
 
     /// <summary>Nothing speaks against it, and every log that both have was compared.</summary>
-    public bool Agrees => Lineage is not null && !IsDisputed && _logs.Values.All(static log => log.AgreesAt >= 0);
+    public bool Agrees => Lineage is not null && !IsDisputed
+        && _logs.All(static log => !log.Key.IsCompared || log.Value.AgreesAt >= 0);
 
     /// <summary>Envelopes that came from it; counted only up to a limit.</summary>
     public int Envelopes { get; set; }
+
+    public TimeSpan LastHeard { get; set; } = TimeSpan.MinValue;
 
     public TimeSpan NextStamp { get; set; } = TimeSpan.MinValue;
 
@@ -54,6 +65,6 @@ internal sealed class PeerHistory(ulong journal)
 
         comparison.Reported = stamped.Kind == HashKind.Latest ? stamped.Hash.Slot : comparison.Reported;
         comparison.Compare(stamped.Hash);
-        Differs = _logs.Values.Any(static log => log.DiffersAt is not null);
+        _hasDiffered = _logs.Values.Any(static log => log.DiffersAt is not null);
     }
 }

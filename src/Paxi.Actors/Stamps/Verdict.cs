@@ -14,8 +14,9 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
     /// <param name="log">Null to consider only the journals.</param>
     public ReplicaId[] Outvoting(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
     {
-        ReplicaId[] against =
-            [.. voters.Where(voter => Of(voter) is { IsStale: true } || DiffersAt(voter, log) is not null)];
+        // An old copy does not speak for a voter whose current copy may be running too.
+        ReplicaId[] against = [.. voters.Where(voter =>
+            Of(voter) is { IsStale: true, IsDuplicated: false } || DiffersAt(voter, log) is not null)];
         return 2 * against.Length > voters.Count ? against : [];
     }
 

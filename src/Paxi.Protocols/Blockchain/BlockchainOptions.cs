@@ -46,7 +46,7 @@ internal sealed record BlockchainOptions : ProtocolOptions
         HasVotes = Word(With("finality"), Own.PathOf("finality"), "majority", "depth") == "majority";
         BlockInterval = Span(With("block-interval"), Own.PathOf("block-interval"), 1, 600_000);
         Difficulty = Whole(With("difficulty"), Own.PathOf("difficulty"), 1, Block.MostBits - MostExtraBits);
-        Log = LogOptions.Create(paxi, BlockchainProtocol.Log);
+        Log = LogOptions.Create(paxi, BlockchainProtocol.Log) with { MayFork = !HasVotes };
     }
 
     public int Confirmations { get; }

@@ -24,7 +24,11 @@ public sealed class BlockchainProtocol : IProtocol
 
     public ProtocolSettings Settings => BlockchainOptions.Own;
 
-    public IReadOnlyList<RoleDefinition> Roles { get; } = [new(Role, MinerActor.Props), Log.DefineLearner()];
+    public IReadOnlyList<RoleDefinition> Roles { get; } =
+    [
+        new(Role, MinerActor.Props),
+        new(Log.Learner, static context => LogLearnerActor.Props(context, new BlockchainOptions(context.Settings).Log)),
+    ];
 
     public string ProposerRole => Role;
 

@@ -18,6 +18,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
 {
     private readonly ExtendedActorSystem _system;
     private readonly ConcurrentDictionary<ReplicaId, Peer> _peers = new();
+    private readonly ConcurrentDictionary<ReplicaId, Peer[]> _duplicates = new();
 
     /// <summary>Null where the system hosts one of the replicas, whose cluster ID is then the one expected.</summary>
     private readonly ClusterPin? _pin;
@@ -95,8 +96,25 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     /// <summary>Where the replica listens, as far as known; null for a stranger.</summary>
     public Address? Find(ReplicaId id) => _peers.TryGetValue(id, out var known) ? known.Address : null;
 
+    /// <summary>
+    /// Sets the other addresses at which a process runs with that ID. They get the stamps of the replica's envelopes
+    /// and no messages, so that an old copy learns that it must stop.
+    /// </summary>
+    internal void SetDuplicates(ReplicaId id, IEnumerable<Address> addresses) =>
+        _duplicates[id] = [.. addresses.Select(address => new Peer(_system, address))];
+
+    internal bool HasDuplicates(ReplicaId id) => _duplicates.TryGetValue(id, out var others) && others.Length > 0;
+
     public void Send(ReplicaId to, Envelope envelope)
     {
+        if (!envelope.Stamp.IsEmpty && _duplicates.TryGetValue(to, out var duplicates))
+        {
+            foreach (var duplicate in duplicates)
+            {
+                duplicate.Links.Tell(envelope with { Messages = [], Count = null }, ActorRefs.NoSender);
+            }
+        }
+
         if (_peers.TryGetValue(to, out var peer))
         {
             var links = peer.Links;

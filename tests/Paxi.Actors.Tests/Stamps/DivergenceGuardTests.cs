@@ -40,7 +40,7 @@ public sealed class DivergenceGuardTests
     public void A_peer_of_an_earlier_release_is_accepted_and_gets_few_stamps()
     {
         var (one, old) = (Start(1), new ReplicaId(1, 2));
-        Assert.All(Enumerable.Range(0, 64), _ => Assert.True(one.Guard.Accepts(old)));
+        Assert.All(Enumerable.Range(0, 64), _ => Assert.True(one.Guard.Accepts(old, TimeSpan.Zero)));
         Assert.NotNull(one.Guard.StampFor(old, TimeSpan.Zero));
         Assert.Null(one.Guard.StampFor(old, TimeSpan.Zero));
     }
@@ -66,8 +66,7 @@ public sealed class DivergenceGuardTests
     public void A_witness_ignores_an_old_copy_at_once_and_stops_it_when_another_voter_agrees()
     {
         var (one, two, three) = (Start(1), Start(2), Start(3));
-        var copy = new MemoryJournalStore();
-        copy.Commit([.. one.Store.Read(0).Select(static row => JournalWrite.Put(0, row.Key, row.Value))], _ => { });
+        var copy = Copy(one);
         one.Journal.Commit(s_vote, _ => { });
         Exchange(one, two);
         two.Journal.Commit(s_vote, _ => { });
@@ -97,6 +96,79 @@ public sealed class DivergenceGuardTests
         };
         one.Guard.Check(two.Id, foreign, TimeSpan.Zero);
         Assert.Empty(one.Events);
+    }
+
+    [Fact]
+    public void Every_envelope_to_a_silent_peer_has_a_stamp()
+    {
+        var (one, two) = (Start(1), Start(2));
+        Exchange(one, two);
+        var later = 5 * DivergenceGuard.Interval;
+        Assert.NotNull(one.Guard.StampFor(two.Id, later));
+        Assert.NotNull(one.Guard.StampFor(two.Id, later));
+
+        one.Guard.Check(two.Id, two.Guard.StampFor(one.Id, later)!, later);
+        Assert.Null(one.Guard.StampFor(two.Id, later));
+    }
+
+    [Fact]
+    public void An_old_copy_is_no_witness_where_the_current_copy_was_heard()
+    {
+        var (two, three) = (Start(2), Start(3));
+        var (oldTwo, oldThree) = (Copy(two), Copy(three));
+        (two, three) = (Start(2, two.Store), Start(3, three.Store));
+        Exchange(two, three);
+
+        var original = Start(2, oldTwo);
+        Exchange(original, Start(3, oldThree));
+        Assert.False(Send(original, three));
+        Assert.True(Exchange(two, three));
+        Assert.Empty(two.Events.Concat(three.Events));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void Old_copies_outvote_a_replica_only_if_no_other_copies_run(bool isDuplicated, int stops)
+    {
+        var one = Start(1);
+        foreach (var node in (ushort[])[2, 3])
+        {
+            var peer = Start(node);
+            var copy = Copy(peer);
+            Exchange(one, Start(node, peer.Store));
+            var original = Start(node, copy);
+            Send(one, original);
+            var admission = original.Guard.StampFor(one.Id, TimeSpan.Zero)!;
+            Assert.True(admission.Has(StampFlags.Admits));
+            one.Guard.Check(original.Id, admission, TimeSpan.Zero, isDuplicated);
+        }
+
+        Assert.Equal(stops, one.Events.OfType<GuardEvent.Diverged>().Count());
+    }
+
+    [Fact]
+    public void A_removed_replica_is_not_polled_and_its_old_copy_is_still_detected()
+    {
+        var (one, two) = (Start(1), Start(2));
+        var copy = Copy(two);
+        two.Journal.Commit(s_vote, _ => { });
+        Exchange(one, two);
+        two = Start(2, copy);
+        Exchange(one, two);
+        Assert.Contains(two.Id, one.Guard.ToAsk);
+
+        one.Guard.SetEpoch(cluster: 5, [one.Id, new ReplicaId(1, 3)]);
+        Assert.False(one.Guard.HasQuestions);
+        Assert.False(Send(two, one));
+        Assert.False(one.Guard.HasQuestions);
+    }
+
+    private static MemoryJournalStore Copy(Replica of)
+    {
+        var copy = new MemoryJournalStore();
+        copy.Commit([.. of.Store.Read(0).Select(static row => JournalWrite.Put(0, row.Key, row.Value))], _ => { });
+        return copy;
     }
 
     private static bool Exchange(Replica first, Replica second)
