@@ -28,9 +28,9 @@ public sealed class StoreRefusedException : PaxiFailedException
     internal static StoreRefusedException WentBack(long seen, long revision) =>
         new(Replies.Failed(FormattableString.Invariant(
         $"{Revisions.StoreRefusals.Reset}: it went back from revision {seen} to {revision}; load the keys again")) with
-    {
-        Store = new StoreRefusal(StoreFault.Compacted, revision + 1) { Revision = revision, IsReset = true },
-    });
+        {
+            Store = new StoreRefusal(StoreFault.Compacted, revision + 1) { Revision = revision, IsReset = true },
+        });
 
     internal static StoreRefusedException Of(StoreFault fault, string error) =>
         new(Replies.Failed(error) with { Store = new StoreRefusal(fault, 0) });

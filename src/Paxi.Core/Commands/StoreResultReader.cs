@@ -53,7 +53,8 @@ internal ref struct StoreResultReader
         Tick => new TickResult(Number(), Number(), _reader.Bool()) { Counted = _reader.Bool(), Revision = _revision },
         GetRetention or SetRetention or TrimVersions =>
             new RetentionResult(
-                Optional(), (int)Number(), Optional(), Number(), _reader.Bool()) { Revision = _revision },
+                Optional(), (int)Number(), Optional(), Number(), _reader.Bool())
+            { Revision = _revision },
         _ => new StoreResult { Revision = _revision },
     };
 
