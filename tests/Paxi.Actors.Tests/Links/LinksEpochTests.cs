@@ -20,6 +20,9 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
 {
     private const string Role = "taker";
     private const uint Settings = 5;
+
+    /// <summary>The fingerprints just above <see cref="Settings"/> are the same settings at a higher feature level.</summary>
+    private const uint OtherSettings = 5000;
     private static readonly ReplicaId s_self = new(1, 1);
     private static readonly ReplicaId s_peer = new(1, 2);
 
@@ -49,7 +52,7 @@ public sealed class LinksEpochTests() : Akka.TestKit.Xunit2.TestKit(Reference.Wh
 
         links.Tell(NoteOf(1, 3));
         links.Tell(NoteOf(2, 4));
-        links.Tell(NoteOf(3, 3, settings: 6));
+        links.Tell(NoteOf(3, 3, settings: OtherSettings));
         links.Tell(LinksActor.PauseRoles.Instance);
         links.Tell(NoteOf(4, 2));
         links.Tell(NoteOf(5, 3));
