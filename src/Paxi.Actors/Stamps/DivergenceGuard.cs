@@ -15,7 +15,9 @@ internal sealed class DivergenceGuard(
     /// <summary>A peer that has sent so many envelopes and never a stamp runs release 0.2.0 or earlier.</summary>
     private const int EnvelopesWithoutStamp = 64;
 
-    private const string Repair = "Stop it, move its data directory aside (do not delete it: it may hold "
+    private const string Repair = "If this replica or the others were started on old copies and their current "
+        + "directories still exist, start them on those. "
+        + "Otherwise stop it, move its data directory aside (do not delete it: it may hold "
         + "acknowledged writes that the others lack), and replace the replica: "
         + "start it with --join ADDRESS of another.";
 
