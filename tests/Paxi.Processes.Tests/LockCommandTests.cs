@@ -100,6 +100,7 @@ public sealed class LockCommandTests(LockCommandTests.Replica replica) : IClassF
     [LinuxTheory]
     [InlineData("TERM")]
     [InlineData("HUP")]
+    [InlineData("USR1")]
     public async Task A_command_that_handles_a_signal_can_let_its_child_finish(string signal)
     {
         var script = $"""

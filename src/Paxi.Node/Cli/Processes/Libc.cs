@@ -13,6 +13,9 @@ internal static unsafe partial class Libc
     public const int SigKill = 9;
     public const int SigTerm = 15;
 
+    /// <summary>The numbers on Linux. On macOS they differ, and the .NET runtime uses SIGUSR1 itself.</summary>
+    public const int SigUser1 = 10, SigUser2 = 12;
+
     public const int NoSuchFile = 2;
     public const int NotExecutableFormat = 8;
     public const int PermissionDenied = 13;

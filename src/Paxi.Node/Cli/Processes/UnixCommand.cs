@@ -67,7 +67,8 @@ internal sealed class UnixCommand : IRunningCommand
             PosixSignal.SIGHUP => Libc.SigHup,
             PosixSignal.SIGINT => Libc.SigInt,
             PosixSignal.SIGQUIT => Libc.SigQuit,
-            _ => Libc.SigTerm,
+            PosixSignal.SIGTERM => Libc.SigTerm,
+            _ => (int)signal,
         };
 
         // The terminal has already signaled our process group.

@@ -25,6 +25,12 @@ internal sealed class LockedCommand : IDisposable
         _isInShell = isInShell;
         _interrupted = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         PosixSignal[] signals = [PosixSignal.SIGINT, PosixSignal.SIGTERM, PosixSignal.SIGHUP, PosixSignal.SIGQUIT];
+        if (OperatingSystem.IsLinux())
+        {
+            // They would end this process and leave the command running without the lock.
+            signals = [.. signals, (PosixSignal)Libc.SigUser1, (PosixSignal)Libc.SigUser2];
+        }
+
         _signals = [.. signals.Select(signal => PosixSignalRegistration.Create(signal, Take))];
     }
 
