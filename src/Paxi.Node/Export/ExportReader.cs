@@ -98,6 +98,12 @@ internal sealed class ExportReader(Stream source)
 
         var key = Text(line, "key");
         var value = Find(line, "value_base64") is null ? Encoding.UTF8.GetBytes(Text(line, "value")) : Base64(line);
+        if (Find(line, "value_base64") is not null && Find(line, "value") is not null
+            && !value.AsSpan().SequenceEqual(Encoding.UTF8.GetBytes(Text(line, "value"))))
+        {
+            throw new FormatException("\"value\" and \"value_base64\" differ; remove one of them");
+        }
+
         if (Encoding.UTF8.GetByteCount(key) is var length and (0 or > KeyValueStore.MaxKeyBytes))
         {
             throw new FormatException($"a key has 1 to {KeyValueStore.MaxKeyBytes} bytes, and this one has {length}");

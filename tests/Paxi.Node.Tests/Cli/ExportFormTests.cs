@@ -95,6 +95,7 @@ public sealed class ExportFormTests : CommandLineSpec
     [InlineData(Header + "\n" + """{"key":"","value":""}""", "line 3: a key has 1 to 1024 bytes, and this one has 0")]
     [InlineData(Header + """{"key":"\ud800","value":""}""", "line 2: \"key\" has half of a surrogate pair")]
     [InlineData(Header + """{"key":"k","value_base64":"!"}""", "line 2: \"value_base64\" is not Base64")]
+    [InlineData(Header + """{"key":"k","value":"a","value_base64":"Yg=="}""", "and \"value_base64\" differ")]
     [InlineData(Header + """{"key":"k","value":5}""", "line 2: \"value\" is a number; it must be a string")]
     [InlineData(Header + """{"key":"k"}""", "line 2: \"value\" is missing")]
     [InlineData(Header + """{"key":"k","value":"","lease":true}""", "line 2: \"lease\" is true")]

@@ -34,6 +34,20 @@ public sealed class QuotaVerbTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_quota_that_leaves_no_room_is_set_with_a_warning()
+    {
+        Cluster.Replica = (port, path) =>
+        {
+            _set = path == "/status" ? _set : 20;
+            return path == "/status" ? Status(port) : (HttpStatusCode.OK, "");
+        };
+        var ran = await RunAsync("quota 20");
+
+        Assert.Equal(0, ran.Status);
+        Assert.Contains("leaves no room for writes", ran.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Without_a_majority_nothing_is_changed()
     {
         Cluster.Replica = (port, _) => port == 8181 ? Status(port) : (HttpStatusCode.ServiceUnavailable, "");

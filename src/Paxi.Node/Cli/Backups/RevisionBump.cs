@@ -25,7 +25,7 @@ internal static class RevisionBump
             [
                 "Revisions, fences and lease IDs continue above all earlier ones. Every watch fails, and every lease "
                     + "expires with its keys and locks. Other keys do not change.",
-                "It needs the permission members, and every voter running. "
+                "It needs the permission members. Its first use in a cluster needs every voter running. "
                     + "It is safe to repeat while clients are stopped.",
                 StoreVerbs.Outcomes,
             ],

@@ -10,6 +10,7 @@ internal static class QuotaVerb
     private const string Name = "quota";
     private const string MayComplete = "the change may still complete; run `paxi quota` to check";
     private const int MaxPolls = 40;
+    private const int LeastFreeBytes = 1024;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
@@ -87,6 +88,7 @@ internal static class QuotaVerb
                 if (HoldsForMajority(status, replica => replica.Version >= version && replica.Set == bytes))
                 {
                     WarnAboveDefault(context, status);
+                    WarnIfFull(context, status);
                     return Print(context, status, isJson);
                 }
             }
@@ -110,6 +112,18 @@ internal static class QuotaVerb
             context.Error.WriteLine(
                 $"warning: the default of replica {least.Id} is {StoreQuota.Format(least.Default)}; "
                 + "make sure that it has the memory for more");
+        }
+    }
+
+    /// <summary>A forgotten unit, as in <c>paxi quota 20</c>, must not stop all writes silently.</summary>
+    private static void WarnIfFull(CliContext context, ClusterStatus status)
+    {
+        if (ReplicaQuota.All(status).MaxBy(static replica => replica.Used) is { Set: > 0 } most
+            && most.Set - most.Used < LeastFreeBytes)
+        {
+            context.Error.WriteLine(
+                $"warning: a quota of {StoreQuota.Format(most.Set)} leaves no room for writes; "
+                + "a SIZE without a unit, such as m or g, is in bytes");
         }
     }
 
