@@ -41,13 +41,13 @@ export function roundTripOf(link: Link): string {
     return link.isCut ? "cut" : !link.isUp ? none : link.roundTripMs === null ? "no echo" : duration(link.roundTripMs);
 }
 
-function Zone({ zone, from, to, size }: { zone: number; from: number; to: number; size: number }) {
+function Zone({ zone, region, from, to, size }: { zone: number; region?: string; from: number; to: number; size: number }) {
     const [start, end, middle] = [point(from), point(to + 0.001), (from + to) / 2];
     const { x, y } = point(middle, radius + size / 2 + 4.4);
     const turn = middle * 180 / Math.PI + (Math.cos(middle) < -0.01 ? 180 : 0);
     return <g class="zone" style={{ color: `var(--${zoneColour(zone)})` }}>
         <path d={`M${start.x} ${start.y}A${radius} ${radius} 0 ${to - from > Math.PI ? 1 : 0} 1 ${end.x} ${end.y}`} stroke-width={size + 3.6} />
-        <text transform={`translate(${x} ${y}) rotate(${turn})`}>zone {zone}</text>
+        <text transform={`translate(${x} ${y}) rotate(${turn})`}>zone {zone}{region && ` · ${region}`}</text>
     </g>;
 }
 
@@ -66,7 +66,7 @@ function Node({ replica, view, selected, select, angle }: Props & { replica: Rep
 }
 
 export function Ring(props: Props) {
-    const { view: { replicas, links, zones }, selected, select } = props;
+    const { view: { replicas, links, zones, state }, selected, select } = props;
     const step = 2 * Math.PI / (replicas.length + (zones.length > 1 ? zones.length * gap : 0));
     const first = zones.length > 1 ? (replicas.filter(({ zone }) => zone === zones[0]).length - 1) / 2 : 0;
     const angles = new Map(replicas.map(({ id, zone }, index) => [id, (index + zones.indexOf(zone) * gap - first) * step]));
@@ -90,7 +90,8 @@ export function Ring(props: Props) {
     // The links are reached by keyboard in the table of a replica's links.
     return <div class={`ring ${size < 13 ? "dense" : ""} ${zones.length > 1 ? "" : "single"}`} style={{ "--size": `${size}cqw` }}>
         <svg viewBox="0 0 100 100" aria-hidden="true">
-            {zones.length > 1 && zones.map(zone => <Zone key={zone} zone={zone} from={anglesOf(zone)[0]} to={anglesOf(zone).at(-1)!} size={size} />)}
+            {zones.length > 1 && zones.map(zone => <Zone key={zone} zone={zone} region={state.regions?.[zone - 1]}
+                from={anglesOf(zone)[0]} to={anglesOf(zone).at(-1)!} size={size} />)}
             {drawn.map(({ link, path, tone }) =>
                 <g key={link.name} class={`link ${tone} ${link.name === selected ? "selected" : ""}`} data-link={link.name} onClick={() => select(link.name)}>
                     <title>{link.name}: {link.fault ?? roundTripOf(link)}</title>

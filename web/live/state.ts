@@ -5,6 +5,8 @@ export interface State {
     algorithm: string;
     leaderless: boolean;
     faults: boolean;
+    /** The region of each zone from zone 1 on, with `paxi up --regions`. Missing from release 0.2.0. */
+    regions?: string[];
     replicas: { id: string; http_address: string | null; silent_ms: number; report: Report | null }[];
 }
 

@@ -49,6 +49,9 @@ public sealed partial class LinksActor
         public static readonly DetachRoles Instance = new();
     }
 
+    /// <summary>Sets <see cref="ReplicaStart.LinkDelay"/>.</summary>
+    internal sealed record SetBaseDelay(Func<ReplicaId, TimeSpan> ToPeer) : INoSerializationVerificationNeeded;
+
     /// <summary>A class, not a record: as a timer's key each is itself.</summary>
     private sealed class DelayedEnvelope(ReplicaId to, Envelope envelope) : INoSerializationVerificationNeeded
     {

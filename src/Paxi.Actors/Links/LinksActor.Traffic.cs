@@ -25,7 +25,7 @@ public sealed partial class LinksActor
             return;
         }
 
-        var delay = link.DelayAt(now);
+        var delay = DelayOf(link, now);
         if (delay <= TimeSpan.Zero)
         {
             probe.Recipient.Tell(probe.Message, ActorRefs.NoSender);

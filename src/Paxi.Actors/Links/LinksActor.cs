@@ -44,6 +44,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private readonly HeldMessages _early = new(MaxEarlyBytes);
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private ReplicaContext? _roles;
+    private Func<ReplicaId, TimeSpan>? _baseDelay;
     private DivergenceGuard? _guard;
     private IActorRef _epochs = ActorRefs.Nobody;
     private ImmutableArray<ReplicaId> _members;
@@ -133,6 +134,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             case DetachRoles:
                 Detach();
                 _early.Clear();
+                break;
+            case SetBaseDelay delay:
+                _baseDelay = delay.ToPeer;
                 break;
             case InjectFault inject:
                 Inject(inject.Fault);
@@ -300,7 +304,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return;
         }
 
-        var delay = link.DelayAt(now);
+        var delay = DelayOf(link, now);
         if (delay > TimeSpan.Zero)
         {
             var delayed = new DelayedEnvelope(link.Peer, envelope);
@@ -311,6 +315,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             _transport.Send(link.Peer, envelope);
         }
     }
+
+    private TimeSpan DelayOf(PeerLink link, TimeSpan now) =>
+        link.DelayAt(now) + (_baseDelay?.Invoke(link.Peer) ?? TimeSpan.Zero);
 
     private void Deliver(Envelope envelope)
     {

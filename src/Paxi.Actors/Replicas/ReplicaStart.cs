@@ -81,6 +81,12 @@ public sealed record ReplicaStart
     /// <summary>Where all chance of this replica comes from.</summary>
     public required ulong Seed { get; init; }
 
+    /// <summary>
+    /// The one-way delay that the links add to every message for a peer, to emulate distant regions on one machine.
+    /// Null adds none. It is no fault: a <see cref="SlowFault"/> adds to it, and healing does not remove it.
+    /// </summary>
+    public Func<ReplicaId, TimeSpan>? LinkDelay { get; init; }
+
     /// <summary>Sees what the roles do.</summary>
     public IReplicaObserver Observer { get; init; } = NullObserver.Instance;
 
@@ -133,6 +139,11 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
         var links = actorOf(
             LinksActor.Props(start.Self, start.Agreed, start.Quorums.Members, start.Transport, start.Registry, random.Fork(LinksName))
                 .WithDispatcher(Dispatchers.Roles), LinksName);
+        if (start.LinkDelay is { } delay)
+        {
+            links.Tell(new LinksActor.SetBaseDelay(delay), ActorRefs.NoSender);
+        }
+
         var replica = actorOf(ReplicaActor.Props(start, links).WithDispatcher(Dispatchers.Roles), ReplicaName);
         return new ReplicaHandle(replica, links);
     }

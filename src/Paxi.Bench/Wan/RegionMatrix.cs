@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
+using BuiltIn = Paxi.Node.Configuration.Regions;
 
 namespace Paxi.Bench.Wan;
 
@@ -14,18 +15,9 @@ public sealed class RegionMatrix
     private const double LongestRoundTrip = 10_000;
 
     /// <summary>
-    /// Tokyo, California, Ohio, Virginia, Ireland, put together from what was published: C-O, O-V and V-C as in the text of WPaxos (TPDS
-    /// 2020), C-T, V-I, V-T, C-I and I-T of the means that its
-    /// authors measured in 2018, O-I of SDPaxos (SoCC 2018), table 1; O-T is taken to be V-T.
+    /// Tokyo, California, Ohio, Virginia and Ireland, from published figures; the matrix of <c>paxi up --regions</c>.
     /// </summary>
-    public static readonly RegionMatrix Composite = new("composite", ["T", "C", "O", "V", "I"], new double[,]
-    {
-        { 0, 115, 156, 156, 218 },
-        { 115, 0, 49, 60, 137 },
-        { 156, 49, 0, 11, 84 },
-        { 156, 60, 11, 0, 80 },
-        { 218, 137, 84, 80, 0 },
-    });
+    public static readonly RegionMatrix Composite = new("composite", BuiltIn.AllCodes, BuiltIn.AllRoundTrips);
 
     /// <summary>
     /// Virginia, Oregon, California, Ireland, Japan, as measured by a co-author of Paxi in 2018 for the model of the SIGMOD 2019 paper.

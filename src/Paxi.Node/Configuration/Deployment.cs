@@ -25,6 +25,9 @@ internal sealed class Deployment
 
     public QuorumSystem Quorums { get; }
 
+    /// <summary>The regions of <c>paxi up --regions</c>; null when no round trips are emulated.</summary>
+    public Regions? Regions { get; private init; }
+
     /// <exception cref="ConfigurationException">
     /// An unknown algorithm, quorums that miss each other, an option of the protocol or client out of range, frames
     /// that are too small.
@@ -47,6 +50,14 @@ internal sealed class Deployment
             return 0;
         });
         return deployment;
+    }
+
+    /// <summary>The same deployment with the round trips of these regions between its zones.</summary>
+    /// <exception cref="ConfigurationException">The zones do not match the regions.</exception>
+    public Deployment In(Regions? regions)
+    {
+        regions?.Check(Settings);
+        return new Deployment(Settings, Protocol, Quorums) { Regions = regions };
     }
 
     public IStateMachine StateMachine() => new KeyValueStore(Settings.Section.GetInt("store.max-versions"));

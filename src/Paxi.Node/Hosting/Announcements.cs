@@ -41,6 +41,15 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
         output.Line($"{_settings.Algorithm}, {who} ({quorums})");
         output.Line(journal);
+        if (deployment.Regions is { } regions)
+        {
+            output.Line("round trips are emulated between the zones:");
+            foreach (var line in RoundTrips(regions))
+            {
+                output.Line(line);
+            }
+        }
+
         foreach (var warning in _settings.Warnings)
         {
             output.Error($"warning: {warning}");
@@ -128,6 +137,18 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
         output.Line("");
         output.Line($"clients of etcd are served at {string.Join(",", places)}");
         output.Example($"  etcdctl --endpoints {places[0]}{options} put 42 hello");
+    }
+
+    /// <summary>A row and a column for each zone.</summary>
+    private static IEnumerable<string> RoundTrips(Regions regions)
+    {
+        var zones = Enumerable.Range(1, regions.Count).ToList();
+        static string Row(string name, IEnumerable<string> cells) =>
+            $"  {name,-18}{string.Concat(cells.Select(static cell => cell.PadLeft(8)))}";
+        return zones
+            .Select(from => Row($"zone {from}  {regions.Names[from - 1]}", zones.Select(to =>
+                from == to ? "-" : FormattableString.Invariant($"{regions.RoundTrip(from, to).TotalMilliseconds} ms"))))
+            .Prepend(Row("", zones.Select(static zone => $"zone {zone}")));
     }
 
     /// <summary>A row for each zone and a column for each node; a line for each replica where that would be too wide.</summary>

@@ -41,9 +41,13 @@ public static class NodeHost
 
     /// <summary>Every replica of the configuration in this process, each an actor system of its own.</summary>
     /// <inheritdoc cref="RunServerAsync"/>
-    public static async Task<int> RunUpAsync(PaxiSettings settings, NodeConsole output, CancellationToken cancellation)
+    public static Task<int> RunUpAsync(PaxiSettings settings, NodeConsole output, CancellationToken cancellation) =>
+        RunUpAsync(settings, regions: null, output, cancellation);
+
+    internal static async Task<int> RunUpAsync(
+        PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation)
     {
-        var deployment = Deployment.Of(settings);
+        var deployment = Deployment.Of(settings).In(regions);
         PortCheck.Check(settings, settings.Replicas);
         return await RunAsync(deployment, settings.Replicas, null, output, cancellation);
     }

@@ -334,6 +334,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Observer = _observer,
+            LinkDelay = _deployment.Regions is null ? null : peer => RoundTripTo(peer) / 2,
         });
         _replica = handle.Replica;
         _membership = system.ActorOf(MembershipActor.Props(transport, handle.Links), MembershipActor.Name);
@@ -343,7 +344,10 @@ internal sealed class ReplicaNode : IAsyncDisposable
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;
-        var client = Client(system, transport, "client", settings.IdsFrom(_self.Id), own);
+        IClientTransport toReplicas = _deployment.Regions is null
+            ? transport
+            : new DelayedClientTransport(transport, system.Scheduler, RoundTripTo);
+        var client = Client(system, toReplicas, "client", settings.IdsFrom(_self.Id), own);
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
             _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
@@ -358,12 +362,15 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
         var frozen = new FrozenStore(system, local, () => _usage.Stores);
         _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
-        _rest.Page = Live.PageEndpoint.Start(system, handle, access, () => _roster.Now, local.SendAsync);
+        _rest.Page = Live.PageEndpoint.Start(
+            system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? []);
         _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now)
         {
             Frozen = frozen.ReadAsync,
         };
     }
+
+    private TimeSpan RoundTripTo(ReplicaId peer) => _deployment.Regions!.RoundTrip(_self.Id.Zone, peer.Zone);
 
     private IEnumerable<Address> Voters() =>
         _roster.Now.Replicas.Where(replica => Epoch.Members.Contains(replica.Id)).Select(static replica => replica.Remote);
@@ -391,6 +398,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _hadVote |= epoch.IsJoint ? epoch.Before.Contains(_self.Id) : hasVote;
     }
 
-    private PaxiClient Client(ActorSystem system, AkkaTransport transport, string name, IEnumerable<ReplicaId> replicas, int? own) =>
+    private PaxiClient Client(
+        ActorSystem system, IClientTransport transport, string name, IEnumerable<ReplicaId> replicas, int? own) =>
         PaxiClient.Start(system, _deployment.Client([.. replicas]) with { Own = own }, transport, name);
 }

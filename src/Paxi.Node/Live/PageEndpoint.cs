@@ -32,11 +32,15 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
 
     /// <summary>With the two actors behind it.</summary>
     /// <param name="local">Asks this replica alone.</param>
-    public static PageEndpoint Start(ActorSystem system, ReplicaHandle replica, ReplicaAccess access, Func<Handout> roster, SendCommand local)
+    /// <param name="regions">The name of each zone's region, from zone 1 on; empty for none.</param>
+    public static PageEndpoint Start(
+        ActorSystem system, ReplicaHandle replica, ReplicaAccess access, Func<Handout> roster, SendCommand local,
+        IReadOnlyList<string> regions)
     {
         var paths = new ReplicaPaths(system);
         system.ActorOf(ReporterActor.Props(replica, roster, paths, access.Admin), ReporterActor.Name);
-        return new PageEndpoint(system.ActorOf(SurveyActor.Props(access, roster, paths), SurveyActor.Name), FaultsOfAsync);
+        var survey = system.ActorOf(SurveyActor.Props(access, roster, paths, regions), SurveyActor.Name);
+        return new PageEndpoint(survey, FaultsOfAsync);
 
         async Task<AdminEndpoint?> FaultsOfAsync(ReplicaId id)
         {

@@ -3,20 +3,26 @@ using Paxi.Actors.Telemetry;
 
 namespace Paxi.Node.Live;
 
-/// <summary>How the last probe of a link ended.</summary>
-/// <param name="SentAt">By the monotonic clock.</param>
-/// <param name="RoundTrip">Null for one that was not answered in time.</param>
+/// <summary>The result of the last series of probes on a link.</summary>
+/// <param name="SentAt">When the series began, by the monotonic clock.</param>
+/// <param name="RoundTrip">The shortest one of the series. Null if its first probe was not answered in time.</param>
 internal readonly record struct ProbeResult(TimeSpan SentAt, TimeSpan? RoundTrip);
 
 /// <summary>
 /// The round trips from one replica. Each turn probes one peer, so the work of a deployment grows with its replicas and not with
 /// its links; besides, those of which nothing is known, or nothing since their faults changed.
 /// </summary>
+/// <remarks>
+/// A single probe also measures whatever holds up either process: the first ones wait while their own code is compiled.
+/// So a measurement is a series of probes, each sent when the one before it returns, and the shortest counts.
+/// </remarks>
 internal sealed class Probes(ReplicaId self)
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
-    private readonly Dictionary<long, (ReplicaId Peer, TimeSpan SentAt)> _open = [];
+    private const int SeriesLength = 4;
+
+    private readonly Dictionary<long, OpenProbe> _open = [];
     private readonly Dictionary<ReplicaId, ProbeResult> _results = [];
     private Dictionary<ReplicaId, (TimeSpan Delay, double Loss)> _faults = [];
     private long _turn;
@@ -35,10 +41,10 @@ internal sealed class Probes(ReplicaId self)
     /// <summary>Whom to probe in this turn, and with which number.</summary>
     public List<(ReplicaId Peer, long Number)> Turn(IReadOnlyList<LinkTraffic> links, TimeSpan now)
     {
-        foreach (var (number, (peer, sentAt)) in _open.Where(open => now - open.Value.SentAt > Patience).ToList())
+        foreach (var (number, lost) in _open.Where(open => now - open.Value.SentAt > Patience).ToList())
         {
             _open.Remove(number);
-            Keep(peer, new ProbeResult(sentAt, null));
+            Keep(lost, roundTrip: null);
         }
 
         // Counted from the own place, so that the two ends of a link take it at different times.
@@ -48,7 +54,7 @@ internal sealed class Probes(ReplicaId self)
         {
             if (index == next || !_faults.TryGetValue(link.Peer, out var fault) || fault != (link.Delay, link.Loss))
             {
-                _open.Add(++_number, (link.Peer, now));
+                _open.Add(++_number, new OpenProbe(link.Peer, now, now, 1));
                 due.Add((link.Peer, _number));
             }
         }
@@ -57,20 +63,34 @@ internal sealed class Probes(ReplicaId self)
         return due;
     }
 
-    public void Answered(ReplicaId peer, long number, TimeSpan now)
+    /// <returns>The number of the next probe to send to that peer; null when the series has ended.</returns>
+    public long? Answered(ReplicaId peer, long number, TimeSpan now)
     {
-        if (_open.TryGetValue(number, out var open) && open.Peer == peer)
+        if (!_open.TryGetValue(number, out var probe) || probe.Peer != peer)
         {
-            _open.Remove(number);
-            Keep(peer, new ProbeResult(open.SentAt, now - open.SentAt));
+            return null;
+        }
+
+        _open.Remove(number);
+        Keep(probe, now - probe.SentAt);
+        if (probe.Place == SeriesLength)
+        {
+            return null;
+        }
+
+        _open.Add(++_number, probe with { SentAt = now, Place = probe.Place + 1 });
+        return _number;
+    }
+
+    private void Keep(OpenProbe probe, TimeSpan? roundTrip)
+    {
+        if (!_results.TryGetValue(probe.Peer, out var known) || known.SentAt < probe.SeriesAt
+            || (known.SentAt == probe.SeriesAt && roundTrip < known.RoundTrip))
+        {
+            _results[probe.Peer] = new ProbeResult(probe.SeriesAt, roundTrip);
         }
     }
 
-    private void Keep(ReplicaId peer, ProbeResult result)
-    {
-        if (!_results.TryGetValue(peer, out var known) || known.SentAt <= result.SentAt)
-        {
-            _results[peer] = result;
-        }
-    }
+    /// <param name="Place">In its series, from 1.</param>
+    private readonly record struct OpenProbe(ReplicaId Peer, TimeSpan SeriesAt, TimeSpan SentAt, int Place);
 }

@@ -134,9 +134,9 @@ internal sealed class ReporterActor(ReplicaHandle replica, Func<Handout> roster,
         {
             Send(peer, "echo", number);
         }
-        else if (word == "echo")
+        else if (word == "echo" && _probes.Answered(peer, number, Now) is { } next)
         {
-            _probes.Answered(peer, number, Now);
+            Send(peer, "probe", next);
         }
     }
 

@@ -13,7 +13,9 @@ namespace Paxi.Node.Live;
 /// Asks every replica for its <see cref="Report"/> when a viewer looks, and answers with the bytes of <c>/_paxi/state</c>. It waits
 /// briefly, and not for those that are silent; what comes late is in the next answer, with its age.
 /// </summary>
-internal sealed class SurveyActor(ReplicaAccess access, Func<Handout> roster, ReplicaPaths paths) : UntypedActor, IWithTimers
+internal sealed class SurveyActor(
+    ReplicaAccess access, Func<Handout> roster, ReplicaPaths paths, IReadOnlyList<string> regions)
+    : UntypedActor, IWithTimers
 {
     /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "survey";
@@ -35,8 +37,9 @@ internal sealed class SurveyActor(ReplicaAccess access, Func<Handout> roster, Re
 
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
-    public static Props Props(ReplicaAccess access, Func<Handout> roster, ReplicaPaths paths) =>
-        Akka.Actor.Props.Create(() => new SurveyActor(access, roster, paths));
+    public static Props Props(
+        ReplicaAccess access, Func<Handout> roster, ReplicaPaths paths, IReadOnlyList<string> regions) =>
+        Akka.Actor.Props.Create(() => new SurveyActor(access, roster, paths, regions));
 
     protected override void OnReceive(object message)
     {
@@ -115,6 +118,13 @@ internal sealed class SurveyActor(ReplicaAccess access, Func<Handout> roster, Re
             json.WriteString("algorithm", access.Algorithm);
             json.WriteBoolean("leaderless", ClusterOrder.IsLeaderless(access.Algorithm));
             json.WriteBoolean("faults", access.Admin);
+            json.WriteStartArray("regions");
+            foreach (var region in regions)
+            {
+                json.WriteStringValue(region);
+            }
+
+            json.WriteEndArray();
             json.WriteStartArray("replicas");
             foreach (var (id, heard) in _heard.OrderBy(static pair => pair.Key))
             {

@@ -33,5 +33,37 @@ public sealed class ProbesTests
         Assert.Equal(new ProbeResult(TimeSpan.Zero, null), _probes.Of(_links[0].Peer));
     }
 
+    [Theory]
+    [InlineData(110, 3, 1, 2)]
+    [InlineData(1, 2, 3, 110)]
+    public void A_pause_of_the_process_is_not_shown_as_the_round_trip(params int[] milliseconds)
+    {
+        var now = TimeSpan.Zero;
+        var (peer, first) = _probes.Turn(_links, now)[0];
+        long? number = first;
+        foreach (var trip in milliseconds)
+        {
+            now += TimeSpan.FromMilliseconds(trip);
+            number = _probes.Answered(peer, Assert.NotNull(number), now);
+        }
+
+        Assert.Null(number);
+        Assert.Equal(TimeSpan.FromMilliseconds(1), _probes.Of(peer)?.RoundTrip);
+    }
+
+    [Fact]
+    public void A_link_that_became_slower_does_not_keep_its_old_round_trip()
+    {
+        var (peer, first) = _probes.Turn(_links, TimeSpan.Zero)[0];
+        var second = _probes.Answered(peer, first, TimeSpan.FromMilliseconds(1));
+        _links[0] = _links[0] with { Delay = TimeSpan.FromMilliseconds(50) };
+
+        var (_, slowed) = _probes.Turn(_links, TimeSpan.FromMilliseconds(2))[0];
+        _probes.Answered(peer, slowed, TimeSpan.FromMilliseconds(54));
+        _probes.Answered(peer, second!.Value, TimeSpan.FromMilliseconds(3));
+
+        Assert.Equal(TimeSpan.FromMilliseconds(52), _probes.Of(peer)?.RoundTrip);
+    }
+
     private string Turn(int second) => string.Join(' ', _probes.Turn(_links, TimeSpan.FromSeconds(second)).Select(static due => due.Peer));
 }

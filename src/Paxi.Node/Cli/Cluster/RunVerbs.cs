@@ -11,6 +11,7 @@ internal static class RunVerbs
 {
     private const int MaxZones = 16;
     private const int MaxNodes = 16;
+    private const int NodesInRegion = 3;
 
     /// <summary>What <c>up</c> runs where no file names a protocol: that of the sample configuration.</summary>
     private const string WithoutFile = "wpaxos";
@@ -28,6 +29,8 @@ internal static class RunVerbs
         var shared = new SharedOptions();
         var zones = Inputs.Number("--zones", "Z", "with --nodes: so many zones on this machine instead of the file's addresses", 1, MaxZones);
         var nodes = Inputs.Number("--nodes", "N", "replicas in each zone", 1, MaxNodes);
+        var regionList = Inputs.Word(
+            "--regions", "R,R", $"put each zone into a region, with its round trips to the others: {Regions.Choices}");
         var etcd = Inputs.Number("--etcd-port", "PORT", "serve clients of etcd: the first replica there, the others at the next ports", 1, ushort.MaxValue);
         var verb = new Verb("up", VerbGroup.Run, "All replicas of the cluster, in this process", "paxi up")
         {
@@ -38,7 +41,7 @@ internal static class RunVerbs
                     + "paxi init writes a file for three replicas of paxos.",
             ],
         };
-        shared.AddTo(verb, zones, nodes, etcd);
+        shared.AddTo(verb, zones, nodes, regionList, etcd);
         verb.SetAction(async (parsed, cancellation) =>
         {
             var written = shared.Read(parsed);
@@ -51,13 +54,33 @@ internal static class RunVerbs
                 Nodes = parsed.GetValue(nodes),
                 EtcdPort = parsed.GetValue(etcd),
             };
-            var settings = overrides is { Zones: null, Nodes: null } && SampleConfiguration.Applies(config)
+            var isSample = overrides is { Zones: null, Nodes: null } && SampleConfiguration.Applies(config);
+            var regions = parsed.GetValue(regionList) is { } list ? Regions.Parse(list) : null;
+            overrides = regions is null ? overrides : WithZoneForEach(regions, overrides, isSample);
+            var settings = isSample
                 ? SampleConfiguration.CheckData(SampleConfiguration.Load(overrides))
                 : await Files.LoadAsync(() => PaxiSettings.Load(config, overrides), cancellation);
             var output = shared.Log.Open(context, parsed);
-            return await Hangup.StopsAsync(output, stop => NodeHost.RunUpAsync(settings, output, stop), cancellation);
+            return await Hangup.StopsAsync(
+                output, stop => NodeHost.RunUpAsync(settings, regions, output, stop), cancellation);
         });
         return verb;
+    }
+
+    /// <summary>The regions give the number of zones, unless the addresses come from a file.</summary>
+    /// <exception cref="ConfigurationException"><c>--zones</c> gives another number.</exception>
+    internal static SettingsOverrides WithZoneForEach(Regions regions, SettingsOverrides given, bool isSample)
+    {
+        if (given.Zones is { } zones && zones != regions.Count)
+        {
+            throw new ConfigurationException(
+                $"--zones {zones} conflicts with the {regions.Count} regions of --regions, which are a zone each; "
+                + "leave out --zones");
+        }
+
+        return given is { Zones: null, Nodes: null } && !isSample
+            ? given
+            : given with { Zones = regions.Count, Nodes = given.Nodes ?? NodesInRegion };
     }
 
     private static Verb Server(CliContext context)
