@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
@@ -43,24 +44,6 @@ public sealed record ReplicaContext
 
     /// <summary>The epoch in force when the roles start; changes come as <see cref="EpochChanged"/>.</summary>
     public Epoch Epoch { get; init; } = new(1, [new ReplicaId(1, 1)]);
-
-    /// <summary>For the epochs: how a replica begins that has no part in any yet; null when the epoch is in force here. The protocol's roles start afterwards.</summary>
-    public FirstStart? FirstStart { get; init; }
-
-    /// <summary>For the epochs: the voters that the configuration lists, whoever votes by the journal.</summary>
-    public ImmutableArray<ReplicaId> Configured { get; init; } = [];
-
-    /// <summary>
-    /// For the epochs: whether the protocol's roles wait until the others of the configuration were asked which deployment
-    /// they are in.
-    /// </summary>
-    public bool HoldsBack { get; init; }
-
-    /// <summary>For the epochs: whether a replica without a vote asks for the one that it had with another journal.</summary>
-    public bool AsksForVote { get; init; }
-
-    /// <summary>Whether the protocol's voters may change.</summary>
-    public bool ChangesMembers { get; init; } = true;
 
     /// <summary>True when the roles start because this epoch follows another; false when they start after the process did, or a crash.</summary>
     public bool IsNextEpoch { get; init; }
@@ -118,6 +101,28 @@ public sealed record ReplicaContext
 
     /// <summary>Of the log that these roles keep, where a replica has several that each have a state of their own; else empty.</summary>
     public string LogName { get; init; } = "";
+
+    // Only the replica uses the following members. The public ones were released, so they are hidden instead.
+
+    /// <summary>How a replica without an epoch starts; null if the epoch is in force here.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public FirstStart? FirstStart { get; init; }
+
+    /// <summary>The voters in the configuration, which may differ from those in the journal.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public ImmutableArray<ReplicaId> Configured { get; init; } = [];
+
+    /// <summary>Whether the protocol's roles wait until the configured peers were asked for their cluster ID.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool HoldsBack { get; init; }
+
+    /// <summary>Whether a replica without a vote asks for the vote that it had with another journal.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool AsksForVote { get; init; }
+
+    /// <summary>The value of <see cref="IProtocol.ChangesMembers"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool ChangesMembers { get; init; } = true;
 
     /// <summary>Shared by the epochs and by all starts of the roles.</summary>
     internal RepairFlag UnderRepair { get; init; } = new();
