@@ -77,7 +77,7 @@ internal sealed class RefusalBook(ulong id, long begin, ReplicaId? source)
     }
 
     /// <summary>As much of what was asked as is executed here, and fits.</summary>
-    public RefusalReport Report(ReplicaId self, RefusalQuery query, long executed, bool isAstray)
+    public RefusalReport Report(ReplicaId self, RefusalQuery query, long executed, bool isDiverged)
     {
         var (slots, bytes, last) = (new List<SlotRefusals>(), 0L, Math.Min(query.Last, executed));
         foreach (var refusals in Between(query.After, last))
@@ -91,7 +91,7 @@ internal sealed class RefusalBook(ulong id, long begin, ReplicaId? source)
         }
 
         var since = Math.Max(query.After, Since);
-        return new RefusalReport(self, query.Log, id, query.After, since, last, isAstray, slots) { Source = _source };
+        return new RefusalReport(self, query.Log, id, query.After, since, last, isDiverged, slots) { Source = _source };
     }
 
     private static int SizeOf(SlotRefusals refusals) => SlotBytes + refusals.Bits.Length;

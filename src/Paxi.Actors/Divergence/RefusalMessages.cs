@@ -6,13 +6,14 @@ namespace Paxi.Actors.OwnMachines;
 
 // Between the learners of a log whose state machine is the user's and has no versions. Such a machine may refuse on one
 // replica what it executes on another. Whoever refuses a command of the log holds its answers back and asks the voters what
-// they refused; Doubts has the verdict. Nothing is sent while nothing is refused, and one question to a voter is under way.
+// they refused; UnconfirmedRefusals has the verdict. Nothing is sent while nothing is refused, and only one query
+// to a voter is outstanding.
 //
 //   Replica that refused          Voter
 //     | RefusalQuery --------------> |     answers when it has executed so far, or is asked again
 //     | <------------- RefusalReport |
 //
-//   Replica that is astray        Voter that executed the command
+//   Diverged replica              Voter that executed the command
 //     | SnapshotWish --------------> |     writes a snapshot, unless it has one that is late enough
 //     | <------------- SnapshotChunk |     and so on, as in a catch-up
 //
@@ -35,11 +36,11 @@ internal sealed record RefusalQuery(ReplicaId From, string Log, long After, long
 /// <summary>All that the sender refused in the slots above <paramref name="Since"/>, up to and with <paramref name="Last"/>.</summary>
 /// <param name="Book">As <see cref="RefusalBook.Id"/>.</param>
 /// <param name="After">Of the question; the sender knows nothing of the slots from there to <paramref name="Since"/>.</param>
-/// <param name="IsAstray">The sender is going to give up its state.</param>
+/// <param name="IsDiverged">The sender is going to give up its state.</param>
 /// <param name="Slots">Ascending.</param>
 internal sealed record RefusalReport(
-    ReplicaId From, string Log, ulong Book, long After, long Since, long Last, bool IsAstray, IReadOnlyList<SlotRefusals> Slots)
-    : IRefusalMessage
+    ReplicaId From, string Log, ulong Book, long After, long Since, long Last, bool IsDiverged,
+    IReadOnlyList<SlotRefusals> Slots) : IRefusalMessage
 {
     /// <summary>Whose snapshot the sender has the slots up to <see cref="Since"/> from; null when it does not know.</summary>
     public ReplicaId? Source { get; init; }
@@ -87,7 +88,7 @@ internal static class RefusalWire
         writer.VarInt(report.After);
         writer.VarInt(report.Since);
         writer.VarInt(report.Last);
-        writer.Bool(report.IsAstray);
+        writer.Bool(report.IsDiverged);
         writer.Bool(report.Source is not null);
         if (report.Source is { } source)
         {
@@ -105,7 +106,7 @@ internal static class RefusalWire
     private static RefusalReport ReadReport(ref WireReader reader, ReplicaId from)
     {
         var (log, book, after, since, last) = (reader.Text(), reader.UInt64(), reader.VarInt(), reader.VarInt(), reader.VarInt());
-        var isAstray = reader.Bool();
+        var isDiverged = reader.Bool();
         ReplicaId? source = reader.Bool() ? reader.Replica() : null;
         var slots = new SlotRefusals[reader.Count(MinSlotBytes)];
         for (var index = 0; index < slots.Length; index++)
@@ -117,6 +118,6 @@ internal static class RefusalWire
             }
         }
 
-        return new RefusalReport(from, log, book, after, since, last, isAstray, slots) { Source = source };
+        return new RefusalReport(from, log, book, after, since, last, isDiverged, slots) { Source = source };
     }
 }

@@ -56,14 +56,14 @@ public sealed class LogKeeper : LogStore
         }
     }
 
-    private LogKeeper(ReplicaContext context, LogOptions options, LogKeeper last, KeptLearnerState learner)
-        : base(last, learner.Snapshots.DurableSlot)
+    private LogKeeper(ReplicaContext context, LogOptions options, LogKeeper last, LearnerComponents learner)
+        : base(last, learner.SnapshotSlot)
     {
         (_context, _options, _restored, _isNext, _cut) = (context, options, learner.Executed, true, last._cut);
-        _covered = Math.Max(last._covered, learner.Snapshots.DurableSlot);
+        _covered = Math.Max(last._covered, learner.SnapshotSlot);
 
         // The learner may have stopped before it was told.
-        _lost = Truncated > Math.Max(_covered, learner.Snapshots.LostSlot)
+        _lost = Truncated > Math.Max(_covered, learner.Snapshots.Store.LostSlot)
             ? new LogLost(Truncated, $"no snapshot covers the log up to slot {Truncated}") : null;
     }
 
@@ -84,7 +84,9 @@ public sealed class LogKeeper : LogStore
     /// <exception cref="JournalException">What the journal has does not fit together.</exception>
     public static LogKeeper Open(ReplicaContext context, LogOptions options)
     {
-        var log = context.KeptFromLastEpoch<LogKeeper>(options.Roles.Keeper) is { } last && context.KeptFromLastEpoch<KeptLearnerState>(options.Roles.Learner) is { } learner ? new LogKeeper(context, options, last, learner)
+        var log = context.KeptFromLastEpoch<LogKeeper>(options.Roles.Keeper) is { } last
+            && context.KeptFromLastEpoch<LearnerComponents>(options.Roles.Learner) is { } learner
+            ? new LogKeeper(context, options, last, learner)
             : new LogKeeper(context, options, LogJournal.OpenLog(context.Store));
         context.KeepForNextEpoch(options.Roles.Keeper, log);
         return log;

@@ -23,7 +23,7 @@ internal sealed class Repairs
     public string? Trouble { get; set; }
 
     /// <summary>Whether the error log has it.</summary>
-    public bool IsSaid { get; set; }
+    public bool IsLogged { get; set; }
 
     public int Count { get; set; }
 

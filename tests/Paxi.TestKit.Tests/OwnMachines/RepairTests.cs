@@ -298,7 +298,7 @@ public sealed class RepairTests
             book.Add(new SlotRefusals(slot, new byte[1000]));
         }
 
-        var report = book.Report(Id(1), new RefusalQuery(Id(3), "", 0, 10_000), 10_000, isAstray: false);
+        var report = book.Report(Id(1), new RefusalQuery(Id(3), "", 0, 10_000), 10_000, isDiverged: false);
         Assert.InRange(10_000 - report.Since, 1, RefusalBook.MostBytes / 1000);
         Assert.InRange(report.Slots.Count, 1, (RefusalBook.MostReportedBytes / 1000) + 1);
         Assert.Equal(report.Since + report.Slots.Count, report.Last);

@@ -9,7 +9,7 @@ namespace Paxi.Actors.OwnMachines;
 /// Commands that this replica refused and another may have executed. Their sessions say "invalid", also to every later
 /// copy; the client is told <see cref="CommandStatus.Disputed"/> instead.
 /// </summary>
-internal sealed class Disputes
+internal sealed class DisputedCommands
 {
     /// <summary>The latest so many are remembered.</summary>
     private const int MostCommands = 1 << 16;
@@ -38,9 +38,9 @@ internal sealed class Disputes
     public void AddAll(TimeSpan now) => _allUntil = now + AllFor;
 
     /// <summary>The answers as they may leave.</summary>
-    public Executed Mark(Executed answers, Func<TimeSpan> now)
+    public Executed Mark(Executed answers, IRoleHost host)
     {
-        _allUntil = _allUntil is { } until && now() < until ? until : null;
+        _allUntil = _allUntil is { } until && host.Now < until ? until : null;
         if (_commands.Count == 0 && _allUntil is null)
         {
             return answers;

@@ -1,0 +1,279 @@
+using Akka.Actor;
+using Akka.Event;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.OwnMachines;
+
+/// <summary>
+/// Repairs a custom state machine without versions that refused a command which other replicas executed.
+/// RefusalMessages.cs describes the protocol. After a refusal, no result is sent until a majority has refused the
+/// command too. Until the verdict, the refusal is not reported and no snapshot of it is committed, so a restart
+/// executes the slot again and asks again.
+/// </summary>
+/// <param name="unanswered">Counts the results that are dropped. Their clients retry.</param>
+internal sealed class RefusalRepair(
+    ReplicaContext context, ReplicatedState state, IRoleHost host, IRepairedLearner learner, TimeSpan timeout,
+    RoleCounter unanswered) : IDivergenceRepair
+{
+    /// <summary>After a snapshot has failed, none is written for a peer for this long.</summary>
+    private static readonly TimeSpan SnapshotBackoff = TimeSpan.FromMinutes(1);
+
+    private readonly MachineWatch _watch = state.Watch!;
+    private readonly Repairs _history = state.Watch!.Repairs.GetOrAdd(context.LogName, static _ => new Repairs());
+    private readonly HeldAnswers _heldResults = new();
+
+    /// <summary>Refusals that a majority has confirmed. They wait for the other voters, and delay nothing.</summary>
+    private readonly HeldAnswers _heldRefusals = new();
+
+    /// <summary>The queries of voters that are ahead of this replica.</summary>
+    private readonly SortedDictionary<ReplicaId, RefusalQuery> _queries = [];
+
+    /// <summary>Diverged peers, and the lowest slot of a snapshot that each of them accepts.</summary>
+    private readonly SortedDictionary<ReplicaId, long> _snapshotRequests = [];
+
+    private UnconfirmedRefusals _refusals = null!;
+    private StateHasher? _hasher;
+    private TimeSpan _nextSnapshot;
+
+    public bool IsDiverged => _refusals.Diverged is not null;
+
+    public bool BlocksServing => _refusals.IsSplit || IsDiverged;
+
+    public static bool AppliesTo(ReplicatedState state) =>
+        state.Watch is { ComparesRefusals: true } && state.GetType() == typeof(ReplicatedState);
+
+    public void Open(IDivergenceRepair? previousEpoch)
+    {
+        _refusals = (previousEpoch as RefusalRepair)?._refusals ?? new UnconfirmedRefusals(_watch, learner.Executed);
+        state.Refused = [];
+    }
+
+    public void Start(StateHasher? hasher)
+    {
+        (_hasher, _history.Learner) = (hasher, host.Self);
+        Check();
+    }
+
+    public bool Handle(object message)
+    {
+        switch (message)
+        {
+            case RefusalQuery query:
+                OnQuery(query);
+                return true;
+            case SnapshotWish request:
+                if (_snapshotRequests.Count < VoteSet.MaxMembers)
+                {
+                    _snapshotRequests[request.From] = request.Slot;
+                }
+
+                OnProgress();
+                return true;
+            case RefusalReport report when IsVoter(report.From):
+                _refusals.OnReport(report);
+                break;
+            case not (RefusalReport or CheckDue):
+                return false;
+        }
+
+        Check();
+        ReplaceStateWhenDue();
+        return true;
+    }
+
+    public void OnExecuted(LogEntry entry)
+    {
+        if (state.Refused is { Count: > 0 } refused)
+        {
+            _refusals.Add(entry, refused, host.Now);
+            refused.Clear();
+            Check();
+        }
+
+        if (_queries.Count > 0)
+        {
+            _queries.Values.Where(query => query.Last <= learner.Executed).ToList().ForEach(Report);
+        }
+    }
+
+    public Executed? Filter(Executed results)
+    {
+        if (results.ExecutedTo < _refusals.First)
+        {
+            return _refusals.Disputed.Mark(results, host);
+        }
+
+        if (results.ExecutedTo >= _refusals.FirstUnsure)
+        {
+            Hold(_heldResults, results);
+            return null;
+        }
+
+        var byRefusal = results.Blocks.ToLookup(HeldAnswers.HasRefusal);
+        if (byRefusal.Contains(true))
+        {
+            Hold(_heldRefusals, results with { Blocks = [.. byRefusal[true]] });
+        }
+
+        return byRefusal.Contains(false) ? results with { Blocks = [.. byRefusal[false]] } : null;
+    }
+
+    public bool MayCommitSnapshot(long slot) => slot < _refusals.First || learner.NeedsSnapshot;
+
+    public void OnProgress()
+    {
+        if (IsDiverged)
+        {
+            _snapshotRequests.Clear();
+        }
+
+        if (_snapshotRequests.Count == 0)
+        {
+            return;
+        }
+
+        foreach (var (peer, _) in _snapshotRequests.Where(request => request.Value <= learner.SnapshotSlot).ToList())
+        {
+            _snapshotRequests.Remove(peer);
+            learner.SendSnapshot(peer);
+        }
+
+        if (!learner.IsWritingSnapshot && host.Now >= _nextSnapshot
+            && _snapshotRequests.Values.Any(slot => slot <= learner.Executed))
+        {
+            learner.WriteSnapshot();
+        }
+    }
+
+    public void OnSnapshotFailed() => _nextSnapshot = host.Now + SnapshotBackoff;
+
+    public void OnSnapshotInstalled(ReplicaId source, long bytes)
+    {
+        if (IsDiverged)
+        {
+            _history.Count++;
+            _history.Pause(bytes, wasRead: true, host.Now);
+            host.Log.Info("Replica {0} has replaced its state with that of {1} in {2}.",
+                context.Self, source, Describe(learner.Executed));
+            _hasher?.Resume();
+        }
+
+        DropHeld();
+        (_refusals, _history.Trouble) = (new UnconfirmedRefusals(_watch, learner.Executed, source), null);
+        _queries.Values.ToList().ForEach(Report);
+    }
+
+    /// <summary>The next attempt may fail in the same way, so it waits as long as after a success.</summary>
+    public void OnReplacementFailed(long bytes) => _history.Pause(bytes, wasRead: false, host.Now);
+
+    private void Check()
+    {
+        _refusals.Decide(context, host.Now, timeout);
+        _refusals.Ask(context, host.Now, timeout);
+        foreach (var held in TakeHeld(_refusals.First, _refusals.FirstUnsure))
+        {
+            if (Filter(held) is { } results)
+            {
+                host.Tell(KernelRoles.Gateway, results);
+            }
+        }
+
+        if (_refusals.Diverged is var (slot, executors))
+        {
+            OnDiverged(slot, executors);
+        }
+        else
+        {
+            _history.Trouble = _refusals.IsSplit ? Perhaps(_refusals.First) : null;
+        }
+
+        learner.OnVerdict();
+        if (_refusals.First != long.MaxValue && !host.IsTimerActive(typeof(CheckDue)))
+        {
+            host.StartTimer(new CheckDue(), timeout / 4);
+        }
+    }
+
+    private void OnDiverged(long slot, ReplicaId[] executors)
+    {
+        DropHeld();
+        _snapshotRequests.Clear();
+        if (_hasher is { IsPaused: false })
+        {
+            _hasher.Pause();
+        }
+
+        _history.Trouble = _refusals.IsPrecaution ? Perhaps(slot) : $"yes, in {Describe(slot)}";
+        if (!_history.IsLogged && !_refusals.IsPrecaution)
+        {
+            _history.IsLogged = true;
+            host.Log.Error("replica {0} refused a command in {1} that {2} executed, so it takes over their state, now "
+                + "and whenever that happens again. Its state machine lacks a command or is not deterministic. "
+                + "Declare a version to prevent the former.",
+                context.Self, Describe(slot), string.Join(", ", executors));
+        }
+    }
+
+    /// <summary>Until then the learner keeps executing, because that is how its log gets missing entries.</summary>
+    private void ReplaceStateWhenDue()
+    {
+        if (_refusals.Diverged is not var (_, executors) || learner.IsReplacingState || learner.IsWritingSnapshot
+            || !_history.IsDue(host.Now, isUrgent: learner.NeedsSnapshot))
+        {
+            return;
+        }
+
+        if (context.Members.Remove(context.Self) is { IsEmpty: false } others)
+        {
+            learner.ReplaceState(executors.Any(IsVoter) ? [.. executors.Where(IsVoter)] : [.. others],
+                (peer, slot) => Send(peer, new SnapshotWish(context.Self, context.LogName, slot)));
+        }
+    }
+
+    private void OnQuery(RefusalQuery query)
+    {
+        if (query.Last <= learner.Executed || IsDiverged || !IsVoter(query.From) || !_queries.TryAdd(query.From, query))
+        {
+            Report(query);
+        }
+        else
+        {
+            learner.OnPeerWaiting(query.From, query.Last);
+        }
+    }
+
+    private void Report(RefusalQuery query)
+    {
+        _queries.Remove(query.From);
+        Send(query.From, _refusals.Book.Report(context.Self, query, learner.Executed, IsDiverged));
+    }
+
+    private void Hold(HeldAnswers held, Executed results)
+    {
+        if (IsDiverged || !held.TryAdd(results))
+        {
+            Drop(results);
+        }
+    }
+
+    private IEnumerable<Executed> TakeHeld(long refusalsBefore, long resultsBefore) =>
+        _heldRefusals.TakeBefore(refusalsBefore).Concat(_heldResults.TakeBefore(resultsBefore));
+
+    private void DropHeld() => TakeHeld(long.MaxValue, long.MaxValue).ToList().ForEach(Drop);
+
+    private void Drop(Executed results) => unanswered.Add(results.Blocks.Sum(static block => block.Count));
+
+    private void Send(ReplicaId to, IRefusalMessage message) => _watch.Role.Tell(new ToPeer(to, message), host.Self);
+
+    private bool IsVoter(ReplicaId id) => context.Quorums.IndexOf(id) >= 0;
+
+    private string Describe(long slot) =>
+        context.LogName.Length == 0 ? $"slot {slot}" : $"slot {slot} of {context.LogName}";
+
+    private string Perhaps(long slot) => $"perhaps, in {Describe(slot)}: too few voters have told";
+
+    private sealed record CheckDue : INoSerializationVerificationNeeded;
+}

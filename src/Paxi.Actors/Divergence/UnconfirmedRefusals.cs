@@ -1,0 +1,287 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Logs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.OwnMachines;
+
+/// <summary>
+/// The slots in which this replica refused a command, until it knows what the voters did with that command. Each slot
+/// gets one of these verdicts, in the order of the slots:
+/// <list type="bullet">
+/// <item>At least half of the voters executed the command, so this replica has <see cref="Diverged"/>.</item>
+/// <item>A majority refused it, so the refusal stands. The other voters are awaited briefly, because the client must
+/// not be told "failed" if one of them executed the command.</item>
+/// <item>One voter executed it, and the silent ones would make it half: <see cref="IsSplit"/> until they report. The
+/// same holds if the silent ones make half only together with voters that have installed their snapshots.</item>
+/// <item>A voter stays silent, and makes half together with those that have installed its snapshot. Their state is
+/// right whatever it did, and is taken (<see cref="IsPrecaution"/>).</item>
+/// <item>One voter executed it, and makes half with those that no longer know the slot. Their state is taken.</item>
+/// </list>
+/// Between two replicas only the first difference counts, since later ones may follow from it. A peer that refused what
+/// was executed here is no reason to give up this state, so two replicas never take each other's state.
+/// </summary>
+/// <param name="begin">The slot of the snapshot that the state was read from.</param>
+/// <param name="source">The sender of that snapshot; null if it came from the local journal.</param>
+internal sealed class UnconfirmedRefusals(MachineWatch watch, long begin, ReplicaId? source = null)
+{
+    /// <summary>Refused commands that may wait for their verdict.</summary>
+    public const int MaxCommands = 1 << 18;
+
+    /// <summary>A silent voter is waited for this many timeouts before a state is fetched without its report.</summary>
+    private const int TimeoutsBeforePrecaution = 8;
+
+    private readonly Queue<OpenSlot> _open = new();
+
+    /// <summary>The end of <see cref="_open"/>, from the first that no majority has refused.</summary>
+    private readonly Queue<OpenSlot> _unsure = new();
+    private readonly Dictionary<ReplicaId, PeerState> _peers = [];
+    private int _commands;
+
+    public RefusalBook Book { get; } = new(watch.Start ^ unchecked((ulong)begin * 0x9E37_79B9_7F4A_7C15), begin, source);
+
+    public DisputedCommands Disputed { get; } = new();
+
+    /// <summary>The first slot without a verdict, or the one that diverged. Later refusals are held.</summary>
+    public long First => Diverged?.Slot ?? (_open.TryPeek(out var open) ? open.Slot : long.MaxValue);
+
+    /// <summary>The first slot in which the state may be wrong; nothing computed from there on may leave.</summary>
+    public long FirstUnsure => Diverged?.Slot ?? (_unsure.TryPeek(out var open) ? open.Slot : long.MaxValue);
+
+    public bool IsSplit { get; private set; }
+
+    /// <summary>With <see cref="Diverged"/>: nobody knows whether those voters executed it.</summary>
+    public bool IsPrecaution { get; private set; }
+
+    /// <summary>The slot, and the voters that executed what was refused there; null while they are too few.</summary>
+    public (long Slot, ReplicaId[] Executors)? Diverged { get; private set; }
+
+    /// <param name="refused">Commands of the entry, in its order.</param>
+    public void Add(LogEntry entry, List<(ulong Session, long Sequence)> refused, TimeSpan now)
+    {
+        var (bits, commands, place) = (new byte[(entry.Batch.Count + 7) / 8], new List<Refused>(refused.Count), 0);
+        for (var reader = new BatchReader(entry.Batch); reader.NextBlock();)
+        {
+            for (; reader.NextCommand(); place++)
+            {
+                if (commands.Count < refused.Count && refused[commands.Count] == (reader.Session, reader.Sequence))
+                {
+                    bits[place >> 3] |= (byte)(1 << (place & 7));
+                    commands.Add(new Refused(reader.Session, reader.Sequence, place));
+                }
+            }
+        }
+
+        Book.Add(new SlotRefusals(entry.Slot, bits));
+        if (Diverged is null && _commands < MaxCommands)
+        {
+            var open = new OpenSlot(entry.Slot, commands, now);
+            _open.Enqueue(open);
+            _unsure.Enqueue(open);
+            _commands += commands.Count;
+        }
+        else if (Diverged is null)
+        {
+            Disputed.AddAll(now);
+        }
+    }
+
+    /// <summary>Asks the voters that have something to tell, and were not asked within the timeout.</summary>
+    public void Ask(ReplicaContext context, TimeSpan now, TimeSpan timeout)
+    {
+        foreach (var peer in Diverged is null ? context.Members : [])
+        {
+            if (peer != context.Self && !watch.IsMute(peer, context.Epoch) && StateOf(peer) is var peerState
+                && peerState.Compared < Book.Last && !(now - peerState.AskedAt < timeout))
+            {
+                (peerState.AskedAt, peerState.Asked) = (now, Book.Last);
+                var query = new RefusalQuery(context.Self, context.LogName, peerState.Compared, Book.Last);
+                watch.Role.Tell(new ToPeer(peer, query), null);
+            }
+        }
+    }
+
+    /// <param name="report">Of a voter.</param>
+    public void OnReport(RefusalReport report)
+    {
+        var peerState = StateOf(report.From);
+        if (peerState.Book != report.Book && peerState.Book is not null)
+        {
+            _peers[report.From] = peerState = new PeerState { Compared = Math.Min(Book.Since, First - 1) };
+        }
+
+        (peerState.Book, peerState.IsDiverged) = (report.Book, report.IsDiverged);
+        var last = Math.Min(report.Last, Book.Last);
+        if (report.After != peerState.Compared || last <= peerState.Compared)
+        {
+            return;
+        }
+
+        var theirs = report.Slots.ToDictionary(static one => one.Slot, static one => one.Bits);
+        peerState.RefusedFirst ??= RefusedFirst(theirs, Math.Max(report.Since, Book.Since), last);
+        foreach (var open in _open.SkipWhile(open => open.Slot <= report.After).TakeWhile(open => open.Slot <= last))
+        {
+            if (open.Slot > report.Since)
+            {
+                open.Told[report.From] = new SlotReport(theirs.GetValueOrDefault(open.Slot, []), peerState.Counts);
+            }
+            else
+            {
+                open.Told.TryAdd(report.From, new SlotReport(null, peerState.Counts, report.Source));
+            }
+        }
+
+        (peerState.Compared, peerState.AskedAt) = (last, null);
+        peerState.IsLate &= last < peerState.Asked;
+    }
+
+    /// <summary>Gives the verdicts that can be given.</summary>
+    /// <param name="timeout">How long a voter is awaited whose report is not needed, once until it answers.</param>
+    public void Decide(ReplicaContext context, TimeSpan now, TimeSpan timeout)
+    {
+        IsSplit = false;
+        while (_open.TryPeek(out var open) && Stands(open, context, now - open.At, timeout))
+        {
+            _commands -= _open.Dequeue().Commands.Count;
+        }
+
+        if (Diverged is not null)
+        {
+            _open.Clear();
+            _unsure.Clear();
+        }
+
+        while (_unsure.TryPeek(out var open) && (open.Slot < First || MajorityRefused(open, context)))
+        {
+            _unsure.Dequeue();
+        }
+    }
+
+    private static bool MajorityRefused(OpenSlot open, ReplicaContext context) =>
+        2 * context.Members.Count(voter => voter == context.Self
+            || (open.Told.TryGetValue(voter, out var told) && told.Bits is not null
+                && !open.Commands.Exists(told.Executed)))
+        > context.Members.Length;
+
+    private bool Stands(OpenSlot open, ReplicaContext context, TimeSpan waited, TimeSpan timeout)
+    {
+        var (voters, half) = (context.Members, (context.Members.Length + 1) / 2);
+        var told = open.Told.Where(one => one.Value.Bits is not null && voters.Contains(one.Key)).ToList();
+        var executed = open.Commands.FindAll(command => told.Exists(one => one.Value.Executed(command)));
+        var executors = executed
+            .Select(command => WithHeirs(from one in told where one.Value.Counts && one.Value.Executed(command) select one.Key))
+            .MaxBy(static those => those.Length) ?? [];
+        if (executors.Length >= half)
+        {
+            Diverged = (open.Slot, [.. executors.Order()]);
+            return false;
+        }
+
+        var untold = voters.Where(voter => voter != context.Self && !open.Told.ContainsKey(voter)).ToList();
+        var awaited = untold.Where(voter => !watch.IsMute(voter, context.Epoch)).Select(StateOf).ToList();
+
+        // Of the commands that nobody is known to have executed. A quorum that is no majority keeps the log going, and so this.
+        var refusers = told.Select(static one => one.Key).Append(context.Self).Select(context.Quorums.IndexOf)
+            .Where(static index => index >= 0).Aggregate(VoteSet.Empty, static (set, index) => set.With(index));
+        var areEnough = refusers.Count + untold.Count - awaited.Count > voters.Length - half
+            || context.Quorums.IsPhase2Quorum(refusers);
+        if (waited >= timeout)
+        {
+            awaited.ForEach(static peerState => peerState.IsLate = true);
+        }
+        else if (awaited.Exists(peerState => !peerState.IsLate || !areEnough || executed.Count > 0))
+        {
+            return false;
+        }
+
+        ReplicaId[] forgetful = executors.Length == 0 ? [] : [.. voters.Where(voter =>
+            open.Told.TryGetValue(voter, out var word)
+            && word is { Bits: null, Counts: true } && !told.Exists(one => one.Key == word.Source))];
+        if (executors.Length + forgetful.Length >= half)
+        {
+            (Diverged, IsPrecaution) = ((open.Slot, forgetful), true);
+            return false;
+        }
+
+        var silent = untold.FindAll(voter => !watch.IsMute(voter, context.Epoch) && StateOf(voter).Counts);
+        if (executors.Length + WithHeirs(silent).Union(forgetful).Count() >= half && (executors.Length > 0 || !areEnough))
+        {
+            IsSplit = executors.Length > 0 || silent.Count < half;
+            if (waited >= TimeoutsBeforePrecaution * timeout
+                && silent.Select(voter => WithHeirs([voter])).FirstOrDefault(those => those.Length >= Math.Max(half, 2)) is { } alike)
+            {
+                (Diverged, IsPrecaution) = ((open.Slot, alike), true);
+            }
+
+            return false;
+        }
+
+        (areEnough ? executed : open.Commands).ForEach(command => Disputed.Add(command.Session, command.Sequence));
+        return true;
+
+        // Who has the slot from the snapshot of another holds what that one made of it.
+        ReplicaId[] WithHeirs(IEnumerable<ReplicaId> those) => [.. those.SelectMany(voter => open.Told
+            .Where(one => one.Value.Counts && one.Value.Source == voter && voters.Contains(one.Key))
+            .Select(static one => one.Key).Append(voter))];
+    }
+
+    /// <summary>Whether it was the peer that refused, at the first difference in these slots; null where there is none.</summary>
+    private bool? RefusedFirst(Dictionary<long, byte[]> theirs, long after, long last)
+    {
+        var own = Book.Between(after, last).ToDictionary(static one => one.Slot, static one => one.Bits);
+        foreach (var slot in own.Keys.Union(theirs.Keys.Where(slot => slot > after && slot <= last)).Order())
+        {
+            var bits = theirs.GetValueOrDefault(slot, []);
+            if (SlotRefusals.FirstDifference(own.GetValueOrDefault(slot, []), bits) is { } place)
+            {
+                return SlotRefusals.Has(bits, place);
+            }
+        }
+
+        return null;
+    }
+
+    private PeerState StateOf(ReplicaId peer) =>
+        _peers.GetValueOrDefault(peer) ?? (_peers[peer] = new PeerState { Compared = Math.Min(Book.Since, First - 1) });
+
+    /// <param name="Place">In the decided batch.</param>
+    private readonly record struct Refused(ulong Session, long Sequence, int Place);
+
+    /// <param name="Bits">What a voter refused in the slot; null when it does not know: it has the slot from a snapshot.</param>
+    /// <param name="Counts">As <see cref="PeerState.Counts"/>.</param>
+    /// <param name="Source">Without bits: as <see cref="RefusalReport.Source"/>.</param>
+    private readonly record struct SlotReport(byte[]? Bits, bool Counts, ReplicaId? Source = null)
+    {
+        public bool Executed(Refused command) => !SlotRefusals.Has(Bits!, command.Place);
+    }
+
+    private sealed record OpenSlot(long Slot, List<Refused> Commands, TimeSpan At)
+    {
+        public Dictionary<ReplicaId, SlotReport> Told { get; } = [];
+    }
+
+    /// <summary>A voter, as long as it has the same book.</summary>
+    private sealed class PeerState
+    {
+        public ulong? Book { get; set; }
+
+        /// <summary>It has reported up to this slot.</summary>
+        public long Compared { get; set; }
+
+        /// <summary>The last slot of the last question.</summary>
+        public long Asked { get; set; }
+
+        /// <summary>Null when no question is under way.</summary>
+        public TimeSpan? AskedAt { get; set; }
+
+        public bool IsLate { get; set; }
+
+        public bool IsDiverged { get; set; }
+
+        /// <summary>Null while no difference is known.</summary>
+        public bool? RefusedFirst { get; set; }
+
+        /// <summary>Whether it may be one of those whose state this replica takes.</summary>
+        public bool Counts => !IsDiverged && RefusedFirst != true;
+    }
+}

@@ -1,0 +1,113 @@
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Logs;
+
+/// <summary>
+/// Creates the components of <see cref="LogLearnerActor"/>, each from those before it. They are handed to the learner
+/// of the next epoch, so that a membership change does not read the state from the journal.
+/// </summary>
+internal sealed class LearnerComponents : IRepairedLearner, IDisposable
+{
+    private readonly LogRoles _roles;
+    private readonly IRoleHost _host;
+
+    /// <summary>Null after <see cref="Open"/>, so that earlier epochs can be collected.</summary>
+    private LearnerComponents? _previousEpoch;
+
+    public LearnerComponents(ReplicaContext context, LogOptions options, IRoleHost host)
+    {
+        (_roles, _host) = (options.Roles, host);
+        _previousEpoch = context.KeptFromLastEpoch<LearnerComponents>(options.Roles.Learner);
+        Refused = new RoleCounter(LogMetrics.Refused, context.Self);
+        Unanswered = new RoleCounter(LogMetrics.Unanswered, context.Self);
+        Applied = new AppliedState(context, options, _previousEpoch?.Applied);
+        Repair = RefusalRepair.AppliesTo(Applied.State)
+            ? new RefusalRepair(context, Applied.State, host, this, options.RetransmitInterval, Unanswered)
+            : new NoRepair();
+        Snapshots = new LearnerSnapshots(context, options, host, Applied, Repair);
+        Fetcher = new LogFetcher(context, options, host, Applied, Snapshots.Store, () => Installer!.EndDownload());
+        Executor = new LogExecutor(context, options, host, Applied, Repair, Snapshots, Fetcher, Unanswered);
+        Installer = new SnapshotInstaller(context, host, Applied, Repair, Snapshots, Fetcher, Executor, Refused);
+    }
+
+    public RoleCounter Refused { get; }
+
+    public RoleCounter Unanswered { get; }
+
+    public AppliedState Applied { get; }
+
+    public IDivergenceRepair Repair { get; }
+
+    public LearnerSnapshots Snapshots { get; }
+
+    public LogFetcher Fetcher { get; }
+
+    public LogExecutor Executor { get; }
+
+    public SnapshotInstaller Installer { get; }
+
+    public long Executed => Applied.Slot;
+
+    public long SnapshotSlot => Snapshots.Store.DurableSlot;
+
+    bool IRepairedLearner.NeedsSnapshot => Executed - SnapshotSlot > LogStore.LargestWindow / 2;
+
+    bool IRepairedLearner.IsWritingSnapshot => Snapshots.Store.IsWriting;
+
+    bool IRepairedLearner.IsReplacingState => Fetcher.Session.IsTakingOver;
+
+    /// <summary>Continues where the previous epoch ended, or else from the journal's snapshot.</summary>
+    public void Open()
+    {
+        if (_previousEpoch is null)
+        {
+            Snapshots.Restore();
+        }
+        else
+        {
+            Snapshots.Follow(_previousEpoch.Snapshots);
+            Fetcher.Follow(_previousEpoch.Fetcher);
+        }
+
+        Repair.Open(_previousEpoch?.Repair);
+        _previousEpoch = null;
+    }
+
+    public void Dispose()
+    {
+        Applied.Hasher?.Dispose();
+        Installer.Dispose();
+        Snapshots.Dispose();
+    }
+
+    void IRepairedLearner.WriteSnapshot() => Snapshots.Write(isInstall: false);
+
+    void IRepairedLearner.SendSnapshot(ReplicaId peer) => Snapshots.Store.Answer(new SnapshotRequest(peer, 0, 0));
+
+    void IRepairedLearner.ReplaceState(ReplicaId[] sources, Action<ReplicaId, long> request) =>
+        Installer.ReplaceState(sources, request);
+
+    void IRepairedLearner.OnPeerWaiting(ReplicaId peer, long slot)
+    {
+        if (_roles.KeeperLearnsLate)
+        {
+            _host.Tell(_roles.Keeper, new CommitSeen(slot, peer));
+        }
+    }
+
+    void IRepairedLearner.OnVerdict()
+    {
+        if (Repair.IsDiverged)
+        {
+            Snapshots.Store.AbandonOwn();
+        }
+        else
+        {
+            Snapshots.Store.Resume(_host.Self);
+        }
+
+        Snapshots.ReportAvailability();
+        Executor.Reads.AnswerReady();
+    }
+}

@@ -1,0 +1,139 @@
+using Akka.Event;
+using Paxi.Actors.Journal;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Logs;
+
+/// <summary>
+/// Restores and writes the snapshots of a learner, and tells the proposer when the state cannot serve requests.
+/// </summary>
+internal sealed class LearnerSnapshots : IDisposable
+{
+    private readonly ReplicaContext _context;
+    private readonly LogRoles _roles;
+    private readonly IRoleHost _host;
+    private readonly AppliedState _applied;
+    private readonly IDivergenceRepair _repair;
+    private readonly SnapshotDue _due;
+    private bool _reportedUnavailable;
+
+    public LearnerSnapshots(
+        ReplicaContext context, LogOptions options, IRoleHost host, AppliedState applied, IDivergenceRepair repair)
+    {
+        (_context, _roles, _host, _applied, _repair) = (context, options.Roles, host, applied, repair);
+        _due = new SnapshotDue(
+            options, context.Quorums.IndexOf(context.Self), context.Members.Length, !context.Store.IsVolatile);
+        Store = new SnapshotStore(context, options, () => host.Now, OnFailed)
+        {
+            Log = applied.Log,
+            MayCount = repair.MayCommitSnapshot,
+        };
+    }
+
+    public SnapshotStore Store { get; }
+
+    /// <summary>The state is behind what this replica had before its journal was damaged.</summary>
+    public bool HasLostState => _applied.Slot < Store.LostSlot;
+
+    /// <summary>Whether this replica may lead and serve reads.</summary>
+    public bool IsServing => !HasLostState && !_repair.BlocksServing;
+
+    /// <summary>False while the state is about to be replaced.</summary>
+    public bool MayWrite => Store.Arriving is null && !_repair.IsDiverged;
+
+    /// <summary>Reads the journal's snapshot into the state. The state stays empty if that is damaged.</summary>
+    public void Restore()
+    {
+        if (SnapshotJournal.ReadHeader(_context.Store) is not { } header)
+        {
+            return;
+        }
+
+        try
+        {
+            using var target = _applied.State.BeginRestore();
+            Store.Keep(header, SnapshotJournal.Restore(_context.Store, header, target));
+        }
+        catch (JournalException damage) when (damage.IsDamage && JournalRepair.HasPeers(_context))
+        {
+            // Intact bytes that the state machine cannot read are not damage: a peer would send the same bytes.
+            Store.KeepDamaged(header, damage);
+            return;
+        }
+
+        _applied.OnRestored(header);
+    }
+
+    /// <summary>Replaces <see cref="Restore"/> where the state was kept from the previous epoch.</summary>
+    public void Follow(LearnerSnapshots previousEpoch)
+    {
+        Store.Follow(previousEpoch.Store);
+        _due.Follow(previousEpoch._due);
+    }
+
+    public void EndEpoch()
+    {
+        Store.EndEpoch(_host.Self);
+        if (Store.IsWriting)
+        {
+            _due.GiveUp();
+        }
+    }
+
+    public void OnExecuted(LogEntry entry)
+    {
+        Store.KeepPace(entry.Size);
+        if (_due.IsDue(entry, Store.LastSlot, Store.DurableLength) && !Store.IsWriting && !_repair.IsDiverged)
+        {
+            Write(isInstall: false);
+        }
+    }
+
+    /// <summary>Begins to write the current state, and abandons an older snapshot that is being written.</summary>
+    /// <param name="isInstall">The state has more than the log, so execution waits until it is durable.</param>
+    public void Write(bool isInstall)
+    {
+        _due.Begin();
+        Store.Write(_applied.Slot, _applied.Ballot, _applied.State, isInstall, _host.Self);
+        ReportAvailability();
+    }
+
+    /// <summary>Commits a downloaded snapshot whose chunks have all been sent to the journal.</summary>
+    public void Install(SnapshotHeader header, int chunkBytes)
+    {
+        _due.Install(header.Length);
+        Store.Install(header, chunkBytes, _host.Self);
+    }
+
+    public void OnPersisted(object token)
+    {
+        if (Store.OnPersisted(token, _host.Self) is not null)
+        {
+            _host.Tell(_roles.Keeper, new SnapshotDurable(Store.NeededFrom));
+            _repair.OnProgress();
+        }
+    }
+
+    /// <summary>Makes the proposer step down while this replica cannot answer, and reports when it can again.</summary>
+    public void ReportAvailability()
+    {
+        var isUnavailable = Store.Arriving is not null || Store.IsInstalling || !IsServing;
+        if (isUnavailable != _reportedUnavailable)
+        {
+            _reportedUnavailable = isUnavailable;
+            _host.Tell(_roles.Proposer, new Installing(isUnavailable));
+        }
+    }
+
+    public void Dispose() => Store.Dispose();
+
+    private void OnFailed(long slot, Exception fault)
+    {
+        _due.Fail(slot);
+        _repair.OnSnapshotFailed();
+        _host.Log.Error(
+            "no snapshot of slot {0}, so the log grows until one succeeds, and takes no commands beyond {1} slots: "
+            + "{2}: {3}", slot, LogStore.LargestWindow, fault.GetType().Name, fault.Message.ReplaceLineEndings(" "));
+    }
+}

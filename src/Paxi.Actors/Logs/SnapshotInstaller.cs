@@ -1,0 +1,176 @@
+using Akka.Event;
+using Paxi.Actors.Journal;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Logs;
+
+/// <summary>Receives the chunks of a peer's snapshot, and replaces the state when all have arrived.</summary>
+/// <param name="refused">Counts the snapshots that are invalid.</param>
+internal sealed class SnapshotInstaller(
+    ReplicaContext context, IRoleHost host, AppliedState applied, IDivergenceRepair repair, LearnerSnapshots snapshots,
+    LogFetcher fetcher, LogExecutor executor, RoleCounter refused) : IDisposable
+{
+    private readonly SnapshotStore _store = snapshots.Store;
+    private readonly CatchUpSession _session = fetcher.Session;
+    private SnapshotArrival? _arrival;
+
+    /// <summary>A replacement neither takes the state back nor overwrites the durable snapshot.</summary>
+    private long LowestReplacement => Math.Max(applied.Slot, _store.DurableSlot + 1);
+
+    /// <inheritdoc cref="IRepairedLearner.ReplaceState"/>
+    public void ReplaceState(ReplicaId[] sources, Action<ReplicaId, long> request)
+    {
+        EndDownload();
+        _session.TakeOver(sources, peer => request(peer, LowestReplacement));
+        fetcher.RequestNext();
+    }
+
+    public void OnChunk(SnapshotChunk chunk)
+    {
+        if (_store.IsInstalling
+            || (_session.IsTakingOver && (chunk.Slot < LowestReplacement || !_session.MayAsk(chunk.From))))
+        {
+            return;
+        }
+
+        if (chunk.Slot <= applied.Slot && !_session.IsTakingOver)
+        {
+            if (_session.EndOvertaken(applied.Slot, chunk.From))
+            {
+                EndDownload();
+                fetcher.RequestNext();
+            }
+        }
+        else if (_session.TurnsBack(chunk))
+        {
+            fetcher.RequestNext();
+        }
+        else if (_session.OnChunk(chunk, out var isValid) is { } download)
+        {
+            Add(download, chunk);
+        }
+        else if (!isValid)
+        {
+            Discard();
+        }
+    }
+
+    public void OnPersisted(object token)
+    {
+        if (token is PartWritten part)
+        {
+            part.Arrival.Download.Durable += part.Bytes;
+            if (part.Arrival == _arrival)
+            {
+                fetcher.RequestNext();
+            }
+
+            return;
+        }
+
+        var wasInstalling = _store.IsInstalling;
+        snapshots.OnPersisted(token);
+        if (wasInstalling && !_store.IsInstalling)
+        {
+            snapshots.ReportAvailability();
+            executor.ReportProgress();
+            fetcher.RequestNext();
+        }
+    }
+
+    /// <summary>
+    /// Installs a snapshot of the local state, which has more than the log. Execution waits as for a downloaded one,
+    /// because the log would also lack whatever is executed before the snapshot is durable.
+    /// </summary>
+    public void OnLogBehind()
+    {
+        if (!_store.IsInstalling && snapshots.MayWrite && applied.Slot > _store.NeededFrom)
+        {
+            snapshots.Write(isInstall: true);
+            if (_store.IsInstalling)
+            {
+                fetcher.Pause();
+            }
+        }
+    }
+
+    /// <summary>The download is complete or was abandoned.</summary>
+    public void EndDownload()
+    {
+        Dispose();
+        (_arrival, _store.Arriving) = (null, null);
+        snapshots.ReportAvailability();
+    }
+
+    public void Dispose() => _arrival?.Dispose();
+
+    private void Add(SnapshotDownload download, SnapshotChunk chunk)
+    {
+        List<JournalWrite> unused = [];
+        if (_arrival?.Download != download)
+        {
+            EndDownload();
+            unused = _store.DropUnused();
+            _arrival = new SnapshotArrival(download, applied.State.BeginRestore());
+            _store.Arriving = download.Slot;
+            snapshots.ReportAvailability();
+        }
+
+        try
+        {
+            foreach (var part in download.Take(chunk))
+            {
+                JournalWrite[] writes = [.. unused, _arrival.Add(part)];
+                context.Journal.Tell(new Persist(writes, new PartWritten(_arrival, part.Length)), host.Self);
+                unused.Clear();
+            }
+
+            if (download.IsTaken)
+            {
+                Install(_arrival, chunk.From);
+            }
+            else
+            {
+                fetcher.RequestNext();
+            }
+        }
+        catch (Exception fault)
+            when (fault is WireFormatException || (repair.IsDiverged && fault is not OutdatedMachineException))
+        {
+            // A diverged state is discarded anyway, so an exception from its state machine must not stop a voter.
+            host.Log.Warning("refused a snapshot of slot {0} from {1}: {2}", download.Slot, chunk.From, fault.Message);
+            Discard();
+        }
+    }
+
+    private void Install(SnapshotArrival arrival, ReplicaId source)
+    {
+        var header = arrival.Complete() with { LogHash = applied.Log.HashOfSnapshot(source, arrival.Download.Slot) };
+        applied.OnRestored(header);
+        repair.OnSnapshotInstalled(source, header.Length);
+        executor.OnSnapshotInstalled();
+        fetcher.Pause();
+        snapshots.Install(header, arrival.Download.ChunkBytes);
+        _session.EndTakeover();
+        _session.EndDownload();
+        EndDownload();
+        executor.Reads.AnswerReady();
+    }
+
+    private void Discard()
+    {
+        refused.Add();
+        var bytes = _session.Download?.Taken ?? 0;
+        _session.Discard();
+        EndDownload();
+        if (_session.IsTakingOver)
+        {
+            repair.OnReplacementFailed(bytes);
+            _session.EndTakeover();
+            fetcher.RequestNext();
+        }
+    }
+}
