@@ -71,16 +71,16 @@ internal sealed class LeaseClock
 
     /// <summary>The store has executed a tick, or has got its first lease, or lost its last.</summary>
     /// <param name="isFirst">Whether this replica is the one to begin.</param>
-    public void Follow(StorePulse pulse, bool isFirst)
+    public void Follow(StoreNotification notification, bool isFirst)
     {
         var now = _time.MonotonicClock;
-        if (pulse.Leases == 0)
+        if (notification.Leases == 0)
         {
             (_last, _proposal) = (null, null);
             return;
         }
 
-        if (pulse.LastTick == _last)
+        if (notification.LastTick == _last)
         {
             return;
         }
@@ -88,7 +88,7 @@ internal sealed class LeaseClock
         if (_last is null)
         {
             (_isTicker, _gap) = (isFirst, TimeSpan.Zero);
-            _from = _context.IsNextEpoch || pulse.LastTick == 0 ? now : Max(now, _startedAt + Grace);
+            _from = _context.IsNextEpoch || notification.LastTick == 0 ? now : Max(now, _startedAt + Grace);
         }
         else
         {
@@ -97,12 +97,12 @@ internal sealed class LeaseClock
             _from = Max(_from, _gap > Outage ? now + Grace : now);
         }
 
-        if (_proposal?.Tick.After == pulse.LastTick - 1)
+        if (_proposal?.Tick.After == notification.LastTick - 1)
         {
             _roundTrip = _gap > Outage ? TimeSpan.Zero : now - _proposal.At;
         }
 
-        (_last, _seenAt, _isBehind) = (pulse.LastTick, now, pulse.IsBehind);
+        (_last, _seenAt, _isBehind) = (notification.LastTick, now, notification.IsBehind);
         Arm();
     }
 

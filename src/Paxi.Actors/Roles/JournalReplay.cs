@@ -58,7 +58,7 @@ public sealed class JournalReplay
     public long Count => _stores.Sum(static store => (long)store.Count);
 
     /// <summary>The revision of the result; 0 for a store without revisions.</summary>
-    public long Revision => _stores is [var only] ? only.Pulse.Revision : 0;
+    public long Revision => _stores is [var only] ? only.Notification.Revision : 0;
 
     /// <summary>Replays a journal that nobody writes to meanwhile.</summary>
     /// <exception cref="JournalException">It is damaged, or holds another state machine than the store.</exception>

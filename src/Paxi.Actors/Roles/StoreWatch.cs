@@ -24,7 +24,7 @@ internal sealed class StoreWatch(LocalStore local)
 {
     private readonly Lock _gate = new();
     private IActorRef? _gateway;
-    private StorePulse _ticked;
+    private StoreNotification _ticked;
     private bool _isSignalled;
     private long _revision;
     private long _oldVersionBytes;
@@ -69,7 +69,7 @@ internal sealed class StoreWatch(LocalStore local)
     public IStateMachine Attach(IStateMachine machine)
     {
         var store = IWrappedMachine.StoreWithin(machine);
-        store?.Pulsed = OnPulse;
+        store?.StateChanged = OnStateChanged;
         store?.Retained = OnRetained;
         IsStore = store is not null;
         return machine;
@@ -77,7 +77,7 @@ internal sealed class StoreWatch(LocalStore local)
 
     /// <summary>The store at its last tick, or when its first lease came or its last one went.</summary>
     /// <param name="gateway">Is told <see cref="StoreSignal.Ticked"/>, once, when that has changed.</param>
-    public StorePulse Read(IActorRef gateway)
+    public StoreNotification Read(IActorRef gateway)
     {
         lock (_gate)
         {
@@ -86,12 +86,12 @@ internal sealed class StoreWatch(LocalStore local)
         }
     }
 
-    private void OnRetained(RetentionPulse pulse)
+    private void OnRetained(RetentionNotification notification)
     {
-        Volatile.Write(ref _oldVersionBytes, pulse.OldVersionBytes);
-        Volatile.Write(ref _maxContentBytes, pulse.MaxContentBytes);
-        Raise(pulse.Level);
-        if (pulse.IsTrimming == _isTrimming)
+        Volatile.Write(ref _oldVersionBytes, notification.OldVersionBytes);
+        Volatile.Write(ref _maxContentBytes, notification.MaxContentBytes);
+        Raise(notification.Level);
+        if (notification.IsTrimming == _isTrimming)
         {
             return;
         }
@@ -99,21 +99,21 @@ internal sealed class StoreWatch(LocalStore local)
         IActorRef? gateway;
         lock (_gate)
         {
-            (_isTrimming, gateway) = (pulse.IsTrimming, pulse.IsTrimming ? _gateway : null);
+            (_isTrimming, gateway) = (notification.IsTrimming, notification.IsTrimming ? _gateway : null);
         }
 
         gateway?.Tell(StoreSignal.TrimBegan, ActorRefs.NoSender);
     }
 
-    private void OnPulse(StorePulse pulse)
+    private void OnStateChanged(StoreNotification notification)
     {
-        if (pulse.Revision != _revision)
+        if (notification.Revision != _revision)
         {
-            Volatile.Write(ref _revision, pulse.Revision);
+            Volatile.Write(ref _revision, notification.Revision);
             local.Advance();
         }
 
-        if (pulse.LastTick == _ticked.LastTick && pulse.Leases > 0 == _ticked.Leases > 0)
+        if (notification.LastTick == _ticked.LastTick && notification.Leases > 0 == _ticked.Leases > 0)
         {
             return;
         }
@@ -121,7 +121,7 @@ internal sealed class StoreWatch(LocalStore local)
         IActorRef? gateway;
         lock (_gate)
         {
-            (_ticked, gateway, _isSignalled) = (pulse, _isSignalled ? null : _gateway, true);
+            (_ticked, gateway, _isSignalled) = (notification, _isSignalled ? null : _gateway, true);
         }
 
         gateway?.Tell(StoreSignal.Ticked, ActorRefs.NoSender);

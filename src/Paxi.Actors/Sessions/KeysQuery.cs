@@ -111,7 +111,7 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
 
     internal void Add(IStateMachine machine)
     {
-        if (machine is KeyValueStore { Pulse.Revision: 0 } store)
+        if (machine is KeyValueStore { Notification.Revision: 0 } store)
         {
             Add(store.Keys());
         }

@@ -202,7 +202,7 @@ public class ReplicatedState
     {
         if (IsOverridden(new Func<ReadOnlyMemory<byte>>(Snapshot)))
         {
-            return new WholeParts(Snapshot());
+            return new BufferedSnapshotParts(Snapshot());
         }
 
         Yielding?.Dispose();
@@ -225,13 +225,17 @@ public class ReplicatedState
     /// whole.
     /// </summary>
     public virtual ISnapshotTarget BeginRestore() =>
-        IsOverridden(new Action<ReadOnlyMemory<byte>>(Restore)) ? new WholeTarget(Name, Restore) : NewTarget();
+        IsOverridden(new Action<ReadOnlyMemory<byte>>(Restore))
+            ? new BufferedSnapshotTarget(Name, Restore)
+            : NewTarget();
 
     private static bool IsOverridden(Delegate method) => method.Method.DeclaringType != typeof(ReplicatedState);
 
     private StateTarget NewTarget()
     {
-        var target = Machine is IPartedStateMachine parted ? parted.BeginRestore() : new WholeTarget(Name, ReadWhole);
+        var target = Machine is IPartedStateMachine parted
+            ? parted.BeginRestore()
+            : new BufferedSnapshotTarget(Name, ReadWhole);
         return new StateTarget(_limits, target, version => Watch?.Require("a snapshot", version), () => Yielding?.Dispose(), Restored);
     }
 
@@ -248,12 +252,12 @@ public class ReplicatedState
         _guard?.AfterChange();
     }
 
-    private WholeParts Whole()
+    private BufferedSnapshotParts Whole()
     {
         var writer = new SegmentWriter(Name, MaxWholeSnapshotBytes);
         Machine.WriteSnapshot(writer);
         KnownBytes = writer.Length;
-        return new WholeParts(writer.ToSegments());
+        return new BufferedSnapshotParts(writer.ToSegments());
     }
 
     private void Open(ref Session? session, in BatchReader command, ResultBlocks? results)

@@ -35,11 +35,14 @@ public partial interface IPaxiClient
     /// <inheritdoc cref="PaxiClient.DeleteAsync"/>
     Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellation = default);
 
-    /// <inheritdoc cref="PaxiClient.CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <inheritdoc
+    /// cref="PaxiClient.CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
     Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
-        string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default);
+        string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value,
+        CancellationToken cancellation = default);
 
-    /// <inheritdoc cref="PaxiClient.CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
+    /// <inheritdoc
+    /// cref="PaxiClient.CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
     Task<Swap<string?>> CompareAndSetAsync(
         string key, string? expected, string value, CancellationToken cancellation = default);
 

@@ -7,7 +7,9 @@ namespace Paxi.Actors.Clients;
 /// <summary>Finds the address by which others reach this machine.</summary>
 internal static class LocalHost
 {
-    /// <summary>Towards the first of these replicas to which there is a way: the name of one that is down may be unknown.</summary>
+    /// <summary>
+    /// Towards the first of these replicas to which there is a way: the name of one that is down may be unknown.
+    /// </summary>
     /// <exception cref="ConfigurationException">There is none; the line is about the first.</exception>
     public static string Towards(IEnumerable<ReplicaAddress> replicas)
     {
@@ -59,7 +61,8 @@ internal static class LocalHost
         }
         catch (SocketException fault)
         {
-            throw new ConfigurationException($"no way to replica {replica.Id} at {replica.Remote}: {fault.Message}", fault);
+            throw new ConfigurationException(
+                $"no way to replica {replica.Id} at {replica.Remote}: {fault.Message}", fault);
         }
     }
 }

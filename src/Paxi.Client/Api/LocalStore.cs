@@ -5,7 +5,9 @@ namespace Paxi.Actors.StoreGates;
 /// <summary>What the replica of an actor system tells the clients in it. Thread-safe.</summary>
 internal sealed class LocalStore : IExtension
 {
-    /// <summary>The store is at another revision. Raised on the thread that executes: a handler must not block or throw.</summary>
+    /// <summary>
+    /// The store is at another revision. Raised on the thread that executes: a handler must not block or throw.
+    /// </summary>
     public event Action? Advanced;
 
     public static LocalStore Of(ActorSystem system) => system.WithExtension<LocalStore, Provider>();

@@ -6,8 +6,9 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// Akka.Remote warns of each try to reach a peer, and a client tries several times a second. This keeps the first warning of an outage of each peer:
-/// on the console as a filter of Akka's, and for an application <see cref="Around"/> its loggers, which Akka does not filter. Thread-safe.
+/// Akka.Remote warns of each try to reach a peer, and a client tries several times a second. This keeps the first
+/// warning of an outage of each peer: on the console as a filter of Akka's, and for an application <see cref="Around"/>
+/// its loggers, which Akka does not filter. Thread-safe.
 /// </summary>
 internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
 {
@@ -21,19 +22,22 @@ internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
     public override LogFilterType FilterType => LogFilterType.Content;
 
     public override LogFilterDecision ShouldKeepMessage(LogEvent content, string? expandedMessage = null) =>
-        content is Warning && IsRepeated(expandedMessage ?? content.ToString()) ? LogFilterDecision.Drop : LogFilterDecision.Keep;
+        content is Warning && IsRepeated(expandedMessage ?? content.ToString())
+            ? LogFilterDecision.Drop
+            : LogFilterDecision.Keep;
 
     /// <summary>They stay the caller's to dispose of.</summary>
     public ILoggerFactory Around(ILoggerFactory loggers) => new Factory(this, loggers);
 
     [GeneratedRegex(
-        @"(?:unreachable remote address \[|Association with remote system |AssociationError \S+ -> )(?<peer>akka[.a-z]+://[^\s/]+:\d+)"
+        @"(?:unreachable remote address \[|Association with remote system |AssociationError \S+ -> )"
+        + @"(?<peer>akka[.a-z]+://[^\s/]+:\d+)"
         + @"|(?<peer>[^\s/]+:\d+) answers, but not as Akka\.Remote")]
-    private static partial Regex Complaint();
+    private static partial Regex UnreachableWarning();
 
     private bool IsRepeated(string warning)
     {
-        if (Complaint().Match(warning) is not { Success: true, Groups: [_, { Value: var peer }] })
+        if (UnreachableWarning().Match(warning) is not { Success: true, Groups: [_, { Value: var peer }] })
         {
             return false;
         }
@@ -68,7 +72,8 @@ internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
 
         public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(logLevel);
 
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception,
+            Func<TState, Exception?, string> formatter)
         {
             if (logLevel != LogLevel.Warning || !filter.IsRepeated(formatter(state, exception)))
             {

@@ -16,7 +16,8 @@ public sealed partial class PaxiClient
     /// keeps none.
     /// </exception>
     /// <exception cref="PaxiUnknownOutcomeException">It may have taken effect, may yet, or may never.</exception>
-    public Task SetAfterAsync(string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation = default) =>
+    public Task SetAfterAsync(
+        string key, ReadOnlyMemory<byte> value, string context, CancellationToken cancellation = default) =>
         DoAsync(new SetAfter(key, value, context), cancellation);
 
     /// <inheritdoc cref="SetAfterAsync(string, ReadOnlyMemory{byte}, string, CancellationToken)"/>

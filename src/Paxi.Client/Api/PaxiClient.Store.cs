@@ -32,7 +32,8 @@ public sealed partial class PaxiClient
         Store.ScanAsync(new Scan(range) { Revision = revision }, cancellation);
 
     /// <inheritdoc/>
-    public IAsyncEnumerable<StoreEntry> ScanAsync(string prefix, long revision = 0, CancellationToken cancellation = default) =>
+    public IAsyncEnumerable<StoreEntry> ScanAsync(
+        string prefix, long revision = 0, CancellationToken cancellation = default) =>
         ScanAsync(KeyRange.Prefix(prefix), revision, cancellation);
 
     /// <inheritdoc/>
@@ -57,7 +58,9 @@ public sealed partial class PaxiClient
 
     /// <inheritdoc/>
     public Task<ConditionalResult> TransactIfAsync(
-        IReadOnlyList<Condition> when, IReadOnlyList<StoreOperation> then, IReadOnlyList<StoreOperation>? otherwise = null,
+        IReadOnlyList<Condition> when,
+        IReadOnlyList<StoreOperation> then,
+        IReadOnlyList<StoreOperation>? otherwise = null,
         CancellationToken cancellation = default) =>
         Store.DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellation);
 
@@ -97,13 +100,15 @@ public sealed partial class PaxiClient
 
     /// <inheritdoc/>
     public Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
-        new LockLine(Store, name).LeaderAsync(cancellation);
+        new LockKeys(Store, name).LeaderAsync(cancellation);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
-        new LockLine(Store, name).ObserveAsync(cancellation);
+        new LockKeys(Store, name).ObserveAsync(cancellation);
 
-    /// <summary>A key may have changed, so the watches read now and not at their next poll. Cheap, and for any thread.</summary>
+    /// <summary>
+    /// A key may have changed, so the watches read now and not at their next poll. Cheap, and for any thread.
+    /// </summary>
     internal void WakeWatches() => _store?.Watches.Wake();
 
     private static void WakeAfter(Command command, Task<Reply> reply, WatchPoller watches)

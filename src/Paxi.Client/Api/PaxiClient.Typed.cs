@@ -15,7 +15,8 @@ public sealed partial class PaxiClient
         (await DoAsync(new Get(key), cancellation).ConfigureAwait(false)).Value;
 
     /// <inheritdoc cref="GetAsync(string, CancellationToken)"/>
-    public async Task<ReadOnlyMemory<byte>?> GetAsync(string key, ReadMode mode, CancellationToken cancellation = default) =>
+    public async Task<ReadOnlyMemory<byte>?> GetAsync(
+        string key, ReadMode mode, CancellationToken cancellation = default) =>
         (await DoAsync(new Get(key) { Mode = mode }, cancellation).ConfigureAwait(false)).Value;
 
     /// <summary>The value of a key as text; null when it is absent.</summary>
@@ -25,9 +26,12 @@ public sealed partial class PaxiClient
 
     /// <summary>Writes a value; returns the previous one, null when the key was absent.</summary>
     /// <exception cref="PaxiFailedException">It certainly had no effect and will have none.</exception>
-    /// <exception cref="PaxiUnknownOutcomeException">It may have taken effect, may yet, or may never; also when it was cancelled after it was sent.</exception>
+    /// <exception cref="PaxiUnknownOutcomeException">
+    /// It may have taken effect, may yet, or may never; also when it was cancelled after it was sent.
+    /// </exception>
     /// <exception cref="OperationCanceledException">It was cancelled, and has no effect.</exception>
-    public async Task<ReadOnlyMemory<byte>?> SetAsync(string key, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
+    public async Task<ReadOnlyMemory<byte>?> SetAsync(
+        string key, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
         (await DoAsync(new Set(key, value), cancellation).ConfigureAwait(false)).Value;
 
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
@@ -39,17 +43,21 @@ public sealed partial class PaxiClient
     public async Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellation = default) =>
         (await DoAsync(new Delete(key), cancellation).ConfigureAwait(false)).Value;
 
-    /// <summary>Writes <paramref name="value"/> if the key holds <paramref name="expected"/>, where null means absent.</summary>
+    /// <summary>
+    /// Writes <paramref name="value"/> if the key holds <paramref name="expected"/>, where null means absent.
+    /// </summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
     public async Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
-        string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default)
+        string key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value,
+        CancellationToken cancellation = default)
     {
         var reply = await DoAsync(new CompareAndSet(key, expected, value), cancellation).ConfigureAwait(false);
         return new(reply.Swapped, reply.Value);
     }
 
     /// <inheritdoc cref="CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
-    public async Task<Swap<string?>> CompareAndSetAsync(string key, string? expected, string value, CancellationToken cancellation = default)
+    public async Task<Swap<string?>> CompareAndSetAsync(
+        string key, string? expected, string value, CancellationToken cancellation = default)
     {
         var swap = await CompareAndSetAsync(key, Optional(expected), Bytes(value), cancellation).ConfigureAwait(false);
         return new(swap.Swapped, Text(swap.Previous));
@@ -57,12 +65,14 @@ public sealed partial class PaxiClient
 
     /// <summary>Does all of these in their order at one instant; returns the end of each.</summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
-    public async Task<IReadOnlyList<Reply>> TransactAsync(IReadOnlyList<KeyCommand> commands, CancellationToken cancellation = default) =>
+    public async Task<IReadOnlyList<Reply>> TransactAsync(
+        IReadOnlyList<KeyCommand> commands, CancellationToken cancellation = default) =>
         (await DoAsync(new Transact(commands), cancellation).ConfigureAwait(false)).Parts!;
 
     /// <summary>The versions of a key that the store keeps, the oldest first.</summary>
     /// <inheritdoc cref="GetAsync(string, CancellationToken)"/>
-    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> HistoryAsync(string key, CancellationToken cancellation = default) =>
+    public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> HistoryAsync(
+        string key, CancellationToken cancellation = default) =>
         (await DoAsync(new GetHistory(key), cancellation).ConfigureAwait(false)).Versions!;
 
     /// <summary>A command of the user's own state machine; returns its result.</summary>
@@ -90,7 +100,8 @@ public sealed partial class PaxiClient
         return Bytes(text);
     }
 
-    private static string? Text(ReadOnlyMemory<byte>? bytes) => bytes is { } some ? Encoding.UTF8.GetString(some.Span) : null;
+    private static string? Text(ReadOnlyMemory<byte>? bytes) =>
+        bytes is { } some ? Encoding.UTF8.GetString(some.Span) : null;
 
     private async Task<Reply> DoAsync(Command command, CancellationToken cancellation)
     {
@@ -101,7 +112,8 @@ public sealed partial class PaxiClient
         }
 
         // A command of the user's own state machine only says of itself that it reads.
-        var changesNothing = reply.Outcome == Outcome.Failed || (command is not Invoke && KeyValueCodec.IsReadOnly(command));
+        var changesNothing = reply.Outcome == Outcome.Failed
+            || (command is not Invoke && KeyValueCodec.IsReadOnly(command));
         PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply)
             : changesNothing ? PaxiUnknownOutcomeException.OfRead(reply)
             : new PaxiUnknownOutcomeException(reply);

@@ -16,10 +16,10 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The typed client over the client actor. Thread-safe; one serves a whole process. <see cref="SendAsync(Command, CancellationToken)"/>
-/// returns how a command ended; the other methods return what it brought, and throw <see cref="PaxiFailedException"/> or
-/// <see cref="PaxiUnknownOutcomeException"/> when it is not done, or <see cref="OperationCanceledException"/> when it was
-/// cancelled and certainly changes nothing.
+/// The typed client over the client actor. Thread-safe; one serves a whole process.
+/// <see cref="SendAsync(Command, CancellationToken)"/> returns how a command ended; the other methods return what it
+/// brought, and throw <see cref="PaxiFailedException"/> or <see cref="PaxiUnknownOutcomeException"/> when it is not
+/// done, or <see cref="OperationCanceledException"/> when it was cancelled and certainly changes nothing.
 /// </summary>
 public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposable
 {
@@ -40,7 +40,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     private readonly ClientIntake _intake;
     private readonly ActorSystem? _ownSystem;
 
-    /// <param name="client">A <see cref="ClientActor"/> of this process, of whatever kind its actor system is: real or simulated.</param>
+    /// <param name="client">
+    /// A <see cref="ClientActor"/> of this process, of whatever kind its actor system is: real or simulated.
+    /// </param>
     /// <exception cref="ArgumentException">The actor is of another process.</exception>
     public PaxiClient(IActorRef client)
         : this(client, isLive: false, null)
@@ -48,14 +50,17 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <param name="client">The client actor.</param>
-    /// <param name="isLive">The system surely runs on the thread pool, so that wake-ups may go through its queue.</param>
+    /// <param name="isLive">
+    /// The system surely runs on the thread pool, so that wake-ups may go through its queue.
+    /// </param>
     /// <param name="ownSystem">Ends with this client.</param>
     private PaxiClient(IActorRef client, bool isLive, ActorSystem? ownSystem)
     {
         ArgumentNullException.ThrowIfNull(client);
         if (client is IActorRefScope { IsLocal: false })
         {
-            throw new ArgumentException($"the client actor must be of this process, which {client} is not", nameof(client));
+            throw new ArgumentException(
+                $"the client actor must be of this process, which {client} is not", nameof(client));
         }
 
         Actor = client;
@@ -81,28 +86,34 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// <param name="settings">Whom to ask and how long.</param>
     /// <param name="transport">To the replicas.</param>
     /// <param name="name">Of the actor, unique in the system.</param>
-    public static PaxiClient Start(ActorSystem system, ClientSettings settings, IClientTransport transport, string name = "paxi-client") =>
+    public static PaxiClient Start(
+        ActorSystem system, ClientSettings settings, IClientTransport transport, string name = "paxi-client") =>
         new(StartActor(system, settings, transport, name), isLive: true, null);
 
     /// <summary>
-    /// For a process that holds no replica: starts an actor system with Akka.Remote and a client in it. Disposing of the client ends the
-    /// system. Nothing is connected until the first command.
+    /// For a process that holds no replica: starts an actor system with Akka.Remote and a client in it. Disposing of
+    /// the client ends the system. Nothing is connected until the first command.
     /// </summary>
     /// <param name="settings">Where the replicas are; from the same file as theirs.</param>
     /// <param name="first">Whom to ask first; null for the first replica of the configuration.</param>
-    /// <param name="host">An address of this machine that the replicas can reach; null finds the one that leads to the first replica.</param>
+    /// <param name="host">
+    /// An address of this machine that the replicas can reach; null finds the one that leads to the first replica.
+    /// </param>
     /// <exception cref="ConfigurationException">An option is out of range, or there is no such replica.</exception>
     public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first = null, string? host = null) =>
         Connect(settings, first, host, loggers: null);
 
-    /// <summary>The same, with what the actor system logs going to <paramref name="loggers"/>; null for the console.</summary>
+    /// <summary>
+    /// The same, with what the actor system logs going to <paramref name="loggers"/>; null for the console.
+    /// </summary>
     /// <inheritdoc cref="Connect(PaxiSettings, ReplicaId?, string?)"/>
     public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers)
     {
         ArgumentNullException.ThrowIfNull(settings);
         var nearest = settings.Find(first ?? settings.Ids[0]);
         var own = SettingsOf(settings, nearest.Id);
-        var config = SystemConfiguration.Client(settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
+        var config = SystemConfiguration.Client(
+            settings, host ?? LocalHost.Towards(own.Replicas.Select(settings.Find)));
         var outages = new Hosting.OutageFilter(TimeProvider.System);
         var system = ActorSystem.Create(SystemName, loggers is null
             ? SystemConfiguration.Setup(settings, config).And(new Akka.Event.LogFilterSetup([outages]))
@@ -116,10 +127,12 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         };
     }
 
-    /// <summary>Sends the command; the reply tells done, failed and unknown apart. Never throws for an outcome.</summary>
+    /// <summary>
+    /// Sends the command; the reply tells done, failed and unknown apart. Never throws for an outcome.
+    /// </summary>
     /// <remarks>
-    /// Cancelling stops the waiting. A command that was not sent yet is dropped and has failed; of any other the outcome is unknown, and it
-    /// may yet take effect.
+    /// Cancelling stops the waiting. A command that was not sent yet is dropped and has failed; of any other the
+    /// outcome is unknown, and it may yet take effect.
     /// </remarks>
     public Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
@@ -135,9 +148,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>
-    /// For a server that passes replies on: what awaits this one goes on in the turn of the client actor, which saves a change of
-    /// thread. It holds up all other commands meanwhile, and may be on the thread of the sockets, the journal or the timers, so it
-    /// must be short and must never block.
+    /// For a server that passes replies on: what awaits this one goes on in the turn of the client actor, which saves a
+    /// change of thread. It holds up all other commands meanwhile, and may be on the thread of the sockets, the journal
+    /// or the timers, so it must be short and must never block.
     /// </summary>
     /// <returns>As <see cref="SendAsync(Command, CancellationToken)"/>.</returns>
     public Task<Reply> SendInlineAsync(Command command)
@@ -147,8 +160,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>
-    /// Ends its watches, loses its leases and locks, and ends the actor system that <c>Connect</c> started; a client actor that
-    /// somebody else started lives on.
+    /// Ends its watches, loses its leases and locks, and ends the actor system that <c>Connect</c> started; a client
+    /// actor that somebody else started lives on.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -167,7 +180,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>With the client actor that <paramref name="actorOf"/> starts.</summary>
-    internal static PaxiClient Start(ClientSettings settings, IClientTransport transport, Func<Props, IActorRef> actorOf) =>
+    internal static PaxiClient Start(
+        ClientSettings settings, IClientTransport transport, Func<Props, IActorRef> actorOf) =>
         new(actorOf(ActorProps(settings, transport)), isLive: true, null);
 
     /// <summary>For a client that asks that replica first.</summary>
@@ -188,7 +202,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     private Task<Reply> Observe(Command command, CancellationToken cancellation) =>
         ClientTelemetry.ObserveAsync(command, span => Send(command, cancellation, span));
 
-    private Task<Reply> Send(Command command, CancellationToken cancellation, Activity? span = null, bool isInline = false)
+    private Task<Reply> Send(
+        Command command, CancellationToken cancellation, Activity? span = null, bool isInline = false)
     {
         if (cancellation.IsCancellationRequested)
         {
@@ -221,10 +236,13 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             return completion.Task;
         }
 
-        return cancellation.CanBeCanceled ? WithCancellationAsync(pending, completion.Task, cancellation) : completion.Task;
+        return cancellation.CanBeCanceled
+            ? WithCancellationAsync(pending, completion.Task, cancellation)
+            : completion.Task;
     }
 
-    private static IActorRef StartActor(ActorSystem system, ClientSettings settings, IClientTransport transport, string name) =>
+    private static IActorRef StartActor(
+        ActorSystem system, ClientSettings settings, IClientTransport transport, string name) =>
         system.ActorOf(ActorProps(settings, transport), name);
 
     private static Props ActorProps(ClientSettings settings, IClientTransport transport)
@@ -233,7 +251,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         return ClientActor.Props(settings, transport, random).WithDispatcher(Dispatchers.Client);
     }
 
-    private async Task<Reply> WithCancellationAsync(PendingCommand pending, Task<Reply> reply, CancellationToken cancellation)
+    private async Task<Reply> WithCancellationAsync(
+        PendingCommand pending, Task<Reply> reply, CancellationToken cancellation)
     {
         using var registration = cancellation.UnsafeRegister(Cancel, (Actor, pending));
         return await reply.ConfigureAwait(false);

@@ -31,7 +31,9 @@ public sealed class PaxiConnectionOptions
     /// <summary>The id of the replica that is asked first; null for the first one.</summary>
     public string? First { get; set; }
 
-    /// <summary>An address of this machine that the replicas can reach; null finds the one that leads to them.</summary>
+    /// <summary>
+    /// An address of this machine that the replicas can reach; null finds the one that leads to them.
+    /// </summary>
     public string? Host { get; set; }
 
     /// <summary>After this time the outcome of a command is unknown; null for <c>client.timeout</c>, 10 s.</summary>
@@ -57,10 +59,12 @@ public sealed class PaxiConnectionOptions
     /// <summary>The file that holds the token, instead of <see cref="Token"/>.</summary>
     public string? TokenFile { get; set; }
 
-    private IEnumerable<KeyValuePair<string, string>> Listed => Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
+    private IEnumerable<KeyValuePair<string, string>> Listed =>
+        Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
 
     /// <summary>
-    /// A client with an actor system of its own, where there are no services to take one from. The caller disposes of it.
+    /// A client with an actor system of its own, where there are no services to take one from. The caller disposes of
+    /// it.
     /// </summary>
     /// <param name="loggers">For what the actor system logs; null for the console.</param>
     /// <exception cref="ConfigurationException">One line that names the option.</exception>
@@ -106,7 +110,8 @@ public sealed class PaxiConnectionOptions
                 throw Wrong($"Timeout = {timeout}: it may be from 1 ms to less than a day; 5 s are 00:00:05");
             }
 
-            settings = With(settings, FormattableString.Invariant($"client.timeout = {(long)timeout.TotalMilliseconds}ms"));
+            settings = With(
+                settings, FormattableString.Invariant($"client.timeout = {(long)timeout.TotalMilliseconds}ms"));
         }
 
         if (!string.IsNullOrEmpty(ClusterId))
@@ -133,7 +138,10 @@ public sealed class PaxiConnectionOptions
             return settings;
         }
 
-        settings = With(settings, $"access {{ token = {SettingsLoader.Quote(Token ?? "")}, token-file = {SettingsLoader.Quote(TokenFile ?? "")} }}");
+        settings = With(
+            settings,
+            $"access {{ token = {SettingsLoader.Quote(Token ?? "")}, "
+                + $"token-file = {SettingsLoader.Quote(TokenFile ?? "")} }}");
         return settings with { Access = new AccessSection(settings.Section, Source).Read(null, null) };
     }
 

@@ -6,17 +6,21 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>For readiness probes. A restart mends neither a partition nor a lost quorum, so they are none for liveness.</summary>
+/// <summary>
+/// For readiness probes. A restart mends neither a partition nor a lost quorum, so they are none for liveness.
+/// </summary>
 public static class PaxiHealthChecks
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Healthy while the deployment answers a read of the registered <see cref="IPaxiClient"/> within 3 s.</summary>
+    /// <summary>
+    /// Healthy while the deployment answers a read of the registered <see cref="IPaxiClient"/> within 3 s.
+    /// </summary>
     /// <param name="checks">From <c>AddHealthChecks</c>.</param>
     /// <param name="name">Of the check.</param>
     /// <param name="probe">
-    /// Null reads the key <c>paxi/health</c> by the log, which needs a quorum. A state machine of one's own needs one of
-    /// its own reads here. Its <see cref="Command.Timeout"/> holds where it has one.
+    /// Null reads the key <c>paxi/health</c> by the log, which needs a quorum. A state machine of one's own needs one
+    /// of its own reads here. Its <see cref="Command.Timeout"/> holds where it has one.
     /// </param>
     /// <param name="tags">For choosing among checks.</param>
     public static IHealthChecksBuilder AddPaxi(
@@ -24,9 +28,13 @@ public static class PaxiHealthChecks
     {
         ArgumentNullException.ThrowIfNull(checks);
         var read = probe ?? new Get("paxi/health") { Mode = ReadMode.Log };
-        read = read with { Timeout = read.Timeout ?? Patience };
+        read = read with { Timeout = read.Timeout ?? DefaultTimeout };
         return checks.Add(new HealthCheckRegistration(
-            name, services => new DeploymentCheck(services.Needed<IPaxiClient>("the health check AddPaxi", "AddPaxiClient"), read), null, tags));
+            name,
+            services =>
+                new ClusterCheck(services.Needed<IPaxiClient>("the health check AddPaxi", "AddPaxiClient"), read),
+            null,
+            tags));
     }
 
     /// <summary>
@@ -41,13 +49,17 @@ public static class PaxiHealthChecks
     {
         ArgumentNullException.ThrowIfNull(checks);
         return checks.Add(new HealthCheckRegistration(
-            name, static services => new ReplicaCheck(services.Needed<ActorSystem>("AddPaxiReplica", "AddAkka with WithPaxi")), null, tags));
+            name,
+            static services =>
+                new ReplicaCheck(services.Needed<ActorSystem>("AddPaxiReplica", "AddAkka with WithPaxi")),
+            null,
+            tags));
     }
 
     private static HealthCheckResult Result(HealthCheckContext context, string? fault) =>
         fault is null ? HealthCheckResult.Healthy() : new(context.Registration.FailureStatus, fault);
 
-    private sealed class DeploymentCheck(IPaxiClient client, Command read) : IHealthCheck
+    private sealed class ClusterCheck(IPaxiClient client, Command read) : IHealthCheck
     {
         public async Task<HealthCheckResult> CheckHealthAsync(
             HealthCheckContext context, CancellationToken cancellationToken = default)

@@ -13,8 +13,8 @@ namespace Paxi.Actors.Hosting;
 public static class PaxiServiceCollectionExtensions
 {
     /// <summary>
-    /// A client with an actor system of its own, which logs to the application's <see cref="ILogger"/> and ends with the
-    /// services. Wrong options stop the start of the host; nothing is connected until the first command.
+    /// A client with an actor system of its own, which logs to the application's <see cref="ILogger"/> and ends with
+    /// the services. Wrong options stop the start of the host; nothing is connected until the first command.
     /// </summary>
     /// <param name="services">The application's.</param>
     /// <param name="section">The properties of <see cref="PaxiConnectionOptions"/>; any other key is refused.</param>
@@ -55,7 +55,8 @@ public static class PaxiServiceCollectionExtensions
     /// <summary>The container's own error names the type, and not the call that adds it.</summary>
     internal static T Needed<T>(this IServiceProvider services, string user, string call)
         where T : class =>
-        services.GetService<T>() ?? throw new InvalidOperationException($"{user} finds no {typeof(T).Name} among the services; call {call} too");
+        services.GetService<T>()
+        ?? throw new InvalidOperationException($"{user} finds no {typeof(T).Name} among the services; call {call} too");
 
     private sealed class Validation : IValidateOptions<PaxiConnectionOptions>
     {

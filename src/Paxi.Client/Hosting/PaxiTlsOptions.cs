@@ -3,7 +3,9 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>The section <c>paxi.tls</c> as options. On Akka.Remote both the certificate and the authority are needed.</summary>
+/// <summary>
+/// The section <c>paxi.tls</c> as options. On Akka.Remote both the certificate and the authority are needed.
+/// </summary>
 public sealed class PaxiTlsOptions
 {
     /// <summary>The file with what this process shows: a PEM chain, or PKCS#12.</summary>

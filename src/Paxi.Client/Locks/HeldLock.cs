@@ -3,7 +3,9 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>A lock or leadership, with a lease of its own: whatever goes wrong, revoking that takes the key out for good.</summary>
+/// <summary>
+/// A lock or leadership, with a lease of its own: whatever goes wrong, revoking that takes the key out for good.
+/// </summary>
 internal sealed class HeldLock : ILeadership
 {
     private readonly StoreClient _store;
@@ -11,7 +13,8 @@ internal sealed class HeldLock : ILeadership
     private long _written;
 
     private HeldLock(StoreClient store, string name, HeldLease lease, StoreEntry own) =>
-        (_store, Name, _lease, Key, Fence, _written) = (store, name, lease, own.Key, own.CreateRevision, own.ModRevision);
+        (_store, Name, _lease, Key, Fence, _written) =
+            (store, name, lease, own.Key, own.CreateRevision, own.ModRevision);
 
     public string Name { get; }
 
@@ -27,17 +30,20 @@ internal sealed class HeldLock : ILeadership
     public Condition IsHeld => Condition.CreatedAt(Key, Fence);
 
     /// <summary>A waiter whose lease is lost, as in an outage, goes to the end of the line with a new one.</summary>
-    public static async Task<T> AcquireAsync<T>(StoreClient store, string name, LockOptions? options, CancellationToken cancellation)
+    public static async Task<T> AcquireAsync<T>(
+        StoreClient store, string name, LockOptions? options, CancellationToken cancellation)
         where T : class, IHeldLock
     {
         for (var failures = 0; ; failures++)
         {
             try
             {
-                return (T)(IHeldLock)(await AttemptAsync(store, name, options, waits: true, cancellation).ConfigureAwait(false))!;
+                return (T)(IHeldLock)(await AttemptAsync(store, name, options, waits: true, cancellation)
+                    .ConfigureAwait(false))!;
             }
             catch (PaxiException fault)
-                when (store.IsPassing(fault.Reply) || fault is StoreRefusedException { Fault: StoreFault.NoSuchLease })
+                when (store.IsTransient(fault.Reply)
+                    || fault is StoreRefusedException { Fault: StoreFault.NoSuchLease })
             {
                 await store.PauseAsync(failures, cancellation).ConfigureAwait(false);
             }
@@ -56,7 +62,7 @@ internal sealed class HeldLock : ILeadership
     {
         var put = new Put(Key, Encoding.UTF8.GetBytes(value)) { Lease = _lease.Id };
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Lost);
-        Reply? doubt = null;
+        Reply? unknownOutcome = null;
         try
         {
             while (true)
@@ -64,7 +70,8 @@ internal sealed class HeldLock : ILeadership
                 // On the last write and not on the fence, so that a late copy cannot undo a later proclamation.
                 var write = new Conditional(
                     [Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
-                var result = await _store.InsistAsync<ConditionalResult>(write, ended.Token, reply => doubt = reply)
+                var result = await _store
+                    .DoWithRetriesAsync<ConditionalResult>(write, ended.Token, reply => unknownOutcome = reply)
                     .ConfigureAwait(false);
                 if (result.Succeeded)
                 {
@@ -85,9 +92,10 @@ internal sealed class HeldLock : ILeadership
                 }
             }
         }
-        catch (Exception fault) when (doubt is not null && fault is OperationCanceledException or PaxiFailedException)
+        catch (Exception fault)
+            when (unknownOutcome is not null && fault is OperationCanceledException or PaxiFailedException)
         {
-            throw new PaxiUnknownOutcomeException(doubt);
+            throw new PaxiUnknownOutcomeException(unknownOutcome);
         }
         catch (Exception fault) when (fault is StoreRefusedException { Fault: StoreFault.NoSuchLease }
             || (fault is OperationCanceledException && !cancellation.IsCancellationRequested))
@@ -109,24 +117,25 @@ internal sealed class HeldLock : ILeadership
         var value = Encoding.UTF8.GetBytes(options.Value);
         store.ThrowIfEnded(cancellation);
         var lease = (HeldLease)await store.Leases.GrantAsync(options.TimeToLive, cancellation).ConfigureAwait(false);
-        var line = new LockLine(store, name);
+        var lockKeys = new LockKeys(store, name);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, lease.Lost);
         HeldLock? held = null;
         try
         {
-            var (place, _) = await line.EnqueueAsync(lease.Id, value, isShared: false, ended.Token).ConfigureAwait(false);
-            if (!place.IsFirst)
+            var (position, _) = await lockKeys.EnqueueAsync(lease.Id, value, isShared: false, ended.Token)
+                .ConfigureAwait(false);
+            if (!position.IsFirst)
             {
-                place = waits
-                    ? await line.WaitAsync(place, ended.Token).ConfigureAwait(false)
-                    : (await line.LookAsync(place.Own, ended.Token).ConfigureAwait(false)).Place;
+                position = waits
+                    ? await lockKeys.WaitAsync(position, ended.Token).ConfigureAwait(false)
+                    : (await lockKeys.LookAsync(position.Own, ended.Token).ConfigureAwait(false)).Position;
             }
 
             lease.Lost.ThrowIfCancellationRequested();
-            if (place.IsFirst)
+            if (position.IsFirst)
             {
-                held = new HeldLock(store, name, lease, place.Own);
-                StoreClient.Detach(() => held.GuardAsync(line, place.Revision));
+                held = new HeldLock(store, name, lease, position.Own);
+                StoreClient.Detach(() => held.GuardAsync(lockKeys, position.Revision));
             }
 
             return held;
@@ -134,7 +143,8 @@ internal sealed class HeldLock : ILeadership
         catch (Exception fault) when (fault is OperationCanceledException or PaxiUnknownOutcomeException)
         {
             store.ThrowIfEnded(cancellation);
-            throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lease for the lock '{name}' could not be renewed in time");
+            throw StoreRefusedException.Of(
+                StoreFault.NoSuchLease, $"the lease for the lock '{name}' could not be renewed in time");
         }
         finally
         {
@@ -151,14 +161,14 @@ internal sealed class HeldLock : ILeadership
         StoreRefusedException.Of(StoreFault.NoSuchKey, $"'{Key}' does not lead '{Name}' any more");
 
     /// <summary>Watches the key. However that ends, nobody vouches for the lock afterwards.</summary>
-    private async Task GuardAsync(LockLine line, long revision)
+    private async Task GuardAsync(LockKeys lockKeys, long revision)
     {
         var lost = Lost;
         try
         {
             while (true)
             {
-                await foreach (var written in line.FollowAsync(Key, revision, lost).ConfigureAwait(false))
+                await foreach (var written in lockKeys.FollowAsync(Key, revision, lost).ConfigureAwait(false))
                 {
                     if (!IsOwn(written))
                     {
@@ -166,7 +176,8 @@ internal sealed class HeldLock : ILeadership
                     }
                 }
 
-                var found = await _store.InsistAsync<ScanResult>(new Scan(KeyRange.Of(Key)), lost).ConfigureAwait(false);
+                var found = await _store.DoWithRetriesAsync<ScanResult>(new Scan(KeyRange.Of(Key)), lost)
+                    .ConfigureAwait(false);
                 if (found.Entries is not [var entry] || !IsOwn(entry))
                 {
                     return;

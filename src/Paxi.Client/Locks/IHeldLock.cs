@@ -9,12 +9,14 @@ public interface IHeldLock : IAsyncDisposable
     /// <summary>The holder's key: the name, a slash, and the id of the lease in hexadecimal.</summary>
     string Key { get; }
 
-    /// <summary>Greater than that of every earlier holder: the revision in which <see cref="Key"/> was created.</summary>
+    /// <summary>
+    /// Greater than that of every earlier holder: the revision in which <see cref="Key"/> was created.
+    /// </summary>
     long Fence { get; }
 
     /// <summary>
-    /// Cancelled before the lease can end (see <see cref="ILease.Lost"/>), soon after somebody deleted the key or revoked the
-    /// lease, and when the lock or the client is disposed of.
+    /// Cancelled before the lease can end (see <see cref="ILease.Lost"/>), soon after somebody deleted the key or
+    /// revoked the lease, and when the lock or the client is disposed of.
     /// </summary>
     CancellationToken Lost { get; }
 
@@ -25,9 +27,13 @@ public interface IHeldLock : IAsyncDisposable
 /// <summary>The lock of an election, whose value others can read. Disposing of it resigns.</summary>
 public interface ILeadership : IHeldLock
 {
-    /// <summary>Changes the value without a new election. It tries until it knows the outcome or the leadership is lost.</summary>
+    /// <summary>
+    /// Changes the value without a new election. It tries until it knows the outcome or the leadership is lost.
+    /// </summary>
     /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchKey"/>: it leads no more.</exception>
-    /// <exception cref="Clients.PaxiUnknownOutcomeException">It was lost or cancelled before an answer came.</exception>
+    /// <exception cref="Clients.PaxiUnknownOutcomeException">
+    /// It was lost or cancelled before an answer came.
+    /// </exception>
     Task ProclaimAsync(string value, CancellationToken cancellation = default);
 }
 

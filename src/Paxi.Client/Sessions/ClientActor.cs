@@ -10,7 +10,8 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
 
-// A client opens a session with its first command, then sends what comes in blocks, to the replica that leads as far as it knows.
+// A client opens a session with its first command, then sends what comes in blocks, to the replica that leads as far as
+// it knows.
 //
 //   Asker      Client               Replica 1 (follower)       Replica 2 (leader)
 //     | Set a -> |                         |                          |
@@ -21,24 +22,29 @@ namespace Paxi.Actors.Clients;
 //     |          | <---------------------------------- 2, 3 are done  |
 //     | <- Reply |                                                    |
 //
-// Silence for the retry interval: the same commands go to the next replica under the same sequence numbers, so that the session table lets
-// them take effect once. How a command ends:
+// Silence for the retry interval: the same commands go to the next replica under the same sequence numbers, so that the
+// session table lets them take effect once. How a command ends:
 //
 //   done      a replica answered with its result.
 //   failed    it was never sent; or the state machine cannot take it; or the only copy was refused as unsupported.
-//   unknown   it was sent, and its deadline passed, or its waiting was cancelled, or its session expired, or its result is not kept.
+//   unknown   it was sent, and its deadline passed, or its waiting was cancelled, or its session expired,
+//             or its result is not kept.
 //
-// A refusal is no proof that an earlier copy had no effect, so it never makes a command failed that was sent more than once. A read that was
-// sent and not answered is unknown too, although it changes nothing: that is how a history tells that it returned nothing.
+// A refusal is no proof that an earlier copy had no effect, so it never makes a command failed that was sent more than
+// once. A read that was sent and not answered is unknown too, although it changes nothing: that is how a history tells
+// that it returned nothing.
 
 /// <summary>
-/// The client: keeps the session, follows leader hints, retries with the same sequence numbers, coalesces, honours deadlines. Takes a
-/// <see cref="Command"/> and answers its sender with one <see cref="Reply"/>. A lone command leaves at once; what comes while the actor is
-/// busy goes together, and under load commands wait for others to go with, a few milliseconds at most.
+/// The client: keeps the session, follows leader hints, retries with the same sequence numbers, coalesces, honours
+/// deadlines. Takes a <see cref="Command"/> and answers its sender with one <see cref="Reply"/>. A lone command leaves
+/// at once; what comes while the actor is busy goes together, and under load commands wait for others to go with, a few
+/// milliseconds at most.
 /// </summary>
 public sealed class ClientActor : UntypedActor, IWithTimers
 {
-    /// <summary>Bodies of the commands that wait or are under way, in bytes; further commands fail as overloaded.</summary>
+    /// <summary>
+    /// Bodies of the commands that wait or are under way, in bytes; further commands fail as overloaded.
+    /// </summary>
     public const long MaxPendingBytes = 128 << 20;
 
     /// <summary>The same bound for the session of each other lane.</summary>
@@ -70,7 +76,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     /// <param name="settings">Whom to ask and how long.</param>
     /// <param name="transport">Akka.Remote when live, the simulated network in a simulation.</param>
-    /// <param name="random">Session ids and retry jitter. Two clients must not draw the same numbers: their sessions would be one.</param>
+    /// <param name="random">
+    /// Session ids and retry jitter. Two clients must not draw the same numbers: their sessions would be one.
+    /// </param>
     public static Props Props(ClientSettings settings, IClientTransport transport, Random random) =>
         Akka.Actor.Props.Create(() => new ClientActor(settings, transport, random));
 
@@ -305,8 +313,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// One timer for all deadlines, retries and pauses. It mostly comes too early, once in a retry interval, and is set anew; an idle
-    /// client has none.
+    /// One timer for all deadlines, retries and pauses. It mostly comes too early, once in a retry interval, and is set
+    /// anew; an idle client has none.
     /// </summary>
     private void Arm(long now)
     {
@@ -358,13 +366,15 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
-        public string? Obstacle => Security.RemoteAccess.Find(context.System) is { } access ? access.Obstacle ?? access.Unreached : null;
+        public string? Obstacle =>
+            Security.RemoteAccess.Find(context.System) is { } access ? access.Obstacle ?? access.Unreached : null;
 
         public bool IsClusterReplaced => client._transport is AkkaTransport { IsClusterReplaced: true };
 
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 
-        public ulong ChooseSession(ulong floor) => SessionIds.Choose(context.System.Scheduler.Now, client._random, floor);
+        public ulong ChooseSession(ulong floor) =>
+            SessionIds.Choose(context.System.Scheduler.Now, client._random, floor);
 
         public void BeginRevisions()
         {

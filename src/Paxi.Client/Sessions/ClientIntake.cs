@@ -7,18 +7,20 @@ using Paxi.Actors.Scheduling;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Where the threads of a process leave their commands for the client actor. The first one that comes while the queue is empty wakes the
-/// actor; whatever comes until it looks goes with it. So a command under load costs no message of its own.
+/// Where the threads of a process leave their commands for the client actor. The first one that comes while the queue
+/// is empty wakes the actor; whatever comes until it looks goes with it. So a command under load costs no message of
+/// its own.
 /// </summary>
 /// <remarks>
-/// From a thread of the pool the wake-up goes through the pool's queue: one answer ends many commands, whose continuations lie in that queue
-/// and are about to send the next ones. Behind them it finds all of those; before them it would find one. With an empty queue it runs as
-/// soon as the thread returns. That wakes a second thread of the pool, so while commands come one at a time the caller's thread
-/// takes its command to the socket itself.
+/// From a thread of the pool the wake-up goes through the pool's queue: one answer ends many commands, whose
+/// continuations lie in that queue and are about to send the next ones. Behind them it finds all of those; before them
+/// it would find one. With an empty queue it runs as soon as the thread returns. That wakes a second thread of the
+/// pool, so while commands come one at a time the caller's thread takes its command to the socket itself.
 /// </remarks>
 /// <param name="client">The client actor.</param>
 /// <param name="yields">Whether to go through the pool's queue; a simulated world has no pool.</param>
-internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoSerializationVerificationNeeded, IRunnable
+internal sealed class ClientIntake(IActorRef client, bool yields = false)
+    : INoSerializationVerificationNeeded, IRunnable
 {
     /// <summary>How many commands may lie here; further ordinary ones fail as overloaded.</summary>
     public const int Capacity = 1 << 18;
@@ -28,13 +30,18 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoS
 
     private readonly ConcurrentQueue<PendingCommand> _queue = new();
 
-    /// <summary>Added less taken. May be below zero for a moment, since a command may be taken before it is counted.</summary>
+    /// <summary>
+    /// Added less taken. May be below zero for a moment, since a command may be taken before it is counted.
+    /// </summary>
     private int _count;
 
     private volatile bool _isClosed;
     private volatile bool _isLone;
 
-    /// <summary>The empty one of the pool: nothing of a caller's is to flow into the connections and timers that a command causes.</summary>
+    /// <summary>
+    /// The empty one of the pool: nothing of a caller's is to flow into the connections and timers that a command
+    /// causes.
+    /// </summary>
     private ExecutionContext? _noContext;
 
     /// <summary>From any thread.</summary>
@@ -69,7 +76,9 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoS
     /// <summary>The client actor's part: the next command, if there is one.</summary>
     public bool TryTake([NotNullWhen(true)] out PendingCommand? command) => _queue.TryDequeue(out command);
 
-    /// <summary>The client actor's part: accounts for what it took. True when there is more, of which nobody will tell it.</summary>
+    /// <summary>
+    /// The client actor's part: accounts for what it took. True when there is more, of which nobody will tell it.
+    /// </summary>
     /// <param name="count">How many.</param>
     /// <param name="isLone">Whether the client has no more than one command now.</param>
     public bool Took(int count, bool isLone = false)
@@ -90,7 +99,8 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false) : INoS
 
     private void Wake()
     {
-        // A caller within a turn, as an action of the scheduler is, may wait for its reply: the actor must not lie behind it.
+        // A caller within a turn, as an action of the scheduler is, may wait for its reply: the actor must not lie
+        // behind it.
         if (!yields || !(Thread.CurrentThread.IsThreadPoolThread || ThreadTurn.IsRunning))
         {
             client.Tell(this, ActorRefs.NoSender);

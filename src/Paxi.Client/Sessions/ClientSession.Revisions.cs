@@ -7,12 +7,14 @@ using Paxi.Actors.StoreGates;
 namespace Paxi.Actors.Clients;
 
 /// <content>
-/// The first use of a <see cref="StoreCommand"/>. One that a gateway keeps out, because not every voter has answered, goes again.
-/// One that finds revisions not begun waits until the client has begun them, and goes again. Both certainly had no effect.
-/// </content>
+/// The first use of a <see cref="StoreCommand"/>. One that a gateway keeps out, because not every voter has answered,
+/// goes again. One that finds revisions not begun waits until the client has begun them, and goes again. Both certainly
+/// had no effect. </content>
 internal sealed partial class ClientSession
 {
-    /// <summary>A gateway waits for the voters for a while at each, so together they give a voter some seconds.</summary>
+    /// <summary>
+    /// A gateway waits for the voters for a while at each, so together they give a voter some seconds.
+    /// </summary>
     private const int MaxAttempts = 8;
 
     private readonly List<PendingCommand> _parked = [];
@@ -25,7 +27,8 @@ internal sealed partial class ClientSession
             (command.IsParked, command.Denial) = (false, null);
             if (begun.Outcome == Outcome.Failed)
             {
-                End(command, NotBegun(begun.Store is null ? $"revisions could not be begun: {begun.Error}" : begun.Error!));
+                End(command, NotBegun(
+                    begun.Store is null ? $"revisions could not be begun: {begun.Error}" : begun.Error!));
             }
             else
             {
@@ -37,7 +40,8 @@ internal sealed partial class ClientSession
         Flush(now);
     }
 
-    private static Reply NotBegun(string error) => Replies.Failed(error) with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
+    private static Reply NotBegun(string error) =>
+        Replies.Failed(error) with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
 
     /// <summary>Release 0.1.0 does not know the request, and a later one may not know the command in it.</summary>
     private static bool IsOfEarlierRelease(PendingCommand command, ReadOnlySpan<byte> refusal) =>
@@ -46,11 +50,13 @@ internal sealed partial class ClientSession
             && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)));
 
     /// <summary>A command that has left the window.</summary>
-    private void FinishStore(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    private void FinishStore(
+        PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
         if (status == CommandStatus.Invalid && IsOfEarlierRelease(command, body.Span))
         {
-            var reason = $"the first use of this command needs every voter, and replica {from.Leader} is of an earlier Paxi";
+            var reason =
+                $"the first use of this command needs every voter, and replica {from.Leader} is of an earlier Paxi";
             End(command, command.IsRead || command.Copies == 1
                 ? NotBegun(reason)
                 : Replies.Unknown($"one copy was refused, and another may take effect: {reason}"));

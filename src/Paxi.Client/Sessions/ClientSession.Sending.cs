@@ -6,7 +6,9 @@ namespace Paxi.Actors.Clients;
 /// <content>Whom to ask and when: blocks, hints, pauses, retries, deadlines.</content>
 internal sealed partial class ClientSession
 {
-    /// <summary>With so few under way, each command goes alone: waiting for others would cost more time than it saves work.</summary>
+    /// <summary>
+    /// With so few under way, each command goes alone: waiting for others would cost more time than it saves work.
+    /// </summary>
     private const int FewCommands = 8;
 
     /// <summary>So many commands make a message worth while, whatever is under way.</summary>
@@ -15,8 +17,11 @@ internal sealed partial class ClientSession
     /// <summary>No command waits longer than this for others to go with: an answer may be lost.</summary>
     private static readonly long LongestHold = TimeSpan.FromMilliseconds(10).Ticks;
 
-    /// <summary>In retry intervals: no longer is an answer waited for before the next replica is asked, however long answers take.</summary>
-    private const int LongestPatience = 2;
+    /// <summary>
+    /// In retry intervals: no longer is an answer waited for before the next replica is asked, however long answers
+    /// take.
+    /// </summary>
+    private const int MaxTimeoutIntervals = 2;
 
     private const long NotHeld = long.MaxValue;
     private const long NeverAgain = long.MaxValue;
@@ -40,7 +45,8 @@ internal sealed partial class ClientSession
     private int _usual;
 
     /// <summary>
-    /// The request was not taken, or a part of it: where objects or groups are led by different replicas, some of its commands may be on their way. It proves nothing about copies that other requests carried.
+    /// The request was not taken, or a part of it: where objects or groups are led by different replicas, some of its
+    /// commands may be on their way. It proves nothing about copies that other requests carried.
     /// </summary>
     public void Take(ClientRefusal refusal, long now)
     {
@@ -72,7 +78,10 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>What is under way may be lost, but the replica that is asked is there: all of it goes again, at once and to the same one.</summary>
+    /// <summary>
+    /// What is under way may be lost, but the replica that is asked is there: all of it goes again, at once and to the
+    /// same one.
+    /// </summary>
     public void TakeInterrupted(long now)
     {
         Heard(now);
@@ -90,7 +99,9 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>Ends what is past its deadline, sends again what was not answered, and goes on where it paused.</summary>
+    /// <summary>
+    /// Ends what is past its deadline, sends again what was not answered, and goes on where it paused.
+    /// </summary>
     public void Sweep(long now)
     {
         ExpireWaiting(now);
@@ -99,7 +110,8 @@ internal sealed partial class ClientSession
         {
             if (command.Deadline <= now)
             {
-                if (command.Copies == 1 && _heardAt < now - (2 * Patience) && command.SentAt + _answers.Late >= command.Deadline)
+                if (command.Copies == 1 && _heardAt < now - (2 * ReplyTimeout)
+                    && command.SentAt + _answers.Late >= command.Deadline)
                 {
                     // While commands end before their answers are late, no other replica is ever asked.
                     _answers.Forget();
@@ -124,7 +136,7 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>How long a replica may be silent, in ticks.</summary>
-    private long Patience => Math.Max(_settings.RetryInterval.Ticks, _answers.Late);
+    private long ReplyTimeout => Math.Max(_settings.RetryInterval.Ticks, _answers.Late);
 
     private void WakeAt(long time) => Due = Math.Min(Due, time);
 
@@ -133,7 +145,7 @@ internal sealed partial class ClientSession
     private void Follow(ReplicaId leader)
     {
         var index = _settings.Replicas.IndexOf(leader);
-        if (index >= 0 && IsOwn(index))
+        if (index >= 0 && IsLocal(index))
         {
             _target = index;
         }
@@ -158,7 +170,7 @@ internal sealed partial class ClientSession
 
         if (refusal.Reason == RefusalReason.NoLeader && _target == before)
         {
-            Aim(After(_target), now);
+            SetTarget(After(_target), now);
         }
     }
 
@@ -167,7 +179,9 @@ internal sealed partial class ClientSession
         foreach (var command in refused)
         {
             _window.Remove(command);
-            var error = Mode == ReadMode.Log ? "refused: no replica takes such a request" : $"refused: this protocol has no {Mode.ToString().ToLowerInvariant()} reads; all have log and any";
+            var error = Mode == ReadMode.Log
+                ? "refused: no replica takes such a request"
+                : $"refused: this protocol has no {Mode.ToString().ToLowerInvariant()} reads; all have log and any";
             if (command.IsOpening)
             {
                 Renew(0);
@@ -185,9 +199,9 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Whether what waits should wait for more to go with. A message costs both sides as much as dozens of commands, so under load there
-    /// are about two of them under way, each with half of the commands; the answer to one releases the other. With nothing under way
-    /// nothing is held.
+    /// Whether what waits should wait for more to go with. A message costs both sides as much as dozens of commands, so
+    /// under load there are about two of them under way, each with half of the commands; the answer to one releases the
+    /// other. With nothing under way nothing is held.
     /// </summary>
     private bool Holds(long now)
     {
@@ -213,7 +227,7 @@ internal sealed partial class ClientSession
     {
         while (TakeBlock())
         {
-            SendBlock(OwnOnTrial(now) ?? _target, now);
+            SendBlock(NextProbeTarget(now) ?? _target, now);
         }
     }
 
@@ -245,14 +259,17 @@ internal sealed partial class ClientSession
     }
 
     private bool IsEnough(long bytes, PendingCommand next) =>
-        _block.Count == BatchReader.MaxCommandsPerBlock || (_block.Count > 0 && bytes + next.Body.Length > MaxBlockBytes);
+        _block.Count == BatchReader.MaxCommandsPerBlock
+        || (_block.Count > 0 && bytes + next.Body.Length > MaxBlockBytes);
 
-    /// <summary>Sends the commands of <see cref="_block"/>, which ascend by their sequence numbers, and empties it.</summary>
+    /// <summary>
+    /// Sends the commands of <see cref="_block"/>, which ascend by their sequence numbers, and empties it.
+    /// </summary>
     private void SendBlock(int target, long now)
     {
         _request++;
         var lowest = _window.Lowest;
-        var retryAt = now + (_request == _trial ? _interval : Math.Max(_interval, _answers.Late));
+        var retryAt = now + (_request == _probe ? _interval : Math.Max(_interval, _answers.Late));
         List<CommandTrace>? traces = null;
         foreach (var command in _block)
         {
@@ -298,7 +315,9 @@ internal sealed partial class ClientSession
         SendBlock(_target, now);
     }
 
-    /// <summary>What was refused goes to whom the refusal named; what was met with silence goes to the next replica.</summary>
+    /// <summary>
+    /// What was refused goes to whom the refusal named; what was met with silence goes to the next replica.
+    /// </summary>
     private void Retry(long now)
     {
         if (_opening is { } opening && opening.RetryAt <= now && Waiting == 0)
@@ -308,10 +327,11 @@ internal sealed partial class ClientSession
         }
 
         var silent = false;
-        ForEachOutstanding(command => silent |= command.RetryAt <= now && !command.WasRefused && command.Request != _trial);
-        if (_trial != NoRequest)
+        ForEachOutstanding(
+            command => silent |= command.RetryAt <= now && !command.WasRefused && command.Request != _probe);
+        if (_probe != NoRequest)
         {
-            Resend(now, refused: false, _target, now, onTrial: true);
+            Resend(now, refused: false, _target, now, onlyProbe: true);
         }
 
         if (silent)
@@ -324,12 +344,12 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// At most once in an interval, however many blocks went unanswered. True if the replica that is asked has not been heard of for that
-    /// long.
+    /// At most once in an interval, however many blocks went unanswered. True if the replica that is asked has not been
+    /// heard of for that long.
     /// </summary>
     private bool Rotate(long now)
     {
-        if (_rotatedAt + Patience > now)
+        if (_rotatedAt + ReplyTimeout > now)
         {
             return false;
         }
@@ -342,12 +362,12 @@ internal sealed partial class ClientSession
         }
 
         _interval = Jittered(_settings.RetryInterval.Ticks);
-        if (_heardAt > now - Patience)
+        if (_heardAt > now - ReplyTimeout)
         {
             return false;
         }
 
-        Aim(_retryTarget, now);
+        SetTarget(_retryTarget, now);
         return true;
     }
 
@@ -355,13 +375,14 @@ internal sealed partial class ClientSession
     /// <param name="refused">What was refused, or what was met with silence.</param>
     /// <param name="target">Where to.</param>
     /// <param name="now">In ticks.</param>
-    /// <param name="onTrial">Only what went to an own replica on trial.</param>
-    private void Resend(long due, bool refused, int target, long now, bool onTrial = false)
+    /// <param name="onlyProbe">Only what went to an own replica on trial.</param>
+    private void Resend(long due, bool refused, int target, long now, bool onlyProbe = false)
     {
         var bytes = 0L;
         for (var sequence = _window.Lowest; sequence < _window.Next; sequence++)
         {
-            if (_window.Find(sequence) is not { } command || command.RetryAt > due || command.WasRefused != refused || (onTrial && command.Request != _trial))
+            if (_window.Find(sequence) is not { } command || command.RetryAt > due || command.WasRefused != refused
+                || (onlyProbe && command.Request != _probe))
             {
                 continue;
             }
@@ -410,7 +431,8 @@ internal sealed partial class ClientSession
             due = Math.Min(due, command.Deadline);
         }
 
-        ForEachOutstanding(command => due = Math.Min(due, Math.Min(command.Deadline, Math.Max(command.RetryAt, _pausedUntil))));
+        ForEachOutstanding(
+            command => due = Math.Min(due, Math.Min(command.Deadline, Math.Max(command.RetryAt, _pausedUntil))));
         if (_heldSince != NotHeld)
         {
             due = Math.Min(due, _heldSince + LongestHold);

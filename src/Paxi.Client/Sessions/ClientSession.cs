@@ -5,9 +5,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The commands of a client that are answered in one way, with their sequence numbers. What goes through the log belongs to a session
-/// proper: opened first, and the replicas keep its table, so that a retried command takes effect once. Reads outside the log need no such
-/// table; each mode has a session of its own that is never opened, so that they neither wait for the log nor hold its numbers up.
+/// The commands of a client that are answered in one way, with their sequence numbers. What goes through the log
+/// belongs to a session proper: opened first, and the replicas keep its table, so that a retried command takes effect
+/// once. Reads outside the log need no such table; each mode has a session of its own that is never opened, so that
+/// they neither wait for the log nor hold its numbers up.
 /// </summary>
 internal sealed partial class ClientSession
 {
@@ -29,7 +30,10 @@ internal sealed partial class ClientSession
     private PendingCommand? _opening;
     private bool _isOpen;
 
-    /// <summary>Replicas have forgotten the session: the smallest id that a new one may have. What is under way is waited for; nothing else is sent in it.</summary>
+    /// <summary>
+    /// Replicas have forgotten the session: the smallest id that a new one may have. What is under way is waited for;
+    /// nothing else is sent in it.
+    /// </summary>
     private ulong? _floor;
 
     /// <param name="mode">How its commands are answered.</param>
@@ -41,7 +45,7 @@ internal sealed partial class ClientSession
     {
         (Mode, _settings, _sink, _random, _target, _retryTarget) = (mode, settings, sink, random, first, first);
         _window = new CommandWindow(settings.MaxOutstanding);
-        _answers = new AnswerTime(LongestPatience * settings.RetryInterval.Ticks);
+        _answers = new AnswerTime(MaxTimeoutIntervals * settings.RetryInterval.Ticks);
         _interval = Jittered(settings.RetryInterval.Ticks);
         Id = sink.ChooseSession(0);
     }
@@ -70,7 +74,9 @@ internal sealed partial class ClientSession
     /// <summary>The replica that it asks now.</summary>
     public ReplicaId Target => _settings.Replicas[_target];
 
-    /// <summary>When <see cref="Sweep"/> has something to do at the earliest, in ticks of the monotonic clock.</summary>
+    /// <summary>
+    /// When <see cref="Sweep"/> has something to do at the earliest, in ticks of the monotonic clock.
+    /// </summary>
     public long Due { get; private set; } = long.MaxValue;
 
     /// <summary>Takes a command in; <see cref="Flush"/> sends it.</summary>
@@ -83,7 +89,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Sends what waits, as far as the window allows, unless it should wait for more: all together, in as few blocks as the bounds allow.
+    /// Sends what waits, as far as the window allows, unless it should wait for more: all together, in as few blocks as
+    /// the bounds allow.
     /// </summary>
     public void Flush(long now)
     {
@@ -112,7 +119,9 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>Results: each ends the command that it belongs to. Late and repeated ones find none.</summary>
-    /// <exception cref="Wire.WireFormatException">The message is malformed; what stood before the fault counts.</exception>
+    /// <exception cref="Wire.WireFormatException">
+    /// The message is malformed; what stood before the fault counts.
+    /// </exception>
     public void Take(ClientReplies replies, long now)
     {
         Heard(now);
@@ -135,11 +144,12 @@ internal sealed partial class ClientSession
                 if (_window.Find(reader.Sequence) is { } refused)
                 {
                     _window.Remove(refused);
-                    EndTrial(refused);
+                    EndProbe(refused);
                     (expired ??= []).Add(refused);
                 }
             }
-            else if (reader.Status == CommandStatus.NotRepeated && expired?[^1] is { Copies: 1 } only && only.Sequence == reader.Sequence)
+            else if (reader.Status == CommandStatus.NotRepeated && expired?[^1] is { Copies: 1 } only
+                && only.Sequence == reader.Sequence)
             {
                 only.Copies = 0;
             }
@@ -157,7 +167,7 @@ internal sealed partial class ClientSession
                 else if (!command.IsContinued && !command.IsOpening)
                 {
                     // A copy may have reached another replica, which chose otherwise: the first answer holds.
-                    EndTrial(command);
+                    EndProbe(command);
                     Bytes += command.Continue(reader.Body);
                     (continued ??= []).Add(command);
                 }
@@ -171,7 +181,7 @@ internal sealed partial class ClientSession
 
         if (expired is not null)
         {
-            SendAnew(expired);
+            SendInNewSession(expired);
         }
 
         if (continued is not null)
@@ -182,7 +192,9 @@ internal sealed partial class ClientSession
         Flush(now);
     }
 
-    /// <summary>Whoever waits need wait no longer: what was never sent is dropped, of the rest nothing is known.</summary>
+    /// <summary>
+    /// Whoever waits need wait no longer: what was never sent is dropped, of the rest nothing is known.
+    /// </summary>
     public void Cancel(PendingCommand command)
     {
         if (command.IsOver)
@@ -239,7 +251,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// One copy lacked a right. Each replica has rules of its own, so a write has failed when all its copies have; none is added.
+    /// One copy lacked a right. Each replica has rules of its own, so a write has failed when all its copies have; none
+    /// is added.
     /// </summary>
     private void Deny(PendingCommand command, string reason)
     {
@@ -252,11 +265,11 @@ internal sealed partial class ClientSession
         }
 
         _window.Remove(command);
-        EndTrial(command);
+        EndProbe(command);
         if (command.IsOpening)
         {
             Renew(0);
-            EndWaiting(error, isWhole: true);
+            EndWaiting(error, isFullMessage: true);
         }
         else
         {
@@ -280,10 +293,11 @@ internal sealed partial class ClientSession
         SendBlock(_target, now);
     }
 
-    private void Finish(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    private void Finish(
+        PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
         _window.Remove(command);
-        EndTrial(command);
+        EndProbe(command);
         if (command.Command is StoreCommand)
         {
             FinishStore(command, status, body, from, now);
@@ -308,8 +322,11 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>Their session is forgotten. Reads, and what certainly had no effect, go again in a new one; of the others an earlier copy may have taken effect.</summary>
-    private void SendAnew(List<PendingCommand> expired)
+    /// <summary>
+    /// Their session is forgotten. Reads, and what certainly had no effect, go again in a new one; of the others an
+    /// earlier copy may have taken effect.
+    /// </summary>
+    private void SendInNewSession(List<PendingCommand> expired)
     {
         var waiting = new Queue<PendingCommand>(_waiting.Count + expired.Count);
         foreach (var command in expired)
@@ -352,7 +369,10 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>Gives up a command that is under way. Its number stays below every later lowest one, so a late copy has no effect.</summary>
+    /// <summary>
+    /// Gives up a command that is under way. Its number stays below every later lowest one, so a late copy has no
+    /// effect.
+    /// </summary>
     private void GiveUp(PendingCommand command, string reason)
     {
         _window.Remove(command);
@@ -360,14 +380,14 @@ internal sealed partial class ClientSession
     }
 
     /// <param name="reason">Why they end.</param>
-    /// <param name="isWhole">Whether it says all for those that were never sent.</param>
-    private void EndWaiting(string reason, bool isWhole = false)
+    /// <param name="isFullMessage">Whether it says all for those that were never sent.</param>
+    private void EndWaiting(string reason, bool isFullMessage = false)
     {
         foreach (var command in _waiting)
         {
             if (!command.IsOver)
             {
-                End(command, isWhole && command.Copies == 0 ? Replies.Failed(reason) : Ending(command, reason));
+                End(command, isFullMessage && command.Copies == 0 ? Replies.Failed(reason) : Ending(command, reason));
             }
         }
 
@@ -409,7 +429,9 @@ internal interface IRequestSink
     /// <exception cref="InvalidOperationException">There is none; the message says why.</exception>
     ulong ChooseSession(ulong floor);
 
-    /// <summary>Sees to it that all sessions are told of an attempt, by <see cref="ClientSession.TakeBeginning"/>.</summary>
+    /// <summary>
+    /// Sees to it that all sessions are told of an attempt, by <see cref="ClientSession.TakeBeginning"/>.
+    /// </summary>
     void BeginRevisions()
     {
     }

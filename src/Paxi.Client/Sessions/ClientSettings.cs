@@ -6,17 +6,23 @@ namespace Paxi.Actors.Clients;
 
 /// <param name="Replicas">Whom it may ask; the first is asked first.</param>
 /// <param name="Timeout">When a command's outcome becomes unknown.</param>
-/// <param name="RetryInterval">How long to wait for a replica before the next one is asked with the same sequence numbers; up to twice as long where answers take long.</param>
+/// <param name="RetryInterval">
+/// How long to wait for a replica before the next one is asked with the same sequence numbers; up to twice as long
+/// where answers take long.
+/// </param>
 /// <param name="ReadMode">For reads that say nothing else.</param>
-/// <param name="MaxOutstanding">How many commands may be under way, counted from the oldest of them; further ones wait. No more than a
-/// session's bound at the replicas.</param>
+/// <param name="MaxOutstanding">
+/// How many commands may be under way, counted from the oldest of them; further ones wait. No more than a session's
+/// bound at the replicas.
+/// </param>
 /// <param name="MaxWaiting">How many may wait; further ones fail as overloaded, without effect.</param>
 public sealed record ClientSettings(
-    ImmutableArray<ReplicaId> Replicas, TimeSpan Timeout, TimeSpan RetryInterval, ReadMode ReadMode, int MaxOutstanding, int MaxWaiting)
+    ImmutableArray<ReplicaId> Replicas, TimeSpan Timeout, TimeSpan RetryInterval, ReadMode ReadMode, int MaxOutstanding,
+    int MaxWaiting)
 {
     /// <summary>
-    /// How many of <see cref="Replicas"/>, from the first one on, are the client's own, 1 or more; null for all. It asks the others only while its own are silent,
-    /// whoever an answer names, and tries its own again now and then.
+    /// How many of <see cref="Replicas"/>, from the first one on, are the client's own, 1 or more; null for all. It
+    /// asks the others only while its own are silent, whoever an answer names, and tries its own again now and then.
     /// </summary>
     public int? Own { get; init; }
 
@@ -42,18 +48,19 @@ public sealed record ClientSettings(
 
     private static TimeSpan Time(Config paxi, string key)
     {
-        var value = Value(paxi, key, static (config, name) => config.GetTimeSpan(name, null, allowInfinite: false), "a time as in 500ms or 10s");
+        var value = Value(paxi, key, static (config, name) => config.GetTimeSpan(name, null, allowInfinite: false),
+            "a time as in 500ms or 10s");
         return value >= TimeSpan.FromMilliseconds(1) && value <= TimeSpan.FromDays(1)
             ? value
             : throw new ArgumentException($"paxi.{key} = {value} must be between 1ms and 1 day");
     }
 
-    private static int Number(Config paxi, string key, int least, int most)
+    private static int Number(Config paxi, string key, int min, int max)
     {
         var value = Value(paxi, key, static (config, name) => config.GetInt(name), "a whole number");
-        return value >= least && value <= most
+        return value >= min && value <= max
             ? value
-            : throw new ArgumentException($"paxi.{key} = {value} must be between {least} and {most}");
+            : throw new ArgumentException($"paxi.{key} = {value} must be between {min} and {max}");
     }
 
     private static ReadMode Mode(Config paxi, string key) => paxi.GetString(key, "") switch
@@ -76,7 +83,9 @@ public sealed record ClientSettings(
         {
             return read(paxi, key);
         }
-        catch (Exception fault) when (fault is FormatException or OverflowException or InvalidCastException or ArgumentException or ConfigurationException)
+        catch (Exception fault)
+            when (fault is FormatException or OverflowException or InvalidCastException or ArgumentException
+                or ConfigurationException)
         {
             throw new ArgumentException($"paxi.{key} = '{paxi.GetString(key, "")}' must be {kind}");
         }

@@ -30,7 +30,8 @@ public static class ClientTelemetry
         var tags = new TagList { { "db.system.name", "paxi" }, { "db.operation.name", operation } };
         using var span = Source.StartActivity(operation, ActivityKind.Client, parentContext: default, tags);
         var began = Stopwatch.GetTimestamp();
-        var reply = await send(span is { Recorded: true, IdFormat: ActivityIdFormat.W3C } ? span : null).ConfigureAwait(false);
+        var reply = await send(span is { Recorded: true, IdFormat: ActivityIdFormat.W3C } ? span : null)
+            .ConfigureAwait(false);
         if (reply.Outcome == Outcome.Done)
         {
             span?.SetTag("paxi.slot", reply.Slot).SetTag("paxi.replica", reply.Leader.ToString());

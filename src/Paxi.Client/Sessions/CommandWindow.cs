@@ -1,9 +1,9 @@
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The commands of a session that are under way, in a ring by their sequence numbers. It spans from the lowest outstanding number to the
-/// next one to give, so one command that takes long holds the others up once the span is used; the session table at the replicas is
-/// bounded in the same way.
+/// The commands of a session that are under way, in a ring by their sequence numbers. It spans from the lowest
+/// outstanding number to the next one to give, so one command that takes long holds the others up once the span is
+/// used; the session table at the replicas is bounded in the same way.
 /// </summary>
 /// <param name="limit">The largest span.</param>
 internal sealed class CommandWindow(int limit)
@@ -51,7 +51,8 @@ internal sealed class CommandWindow(int limit)
     }
 
     /// <summary>The command of that number if it is under way.</summary>
-    public PendingCommand? Find(long sequence) => sequence >= Lowest && sequence < Next ? _slots[Index(sequence)] : null;
+    public PendingCommand? Find(long sequence) =>
+        sequence >= Lowest && sequence < Next ? _slots[Index(sequence)] : null;
 
     /// <summary>Takes the command out; the lowest number moves past what is no longer under way.</summary>
     public void Remove(PendingCommand command)

@@ -23,7 +23,9 @@ public class PaxiFailedException : PaxiException
     }
 }
 
-/// <summary>The command may have taken effect, may yet, or may never. Whoever sends it anew may have it done twice.</summary>
+/// <summary>
+/// The command may have taken effect, may yet, or may never. Whoever sends it anew may have it done twice.
+/// </summary>
 public sealed class PaxiUnknownOutcomeException : PaxiException
 {
     /// <summary>Of a reply whose outcome is unknown; a stand-in for <see cref="IPaxiClient"/> throws it too.</summary>

@@ -9,8 +9,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// A command from its acceptance to its end, with whoever waits for it. It ends once. Only the client actor touches it after it was handed
-/// over.
+/// A command from its acceptance to its end, with whoever waits for it. It ends once. Only the client actor touches it
+/// after it was handed over.
 /// </summary>
 internal sealed class PendingCommand
 {
@@ -24,7 +24,8 @@ internal sealed class PendingCommand
     private readonly IActorRef? _asker;
     private readonly TaskCompletionSource<Reply>? _completion;
 
-    private PendingCommand(Command? command, ReadOnlyMemory<byte> body, IActorRef? asker, TaskCompletionSource<Reply>? completion)
+    private PendingCommand(
+        Command? command, ReadOnlyMemory<byte> body, IActorRef? asker, TaskCompletionSource<Reply>? completion)
     {
         (Command, Body, _asker, _completion) = (command, body, asker, completion);
     }
@@ -41,8 +42,8 @@ internal sealed class PendingCommand
     public bool IsContinued { get; private set; }
 
     /// <summary>
-    /// It certainly changes nothing, so it may be executed twice. A command of the user's own state machine only says so of itself:
-    /// outside the log the replica checks that, in the log nobody does.
+    /// It certainly changes nothing, so it may be executed twice. A command of the user's own state machine only says
+    /// so of itself: outside the log the replica checks that, in the log nobody does.
     /// </summary>
     public bool IsRead { get; private set; }
 
@@ -87,7 +88,9 @@ internal sealed class PendingCommand
     /// <summary>The lowest outstanding number with which it was first sent.</summary>
     public long FirstLowest { get; set; }
 
-    /// <summary>It was sent with different lowest outstanding numbers, so its copies are not all alike to the session table.</summary>
+    /// <summary>
+    /// It was sent with different lowest outstanding numbers, so its copies are not all alike to the session table.
+    /// </summary>
     public bool WasSentUnlike { get; set; }
 
     /// <summary>The client's span for it, if that is sampled.</summary>
@@ -111,7 +114,8 @@ internal sealed class PendingCommand
     public static PendingCommand Of(Command command, IActorRef asker) => new(command, Encode(command), asker, null);
 
     /// <exception cref="InvalidCommandException">It cannot be encoded; the message says why.</exception>
-    public static PendingCommand Of(Command command, TaskCompletionSource<Reply> completion) => new(command, Encode(command), null, completion);
+    public static PendingCommand Of(Command command, TaskCompletionSource<Reply> completion) =>
+        new(command, Encode(command), null, completion);
 
     /// <summary>Settles how it is answered and until when.</summary>
     public void Accept(ClientSettings settings, long now)
@@ -151,7 +155,8 @@ internal sealed class PendingCommand
     {
         if (command.Timeout is { } timeout && (timeout <= TimeSpan.Zero || timeout > LongestTimeout))
         {
-            throw new InvalidCommandException($"a timeout is between 0 and {LongestTimeout.TotalHours} hours; this one is {timeout}");
+            throw new InvalidCommandException(
+                $"a timeout is between 0 and {LongestTimeout.TotalHours} hours; this one is {timeout}");
         }
 
         if (command.Mode is { } mode && mode > ReadMode.Any)

@@ -18,7 +18,9 @@ internal static class Replies
 
     /// <summary>Of a command that was refused; null when the reason names no <see cref="StoreFault"/>.</summary>
     public static Reply? Refused(Command? command, string reason) =>
-        command is StoreCommand && StoreRefusals.Read(reason, out var line) is { } refusal ? Failed(line) with { Store = refusal } : null;
+        command is StoreCommand && StoreRefusals.Read(reason, out var line) is { } refusal
+            ? Failed(line) with { Store = refusal }
+            : null;
 
     /// <summary>Of a command that the codec has refused.</summary>
     public static Reply Unsendable(Command command, InvalidCommandException fault) =>
@@ -26,7 +28,9 @@ internal static class Replies
 
     public static Reply Unknown(string error) => new() { Outcome = Outcome.Unknown, Error = error };
 
-    /// <summary>What a status that ends a command means for it; <see cref="CommandStatus.SessionExpired"/> is not among them.</summary>
+    /// <summary>
+    /// What a status that ends a command means for it; <see cref="CommandStatus.SessionExpired"/> is not among them.
+    /// </summary>
     public static Reply Of(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from)
     {
         switch (status)
@@ -38,15 +42,18 @@ internal static class Replies
                 return Refused(command.Command, reason)
                     ?? Failed(command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}");
             case CommandStatus.Invalid:
-                // The table refuses a number that is too far above the lowest one; another copy, with a higher lowest one, may have passed.
+                // The table refuses a number that is too far above the lowest one; another copy, with a higher lowest
+                // one, may have passed.
                 return Unknown($"one copy was invalid: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.Refused when command.IsRead || command.Copies == 1:
                 var refusal = Encoding.UTF8.GetString(body.Span);
                 return Refused(command.Command, refusal) ?? Failed($"refused: {refusal}");
             case CommandStatus.Refused:
-                return Unknown($"one copy was refused, and another may take effect: {Encoding.UTF8.GetString(body.Span)}");
+                return Unknown(
+                    $"one copy was refused, and another may take effect: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.Disputed:
-                return Unknown($"one replica refused it, and another may have executed it: {Encoding.UTF8.GetString(body.Span)}");
+                return Unknown(
+                    $"one replica refused it, and another may have executed it: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.AlreadyAnswered:
                 return Unknown("an earlier copy may have taken effect; the session keeps no result");
             case CommandStatus.ResultDropped:

@@ -32,18 +32,21 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive)
     public long DueAt { get; set; }
 
     /// <summary>
-    /// Rounds down by at most a sixteenth of the time to live, to instants that leases share, so that they are renewed together.
+    /// Rounds down by at most a sixteenth of the time to live, to instants that leases share, so that they are renewed
+    /// together.
     /// </summary>
     public long Rounded(long time) => time & -(1L << (int)long.Log2(Math.Max(1, timeToLive.Ticks / 16)));
 
-    /// <summary>A grant or renewal that was sent then is done. The last tenth is for late timers and clocks that drift.</summary>
+    /// <summary>
+    /// A grant or renewal that was sent then is done. The last tenth is for late timers and clocks that drift.
+    /// </summary>
     public void Confirm(long sentAt) => Volatile.Write(ref _lostAt, sentAt + (timeToLive.Ticks / 10 * 9));
 
     public ValueTask DisposeAsync()
     {
         store.Leases.Release(this);
         _ = _lost.CancelAsync();
-        return new ValueTask(_revoked ??= store.TidyAsync(new RevokeLease(id)));
+        return new ValueTask(_revoked ??= store.CleanUpAsync(new RevokeLease(id)));
     }
 
     private CancellationToken Checked(CancellationTokenSource source)

@@ -1,8 +1,8 @@
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// A lease that the client renews. Disposing of it revokes it, and so deletes its keys; where the store does not answer within
-/// five seconds, it ends by its time to live.
+/// A lease that the client renews. Disposing of it revokes it, and so deletes its keys; where the store does not answer
+/// within five seconds, it ends by its time to live.
 /// </summary>
 public interface ILease : IAsyncDisposable
 {
@@ -13,8 +13,9 @@ public interface ILease : IAsyncDisposable
     TimeSpan TimeToLive { get; }
 
     /// <summary>
-    /// Cancelled before the store can end the lease: at nine tenths of the time to live after the last renewal that is done was
-    /// sent. Also when it is found revoked, and when it or the client is disposed of. It is not renewed afterwards.
+    /// Cancelled before the store can end the lease: at nine tenths of the time to live after the last renewal that is
+    /// done was sent. Also when it is found revoked, and when it or the client is disposed of. It is not renewed
+    /// afterwards.
     /// </summary>
     /// <remarks>
     /// Reading this property looks at the clock, so it is right even in the first moment after a pause of the process.

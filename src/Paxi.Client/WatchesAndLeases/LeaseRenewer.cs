@@ -5,9 +5,10 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Renews all leases of a client, many in a command, and tells when one is lost. Each lease is due once: to be renewed, or, while
-/// its renewal is under way, to be lost. The loop waits for no answer, calls no user's code, and has a thread of its own while
-/// there are leases: a starved thread pool stops renewals, and must not also keep the holder from hearing of the loss.
+/// Renews all leases of a client, many in a command, and tells when one is lost. Each lease is due once: to be renewed,
+/// or, while its renewal is under way, to be lost. The loop waits for no answer, calls no user's code, and has a thread
+/// of its own while there are leases: a starved thread pool stops renewals, and must not also keep the holder from
+/// hearing of the loss.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "An event whose handle nobody asks for holds nothing to release.")]
 internal sealed class LeaseRenewer(StoreClient store)
@@ -197,9 +198,12 @@ internal sealed class LeaseRenewer(StoreClient store)
     private async Task RenewAsync(HeldLease[] leases)
     {
         // Soon enough to try again, and long enough for the client to turn to another replica.
-        var patience = Math.Clamp(
-            leases.Min(static lease => lease.TimeToLive.Ticks) / 4, 2 * TimeSpan.TicksPerSecond, 10 * TimeSpan.TicksPerSecond);
-        var command = new RenewLeases([.. leases.Select(static lease => lease.Id)]) { Timeout = TimeSpan.FromTicks(patience) };
+        var timeout = Math.Clamp(
+            leases.Min(static lease => lease.TimeToLive.Ticks) / 4,
+            2 * TimeSpan.TicksPerSecond,
+            10 * TimeSpan.TicksPerSecond);
+        var command =
+            new RenewLeases([.. leases.Select(static lease => lease.Id)]) { Timeout = TimeSpan.FromTicks(timeout) };
         var sentAt = store.Now;
         Reply? reply = null;
         try
@@ -211,7 +215,8 @@ internal sealed class LeaseRenewer(StoreClient store)
             // Somebody's own IPaxiClient threw. That is one more renewal that is not done.
         }
 
-        Settle(leases, sentAt, reply is { Outcome: Outcome.Done, Store: RenewResult result } ? result.TimesToLive : null);
+        Settle(
+            leases, sentAt, reply is { Outcome: Outcome.Done, Store: RenewResult result } ? result.TimesToLive : null);
     }
 
     private void Settle(HeldLease[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)

@@ -9,7 +9,9 @@ internal sealed class Signal(TimeProvider time)
 
     public void Set() => Volatile.Read(ref _set).TrySetResult();
 
-    /// <summary>Until it is set, the time is over, or the wait is cancelled; never throws. Look at the state afterwards.</summary>
+    /// <summary>
+    /// Until it is set, the time is over, or the wait is cancelled; never throws. Look at the state afterwards.
+    /// </summary>
     /// <returns>Whether it was set.</returns>
     public async ValueTask<bool> WaitAsync(TimeSpan longest, CancellationToken cancellation)
     {

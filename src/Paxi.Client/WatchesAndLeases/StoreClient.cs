@@ -5,7 +5,9 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>What the watches, leases and locks of one <see cref="IPaxiClient"/> share. It needs only its <c>SendAsync</c>.</summary>
+/// <summary>
+/// What the watches, leases and locks of one <see cref="IPaxiClient"/> share. It needs only its <c>SendAsync</c>.
+/// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
 internal sealed class StoreClient
 {
@@ -44,17 +46,19 @@ internal sealed class StoreClient
         ThreadPool.UnsafeQueueUserWorkItem(static loop => _ = loop(), loop, preferLocal: false);
 
     /// <summary>
-    /// Whether the same command may fare better later: nobody answered, there was no room for it, or the replica is behind.
+    /// Whether the same command may fare better later: nobody answered, there was no room for it, or the replica is
+    /// behind.
     /// </summary>
-    public bool IsPassing(Reply reply) => reply switch
+    public bool IsTransient(Reply reply) => reply switch
     {
         { Error: { } error } when error.EndsWith(Remoting.ClusterPin.Replaced, StringComparison.Ordinal) => false,
         { Outcome: Outcome.Unknown } => true,
         { Store: StoreRefusal { Fault: StoreFault.NotBegun } } => _hasSeenRevisions,
-        { Outcome: Outcome.Failed, Store: null, Error: { } error } => error.StartsWith("timed out", StringComparison.Ordinal)
-            || error.StartsWith(Replies.Overloaded, StringComparison.Ordinal)
-            || error.StartsWith("cancelled", StringComparison.Ordinal)
-            || error.StartsWith("no session", StringComparison.Ordinal),
+        { Outcome: Outcome.Failed, Store: null, Error: { } error } =>
+            error.StartsWith("timed out", StringComparison.Ordinal)
+                || error.StartsWith(Replies.Overloaded, StringComparison.Ordinal)
+                || error.StartsWith("cancelled", StringComparison.Ordinal)
+                || error.StartsWith("no session", StringComparison.Ordinal),
         _ => false,
     };
 
@@ -115,8 +119,11 @@ internal sealed class StoreClient
     /// <summary>
     /// Sends a command that may be done twice, with priority, until it is done or refused, however long that takes.
     /// </summary>
-    /// <param name="doubted">Is told of each attempt whose outcome is unknown: a refusal says nothing of those.</param>
-    public async Task<T> InsistAsync<T>(StoreCommand command, CancellationToken cancellation, Action<Reply>? doubted = null)
+    /// <param name="onUnknownOutcome">
+    /// Is told of each attempt whose outcome is unknown: a refusal says nothing of those.
+    /// </param>
+    public async Task<T> DoWithRetriesAsync<T>(
+        StoreCommand command, CancellationToken cancellation, Action<Reply>? onUnknownOutcome = null)
         where T : StoreResult
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Closed);
@@ -133,10 +140,10 @@ internal sealed class StoreClient
             if (reply.Outcome == Outcome.Unknown)
             {
                 unknown = reply;
-                doubted?.Invoke(reply);
+                onUnknownOutcome?.Invoke(reply);
             }
 
-            if (!ended.IsCancellationRequested && !IsPassing(reply))
+            if (!ended.IsCancellationRequested && !IsTransient(reply))
             {
                 throw Fault(reply);
             }
@@ -152,18 +159,18 @@ internal sealed class StoreClient
     }
 
     /// <summary>Tries for a few seconds what the end of a lease does anyway; never throws for an outcome.</summary>
-    public async Task TidyAsync(StoreCommand command)
+    public async Task CleanUpAsync(StoreCommand command)
     {
-        using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(5), Time);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5), Time);
         command = command with { HasPriority = true };
-        for (var failures = 0; !patience.IsCancellationRequested; failures++)
+        for (var failures = 0; !timeout.IsCancellationRequested; failures++)
         {
-            if (!IsPassing(await SendAsync(command, patience.Token).ConfigureAwait(false)))
+            if (!IsTransient(await SendAsync(command, timeout.Token).ConfigureAwait(false)))
             {
                 return;
             }
 
-            await PauseAsync(failures, patience.Token).ConfigureAwait(false);
+            await PauseAsync(failures, timeout.Token).ConfigureAwait(false);
         }
     }
 
@@ -185,7 +192,8 @@ internal sealed class StoreClient
     }
 
     /// <summary>All pages of a scan in the order of keys, at the revision of the first.</summary>
-    public async IAsyncEnumerable<StoreEntry> ScanAsync(Scan scan, [EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<StoreEntry> ScanAsync(
+        Scan scan, [EnumeratorCancellation] CancellationToken cancellation)
     {
         while (true)
         {
@@ -218,7 +226,8 @@ internal sealed class StoreClient
         (await DoAsync<ScanResult>(new Scan(range) { CountOnly = true }, cancellation).ConfigureAwait(false)).Count;
 
     public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation) =>
-        (await DoAsync<ScanResult>(new Scan(KeyRange.Of(key)), cancellation).ConfigureAwait(false)).Entries is [var entry]
+        (await DoAsync<ScanResult>(new Scan(KeyRange.Of(key)), cancellation).ConfigureAwait(false)).Entries
+            is [var entry]
             ? entry
             : null;
 
@@ -230,7 +239,8 @@ internal sealed class StoreClient
 
     /// <summary>A lease that nobody knows of ends by itself, so a grant counts as without effect.</summary>
     private static Exception Ending(StoreCommand command, Reply reply, CancellationToken cancellation) =>
-        cancellation.IsCancellationRequested && (reply.Outcome == Outcome.Failed || !(ChangesKeys(command) || command is Compact))
+        cancellation.IsCancellationRequested
+        && (reply.Outcome == Outcome.Failed || !(ChangesKeys(command) || command is Compact))
             ? new OperationCanceledException(reply.Error, Fault(reply), cancellation)
             : Fault(reply);
 }

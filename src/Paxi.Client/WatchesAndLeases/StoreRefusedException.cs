@@ -10,13 +10,16 @@ public sealed class StoreRefusedException : PaxiFailedException
     public StoreRefusedException(Reply reply)
         : base(reply)
     {
-        (Fault, OldestRevision) = reply.Store as StoreRefusal ?? throw new ArgumentException("it has no refusal", nameof(reply));
+        (Fault, OldestRevision) = reply.Store as StoreRefusal
+            ?? throw new ArgumentException("it has no refusal", nameof(reply));
     }
 
     /// <summary>Why.</summary>
     public StoreFault Fault { get; }
 
-    /// <summary>With <see cref="StoreFault.Compacted"/>: the first revision that can still be read and watched from.</summary>
+    /// <summary>
+    /// With <see cref="StoreFault.Compacted"/>: the first revision that can still be read and watched from.
+    /// </summary>
     public long OldestRevision { get; }
 
     /// <inheritdoc cref="StoreRefusal.IsReset"/>

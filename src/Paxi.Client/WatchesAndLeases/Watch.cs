@@ -4,8 +4,9 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// One listener's cursor and buffer. While it is up to date the <see cref="WatchPoller"/> fills the buffer. When that is full, or
-/// the watch begins in the past, it reads for itself, a page whenever the listener asks, until it is up to date.
+/// One listener's cursor and buffer. While it is up to date the <see cref="WatchPoller"/> fills the buffer. When that
+/// is full, or the watch begins in the past, it reads for itself, a page whenever the listener asks, until it is up to
+/// date.
 /// </summary>
 internal sealed class Watch
 {
@@ -16,7 +17,7 @@ internal sealed class Watch
 
     private readonly StoreClient _store;
     private readonly WatchOptions _options;
-    private readonly Signal _news;
+    private readonly Signal _changed;
     private readonly Lock _gate = new();
     private readonly Queue<(WatchBatch Batch, long Bytes)> _buffer = new();
     private long _bytes;
@@ -30,12 +31,14 @@ internal sealed class Watch
     /// <summary>The listener waits for a batch, so the next one does not stay in the buffer.</summary>
     private bool _isAsked;
 
-    /// <summary>The last batch has a part of the cursor's revision, so the listener is told when that is whole.</summary>
+    /// <summary>
+    /// The last batch has a part of the cursor's revision, so the listener is told when that is whole.
+    /// </summary>
     private bool _isUnfinished;
 
     private Watch(StoreClient store, KeyRange range, WatchOptions options)
     {
-        (_store, _options, _news) = (store, options, new Signal(store.Time));
+        (_store, _options, _changed) = (store, options, new Signal(store.Time));
 
         // The bounds are keys of a dictionary, and the caller may reuse its arrays.
         Range = new KeyRange(range.Start.ToArray(), range.End.ToArray());
@@ -96,13 +99,16 @@ internal sealed class Watch
         for (var at = 0; at < changes.Count; at++)
         {
             var change = changes[at];
-            bytes += BytesOfChange + (2 * change.Key.Length) + (change.Entry?.Value.Length ?? 0) + (change.Previous?.Value.Length ?? 0);
+            bytes += BytesOfChange + (2 * change.Key.Length) + (change.Entry?.Value.Length ?? 0)
+                + (change.Previous?.Value.Length ?? 0);
         }
 
         return bytes;
     }
 
-    /// <summary>From the poller: all changes of its range from <paramref name="start"/> up to <paramref name="end"/>.</summary>
+    /// <summary>
+    /// From the poller: all changes of its range from <paramref name="start"/> up to <paramref name="end"/>.
+    /// </summary>
     /// <param name="revision">The store's, when it answered.</param>
     public void Offer(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor start, WatchCursor end, long revision)
     {
@@ -110,7 +116,8 @@ internal sealed class Watch
         {
             Volatile.Write(ref _seen, Math.Max(_seen, revision));
 
-            // Changes do not tell their index, so a watch in the middle of a revision needs a page that begins just there.
+            // Changes do not tell their index, so a watch in the middle of a revision needs a page that begins just
+            // there.
             if (!_isPolled || !_cursor.IsBefore(end) || (_cursor.Index > 0 && _cursor != start))
             {
                 return;
@@ -148,15 +155,16 @@ internal sealed class Watch
             _store.Watches.Remove(this);
         }
 
-        _news.Set();
+        _changed.Set();
     }
 
     private static async IAsyncEnumerable<WatchBatch> ListenAsync(
-        StoreClient store, KeyRange range, WatchOptions options, [EnumeratorCancellation] CancellationToken cancellation)
+        StoreClient store, KeyRange range, WatchOptions options,
+        [EnumeratorCancellation] CancellationToken cancellation)
     {
         var watch = new Watch(store, range, options);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, store.Closed);
-        using var waking = ended.Token.UnsafeRegister(static news => ((Signal)news!).Set(), watch._news);
+        using var waking = ended.Token.UnsafeRegister(static changed => ((Signal)changed!).Set(), watch._changed);
         try
         {
             yield return await watch.BeginAsync(cancellation).ConfigureAwait(false);
@@ -224,7 +232,8 @@ internal sealed class Watch
             }
             else
             {
-                await _news.WaitAsync(wait ?? Timeout.InfiniteTimeSpan, CancellationToken.None).ConfigureAwait(false);
+                await _changed.WaitAsync(wait ?? Timeout.InfiniteTimeSpan, CancellationToken.None)
+                    .ConfigureAwait(false);
             }
         }
     }
@@ -233,7 +242,7 @@ internal sealed class Watch
     private void WaitBlocking()
     {
         var rounds = _store.Watches.Rounds;
-        if (!_news.Wait(WatchPoller.IdleInterval * 1.5) && rounds == _store.Watches.Rounds)
+        if (!_changed.Wait(WatchPoller.IdleInterval * 1.5) && rounds == _store.Watches.Rounds)
         {
             Release();
         }
@@ -247,7 +256,7 @@ internal sealed class Watch
         try
         {
             var (read, seen) = (from.Read([Range], WantsPrevious), Seen);
-            var page = await _store.InsistAsync<ChangesResult>(read, cancellation).ConfigureAwait(false);
+            var page = await _store.DoWithRetriesAsync<ChangesResult>(read, cancellation).ConfigureAwait(false);
             return page.Revision >= seen ? page : throw StoreRefusedException.WentBack(seen, page.Revision);
         }
         finally
@@ -286,7 +295,7 @@ internal sealed class Watch
             _buffer.Enqueue((new WatchBatch(changes, end.Revision - 1), bytes));
             (_bytes, _isAsked) = (_bytes + bytes, false);
             Bounds.Count(bytes);
-            _news.Set();
+            _changed.Set();
         }
     }
 

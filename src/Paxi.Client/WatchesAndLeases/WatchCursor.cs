@@ -6,7 +6,8 @@ internal readonly record struct WatchCursor(long Revision, int Index)
 {
     public static WatchCursor After(ChangesResult page) => new(page.NextRevision, page.NextIndex);
 
-    public bool IsBefore(WatchCursor other) => Revision < other.Revision || (Revision == other.Revision && Index < other.Index);
+    public bool IsBefore(WatchCursor other) =>
+        Revision < other.Revision || (Revision == other.Revision && Index < other.Index);
 
     public ReadChanges Read(IReadOnlyList<KeyRange> ranges, bool wantsPrevious) =>
         new(ranges, Revision) { FromIndex = Index, WantsPrevious = wantsPrevious };

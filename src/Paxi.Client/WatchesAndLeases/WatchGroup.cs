@@ -18,16 +18,16 @@ internal sealed class WatchGroup(bool wantsPrevious)
         foreach (var kind in watches.GroupBy(static watch => watch.WantsPrevious))
         {
             WatchGroup? group = null;
-            foreach (var alike in kind.GroupBy(static watch => watch.Range))
+            foreach (var sameRange in kind.GroupBy(static watch => watch.Range))
             {
                 if (group is null || group._ranges.Count == MaxRanges || group._bytes > MaxRangeBytes)
                 {
                     groups.Add(group = new WatchGroup(kind.Key));
                 }
 
-                group._ranges.Add(alike.Key);
-                group._watches.Add([.. alike]);
-                group._bytes += alike.Key.Start.Length + alike.Key.End.Length;
+                group._ranges.Add(sameRange.Key);
+                group._watches.Add([.. sameRange]);
+                group._bytes += sameRange.Key.Start.Length + sameRange.Key.End.Length;
             }
         }
 
@@ -40,9 +40,9 @@ internal sealed class WatchGroup(bool wantsPrevious)
     {
         WatchCursor? least = null;
         seen = 0;
-        foreach (var alike in _watches)
+        foreach (var sameRange in _watches)
         {
-            foreach (var watch in alike)
+            foreach (var watch in sameRange)
             {
                 if (watch.PolledCursor is { } cursor)
                 {
@@ -55,7 +55,9 @@ internal sealed class WatchGroup(bool wantsPrevious)
         return least?.Read(_ranges, wantsPrevious);
     }
 
-    /// <summary>Gives each watch its part. The page is sorted by key once, so a range costs a search and not a pass.</summary>
+    /// <summary>
+    /// Gives each watch its part. The page is sorted by key once, so a range costs a search and not a pass.
+    /// </summary>
     public void Share(ReadChanges read, ChangesResult page)
     {
         var (start, end) = (new WatchCursor(read.FromRevision, read.FromIndex), WatchCursor.After(page));
@@ -74,7 +76,7 @@ internal sealed class WatchGroup(bool wantsPrevious)
     /// <summary>Each reads for itself, and so learns whether a refusal is meant for it.</summary>
     public void Release()
     {
-        foreach (var watch in _watches.SelectMany(static alike => alike))
+        foreach (var watch in _watches.SelectMany(static sameRange => sameRange))
         {
             watch.Release();
         }
@@ -83,7 +85,7 @@ internal sealed class WatchGroup(bool wantsPrevious)
     /// <inheritdoc cref="Watch.Reset"/>
     public void Reset(long revision)
     {
-        foreach (var watch in _watches.SelectMany(static alike => alike))
+        foreach (var watch in _watches.SelectMany(static sameRange => sameRange))
         {
             watch.Reset(revision);
         }
@@ -91,7 +93,8 @@ internal sealed class WatchGroup(bool wantsPrevious)
 
     private static (byte[] Key, int Place)[] SortedByKey(IReadOnlyList<KeyChange> changes)
     {
-        var sorted = changes.Select(static (change, place) => (Key: Encoding.UTF8.GetBytes(change.Key), place)).ToArray();
+        var sorted = changes.Select(static (change, place) => (Key: Encoding.UTF8.GetBytes(change.Key), place))
+            .ToArray();
         Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         return sorted;
     }

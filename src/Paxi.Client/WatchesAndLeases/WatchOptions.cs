@@ -9,7 +9,9 @@ public sealed record WatchOptions
     /// <summary>Whether each change has the entry that it replaced.</summary>
     public bool WantsPrevious { get; init; }
 
-    /// <summary>After so long without a change an empty batch tells how far the watch has come; null for never.</summary>
+    /// <summary>
+    /// After so long without a change an empty batch tells how far the watch has come; null for never.
+    /// </summary>
     public TimeSpan? ProgressInterval { get; init; }
 }
 

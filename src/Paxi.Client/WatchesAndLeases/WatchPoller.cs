@@ -2,10 +2,14 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>Reads the changes for all watches of a client that are up to date. It runs only while there are some.</summary>
+/// <summary>
+/// Reads the changes for all watches of a client that are up to date. It runs only while there are some.
+/// </summary>
 internal sealed class WatchPoller(StoreClient store)
 {
-    /// <summary>The least time that a command has for itself, so that the changes of a busy store come in batches.</summary>
+    /// <summary>
+    /// The least time that a command has for itself, so that the changes of a busy store come in batches.
+    /// </summary>
     public static readonly TimeSpan ShortestInterval = TimeSpan.FromMilliseconds(5);
 
     public static readonly TimeSpan IdleInterval = TimeSpan.FromMilliseconds(80);
@@ -99,7 +103,8 @@ internal sealed class WatchPoller(StoreClient store)
                     ? ShortestInterval
                     : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, IdleInterval.Ticks));
                 await _wake.WaitAsync(interval, store.Closed).ConfigureAwait(false);
-                await store.SleepAsync(TimeSpan.FromTicks(Math.Max(0, soonest - store.Now)), store.Closed).ConfigureAwait(false);
+                await store.SleepAsync(TimeSpan.FromTicks(Math.Max(0, soonest - store.Now)), store.Closed)
+                    .ConfigureAwait(false);
             }
         }
     }
@@ -131,10 +136,12 @@ internal sealed class WatchPoller(StoreClient store)
             }
 
             group.Share(read, page);
-            return page.NextRevision <= page.Revision ? Found.More : page.Changes.Count > 0 ? Found.Changes : Found.Nothing;
+            return page.NextRevision <= page.Revision ? Found.More
+                : page.Changes.Count > 0 ? Found.Changes
+                : Found.Nothing;
         }
 
-        if (reply is null || !store.IsPassing(reply))
+        if (reply is null || !store.IsTransient(reply))
         {
             group.Release();
         }

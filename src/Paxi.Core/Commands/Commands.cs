@@ -26,16 +26,24 @@ public sealed record Set(string Key, ReadOnlyMemory<byte> Value) : KeyCommand(Ke
 /// <summary>Makes the key absent; the reply has the previous value.</summary>
 public sealed record Delete(string Key) : KeyCommand(Key);
 
-/// <summary>Writes <paramref name="Value"/> if the key holds <paramref name="Expected"/>; the reply has the previous value and whether it wrote.</summary>
+/// <summary>
+/// Writes <paramref name="Value"/> if the key holds <paramref name="Expected"/>; the reply has the previous value and
+/// whether it wrote.
+/// </summary>
 /// <param name="Expected">Null: the key must be absent.</param>
-public sealed record CompareAndSet(string Key, ReadOnlyMemory<byte>? Expected, ReadOnlyMemory<byte> Value) : KeyCommand(Key);
+public sealed record CompareAndSet(string Key, ReadOnlyMemory<byte>? Expected, ReadOnlyMemory<byte> Value)
+    : KeyCommand(Key);
 
-/// <summary>Reads the versions of a key that the store keeps, the oldest first; they begin with the first write after the key was last absent.</summary>
+/// <summary>
+/// Reads the versions of a key that the store keeps, the oldest first; they begin with the first write after the key
+/// was last absent.
+/// </summary>
 public sealed record GetHistory(string Key) : KeyCommand(Key);
 
 /// <summary>
-/// Does all of these (get, set, delete, compare-and-set), in their order, at one instant; each sees what those before it wrote. A compare-and-set that does not find what it
-/// expects reports that for itself, and the others are done all the same.
+/// Does all of these (get, set, delete, compare-and-set), in their order, at one instant; each sees what those before
+/// it wrote. A compare-and-set that does not find what it expects reports that for itself, and the others are done all
+/// the same.
 /// </summary>
 public sealed record Transact(IReadOnlyList<KeyCommand> Commands) : Command;
 
@@ -67,7 +75,10 @@ public sealed record Reply : INoSerializationVerificationNeeded
     /// <summary>What a get found, or what a write found before it wrote; null when the key was absent.</summary>
     public ReadOnlyMemory<byte>? Value { get; init; }
 
-    /// <summary>False for a write of a protocol without an order, which does not know what it replaced; <see cref="Value"/> says nothing then.</summary>
+    /// <summary>
+    /// False for a write of a protocol without an order, which does not know what it replaced; <see cref="Value"/> says
+    /// nothing then.
+    /// </summary>
     public bool IsValueKnown { get; init; } = true;
 
     /// <summary>For a compare-and-set: whether it wrote.</summary>
@@ -82,7 +93,9 @@ public sealed record Reply : INoSerializationVerificationNeeded
     /// <summary>For a transaction: the end of each of its commands.</summary>
     public IReadOnlyList<Reply>? Parts { get; init; }
 
-    /// <summary>For a <see cref="StoreCommand"/>: its result, or a <see cref="StoreRefusal"/> with some that failed.</summary>
+    /// <summary>
+    /// For a <see cref="StoreCommand"/>: its result, or a <see cref="StoreRefusal"/> with some that failed.
+    /// </summary>
     public StoreResult? Store { get; init; }
 
     /// <summary>Where it was decided; for a read outside the log the last slot executed.</summary>

@@ -41,8 +41,8 @@ public enum Relation : byte
 }
 
 /// <summary>
-/// Holds when it does for every key of the range. Where the range has none, all numbers count as 0, and no condition on the
-/// value holds.
+/// Holds when it does for every key of the range. Where the range has none, all numbers count as 0, and no condition on
+/// the value holds.
 /// </summary>
 public sealed record Condition(KeyRange Range, EntryField Field, Relation Relation)
 {

@@ -2,9 +2,13 @@ using System.Text;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>Keys that follow each other in the order of their UTF-8 bytes. The bounds are bytes, and need not be keys.</summary>
+/// <summary>
+/// Keys that follow each other in the order of their UTF-8 bytes. The bounds are bytes, and need not be keys.
+/// </summary>
 /// <param name="Start">The first that belongs to it.</param>
-/// <param name="End">The first that does not. As in etcd: empty for <paramref name="Start"/> alone, one byte 0 for no end.</param>
+/// <param name="End">
+/// The first that does not. As in etcd: empty for <paramref name="Start"/> alone, one byte 0 for no end.
+/// </param>
 public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)
 {
     private static readonly byte[] NoEnd = [0];
@@ -59,7 +63,8 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     }
 
     /// <summary>By the bytes of the bounds.</summary>
-    public bool Equals(KeyRange other) => Start.Span.SequenceEqual(other.Start.Span) && End.Span.SequenceEqual(other.End.Span);
+    public bool Equals(KeyRange other) =>
+        Start.Span.SequenceEqual(other.Start.Span) && End.Span.SequenceEqual(other.End.Span);
 
     /// <inheritdoc/>
     public override int GetHashCode()

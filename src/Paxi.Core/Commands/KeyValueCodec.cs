@@ -66,7 +66,8 @@ public static class KeyValueCodec
     };
 
     /// <summary>
-    /// The reply (<see cref="Outcome.Done"/>, without slot and ballot) that a result stands for. Its values are slices of the result.
+    /// The reply (<see cref="Outcome.Done"/>, without slot and ballot) that a result stands for. Its values are slices
+    /// of the result.
     /// </summary>
     /// <exception cref="WireFormatException">The bytes are no result of this command.</exception>
     public static Reply ReadResult(Command command, ReadOnlyMemory<byte> result)
@@ -134,7 +135,8 @@ public static class KeyValueCodec
         {
             if (command is GetHistory)
             {
-                throw new InvalidCommandException("a transaction holds get, set, delete and compare-and-set, no history");
+                throw new InvalidCommandException(
+                    "a transaction holds get, set, delete and compare-and-set, no history");
             }
 
             Validate(command);
@@ -185,12 +187,13 @@ public static class KeyValueCodec
         _ => throw new InvalidCommandException($"{command.GetType().Name} is not a command of the key-value store"),
     };
 
-    private static (ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte>? Expected) Operands(KeyCommand command) => command switch
-    {
-        Set set => (set.Value, null),
-        CompareAndSet swap => (swap.Value, swap.Expected),
-        _ => default,
-    };
+    private static (ReadOnlyMemory<byte> Value, ReadOnlyMemory<byte>? Expected) Operands(KeyCommand command) =>
+        command switch
+        {
+            Set set => (set.Value, null),
+            CompareAndSet swap => (swap.Value, swap.Expected),
+            _ => default,
+        };
 
     /// <summary>At least as many bytes as it will take: each length takes at most three.</summary>
     private static long Size(KeyCommand command)
@@ -231,12 +234,18 @@ public static class KeyValueCodec
         }
 
         var swapped = command is CompareAndSet && reader.Bool();
-        return new Reply { Outcome = Outcome.Done, Swapped = swapped, Value = ReadOptional(ref reader, command is Get ? (byte)1 : NotKnown, out var isKnown), IsValueKnown = isKnown };
+        return new Reply
+        {
+            Outcome = Outcome.Done,
+            Swapped = swapped,
+            Value = ReadOptional(ref reader, command is Get ? (byte)1 : NotKnown, out var isKnown),
+            IsValueKnown = isKnown,
+        };
     }
 
-    private static ReadOnlyMemory<byte>? ReadOptional(ref WireReader reader, byte most, out bool isKnown)
+    private static ReadOnlyMemory<byte>? ReadOptional(ref WireReader reader, byte max, out bool isKnown)
     {
-        var kind = reader.Byte(most);
+        var kind = reader.Byte(max);
         isKnown = kind != NotKnown;
 
         // Not a conditional: null would become an empty value by the conversion from arrays.

@@ -27,5 +27,6 @@ internal static class KeyValueLimits
         $"the store is full: it holds at most {bytes} bytes of keys and values; deletes and shorter values are taken");
 
     public static string ResultBytes() => string.Create(CultureInfo.InvariantCulture,
-        $"a transaction's results have at most {MaxTransactionBytes} bytes; these would have more, so nothing was done");
+        $"a transaction's results have at most {MaxTransactionBytes} bytes; "
+            + $"these would have more, so nothing was done");
 }

@@ -36,7 +36,9 @@ internal ref struct KeyValueReader
     private int _left;
 
     /// <summary>Reads the head of the command; the parts follow by <see cref="Next"/>.</summary>
-    /// <exception cref="InvalidCommandException">As all methods here: the bytes are no command, or over a limit.</exception>
+    /// <exception cref="InvalidCommandException">
+    /// As all methods here: the bytes are no command, or over a limit.
+    /// </exception>
     public KeyValueReader(ReadOnlySpan<byte> input)
     {
         _input = input;
@@ -89,7 +91,8 @@ internal ref struct KeyValueReader
         if (!known)
         {
             throw new InvalidCommandException(string.Create(CultureInfo.InvariantCulture,
-                $"{(byte)Operation} is not a command of the key-value store{(IsTransaction ? " that a transaction may hold" : "")}"));
+                $"{(byte)Operation} is not a command of the key-value "
+                    + $"store{(IsTransaction ? " that a transaction may hold" : "")}"));
         }
 
         Key = ReadKey();
@@ -127,7 +130,8 @@ internal ref struct KeyValueReader
         var key = Take(length);
         if (length == 0 || !Utf8.IsValid(key))
         {
-            throw new InvalidCommandException(length == 0 ? KeyValueLimits.Key(length) : "a key is UTF-8 text; this one is not");
+            throw new InvalidCommandException(
+                length == 0 ? KeyValueLimits.Key(length) : "a key is UTF-8 text; this one is not");
         }
 
         return key;

@@ -46,7 +46,8 @@ public static class KeyValueText
             KeyValueOperation.Get => $"get {key}",
             KeyValueOperation.Set => $"set {key} {Quote(reader.Value)}",
             KeyValueOperation.Delete => $"delete {key}",
-            KeyValueOperation.CompareAndSet => $"cas {key} {(reader.ExpectsValue ? Quote(reader.Expected) : "absent")} {Quote(reader.Value)}",
+            KeyValueOperation.CompareAndSet =>
+                $"cas {key} {(reader.ExpectsValue ? Quote(reader.Expected) : "absent")} {Quote(reader.Value)}",
             _ => $"history {key}",
         };
     }

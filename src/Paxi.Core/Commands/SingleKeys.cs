@@ -8,8 +8,9 @@ namespace Paxi.Actors.Revisions;
 /// <summary>The keys of a transaction that needs neither revisions nor an order of all commands.</summary>
 internal static class SingleKeys
 {
-    public const string Rule = "without revisions a transaction names single keys, at least one; it compares their values or "
-        + "whether they are there, and uses no lease or revision";
+    public const string Rule =
+        "without revisions a transaction names single keys, at least one; it compares their values or "
+            + "whether they are there, and uses no lease or revision";
 
     /// <summary>Each key, ascending, with whether it may be written; null when it is no such transaction.</summary>
     public static SortedDictionary<ObjectKey, bool>? Of(Conditional conditional)
@@ -24,7 +25,8 @@ internal static class SingleKeys
     {
         if (StoreBodies.CodeOf(command) == StoreCode.MarkedConditional)
         {
-            return Of((Conditional)StoreCommandReader.Read(command.ToArray())) ?? throw StoreRefusals.Of(StoreFault.NoOrder, Rule);
+            return Of((Conditional)StoreCommandReader.Read(command.ToArray()))
+                ?? throw StoreRefusals.Of(StoreFault.NoOrder, Rule);
         }
 
         var keys = new SortedDictionary<ObjectKey, bool>();
@@ -40,7 +42,8 @@ internal static class SingleKeys
     {
         Put { Lease: 0 } put => Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
         DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
-        Scan { Range.IsSingle: true, Revision: 0 } scan => !FiltersByRevision(scan) && Add(scan.Range.Start.Span, false, keys),
+        Scan { Range.IsSingle: true, Revision: 0 } scan =>
+            !FiltersByRevision(scan) && Add(scan.Range.Start.Span, false, keys),
         Conditional conditional => conditional.When.All(condition => Add(condition, keys))
             && conditional.Then.Concat(conditional.Else).All(part => Add(part, keys)),
         _ => false,
@@ -50,7 +53,8 @@ internal static class SingleKeys
         (scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision) != 0;
 
     private static bool Add(Condition condition, SortedDictionary<ObjectKey, bool> keys) =>
-        condition is { Range.IsSingle: true } and ({ Field: EntryField.Value } or { Field: EntryField.Version, Number: 0 })
+        condition
+            is { Range.IsSingle: true } and ({ Field: EntryField.Value } or { Field: EntryField.Version, Number: 0 })
         && Add(condition.Range.Start.Span, false, keys);
 
     private static bool Add(ReadOnlySpan<byte> key, bool writes, SortedDictionary<ObjectKey, bool> keys)

@@ -87,19 +87,23 @@ internal static class StoreBodies
         {
             StoreCode.Begin or StoreCode.MarkedBegin => StoreCode.MarkedBegin,
             StoreCode.Conditional or StoreCode.MarkedConditional => StoreCode.MarkedConditional,
-            _ => throw new ArgumentException("only the beginning of revisions and a conditional take a mark", nameof(body)),
+            _ => throw new ArgumentException(
+                "only the beginning of revisions and a conditional take a mark", nameof(body)),
         });
         return marked;
     }
 
-    /// <summary>Whether it is a <see cref="Conditional"/>, marked or not, that a store without revisions can execute.</summary>
+    /// <summary>
+    /// Whether it is a <see cref="Conditional"/>, marked or not, that a store without revisions can execute.
+    /// </summary>
     public static bool IsOnSingleKeys(ReadOnlySpan<byte> body) =>
         TryConditional(body) is { } conditional && SingleKeys.Of(conditional) is not null;
 
     /// <summary>Never throws.</summary>
     public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
     {
-        StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status => true,
+        StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status =>
+            true,
         StoreCode.GetRetention => true,
         StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
         _ => false,

@@ -13,7 +13,9 @@ internal ref struct StoreCommandReader
     private int _parts;
 
     /// <summary>The command; its values and ranges are slices of the body.</summary>
-    /// <exception cref="InvalidCommandException">The bytes are no command, or it is against a rule or over a limit.</exception>
+    /// <exception cref="InvalidCommandException">
+    /// The bytes are no command, or it is against a rule or over a limit.
+    /// </exception>
     public static StoreCommand Read(ReadOnlyMemory<byte> body)
     {
         StoreCommandRules.AtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
@@ -45,7 +47,8 @@ internal ref struct StoreCommandReader
 
         return code switch
         {
-            StoreCode.Begin or StoreCode.MarkedBegin => new BeginRevisions { HistoryBytes = Number(), LeaseSeed = Number() },
+            StoreCode.Begin or StoreCode.MarkedBegin =>
+                new BeginRevisions { HistoryBytes = Number(), LeaseSeed = Number() },
             StoreCode.Conditional or StoreCode.MarkedConditional => Outermost(_reader.Bool()),
             StoreCode.Compact => new Compact(Number()),
             StoreCode.ReadChanges => Changes(_reader.Bool()),

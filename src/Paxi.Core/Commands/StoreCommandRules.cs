@@ -32,7 +32,8 @@ internal static class StoreCommandRules
 
                 break;
             case GrantLease grant when grant.TimeToLive > StoreLimits.MaxTimeToLive:
-                throw TooLarge((long)Math.Ceiling(grant.TimeToLive.TotalSeconds), (long)StoreLimits.MaxTimeToLive.TotalSeconds,
+                throw TooLarge(
+                    (long)Math.Ceiling(grant.TimeToLive.TotalSeconds), (long)StoreLimits.MaxTimeToLive.TotalSeconds,
                     "seconds in a time to live");
             case RenewLeases renew:
                 AtMost(renew.Ids.Count, RenewLeases.MaxIds, "leases in a renewal");
@@ -54,17 +55,19 @@ internal static class StoreCommandRules
                     bump.Revision is >= 0 and <= StoreLimits.MaxBumpedRevision, "a revision is bumped to at most 2^58");
                 break;
             case Tick tick:
-                Require(tick.Elapsed >= TimeSpan.Zero && tick.Allowance >= TimeSpan.Zero, "a tick cannot set the clock back");
+                Require(
+                    tick.Elapsed >= TimeSpan.Zero && tick.Allowance >= TimeSpan.Zero,
+                    "a tick cannot set the clock back");
                 break;
         }
     }
 
     /// <exception cref="InvalidCommandException">There are more.</exception>
-    public static void AtMost(long count, long most, string what)
+    public static void AtMost(long count, long max, string what)
     {
-        if (count > most)
+        if (count > max)
         {
-            throw TooLarge(count, most, what);
+            throw TooLarge(count, max, what);
         }
     }
 
@@ -74,8 +77,8 @@ internal static class StoreCommandRules
     private static void CheckOldVersions(long bytes) =>
         Require(bytes is >= 0 and <= StoreLimits.MaxOldVersionBytes, "the limit of old versions is 0 bytes to 1 TiB");
 
-    private static InvalidCommandException TooLarge(long count, long most, string what) =>
-        StoreRefusals.Of(StoreFault.TooLarge, Invariant($"there may be at most {most} {what}; here are {count}"));
+    private static InvalidCommandException TooLarge(long count, long max, string what) =>
+        StoreRefusals.Of(StoreFault.TooLarge, Invariant($"there may be at most {max} {what}; here are {count}"));
 
     private static void Check(StoreOperation operation, int depth, ref Tally tally)
     {
@@ -116,7 +119,8 @@ internal static class StoreCommandRules
 
                 break;
             default:
-                throw new InvalidCommandException($"{operation?.GetType().Name ?? "null"} is not a command of the key-value store");
+                throw new InvalidCommandException(
+                    $"{operation?.GetType().Name ?? "null"} is not a command of the key-value store");
         }
     }
 
@@ -150,7 +154,9 @@ internal static class StoreCommandRules
         Check(condition.Value);
         Require(condition.Field is > EntryField.Key and <= EntryField.Lease,
             "a condition is on the version, create revision, mod revision, value or lease");
-        Require(condition.Relation <= Relation.NotEqual, "the relation of a condition is equal, greater, less or not equal");
+        Require(
+            condition.Relation <= Relation.NotEqual,
+            "the relation of a condition is equal, greater, less or not equal");
     }
 
     private static void Check(ReadOnlyMemory<byte> value)
@@ -162,7 +168,8 @@ internal static class StoreCommandRules
     }
 
     private static void Check(KeyRange range) =>
-        AtMost(Math.Max(range.Start.Length, range.End.Length), StoreLimits.BoundBytes, "bytes in the start or end of a range");
+        AtMost(Math.Max(range.Start.Length, range.End.Length), StoreLimits.BoundBytes,
+            "bytes in the start or end of a range");
 
     private static void Require(bool holds, string rule)
     {

@@ -5,8 +5,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// A <see cref="StoreCommand"/> as bytes: its <see cref="StoreCode"/>, and then as below. Numbers are the varints of their 64 bits,
-/// times are in units of 100 ns, flags are the bits of one byte from the lowest, and a list follows its count.
+/// A <see cref="StoreCommand"/> as bytes: its <see cref="StoreCode"/>, and then as below. Numbers are the varints of
+/// their 64 bits, times are in units of 100 ns, flags are the bits of one byte from the lowest, and a list follows its
+/// count.
 /// <code>
 /// begin       := history-bytes
 /// conditional := only-reads (0 | 1), branches
@@ -15,10 +16,12 @@ namespace Paxi.Actors.Revisions;
 /// condition   := range, field byte, relation byte, number, value
 /// put         := flags (previous, keeps value, keeps lease), key, value, lease
 /// delete      := flags (previous), range
-/// scan        := flags (keys only, count only, descending), field byte, range, revision, limit, min and max mod, min and max create
+/// scan        := flags (keys only, count only, descending), field byte, range, revision, limit,
+///                min and max mod, min and max create
 /// changes     := flags (previous), range*, revision, index
 /// compact     := revision            grant  := time-to-live, id       renew  := id*          revoke := id
-/// get-lease   := flags (keys), id    list   := id                     status := nothing      tick   := after, elapsed, allowance
+/// get-lease   := flags (keys), id    list   := id                     status := nothing
+/// tick        := after, elapsed, allowance
 /// retention   := signature           trim   := signature, old-version-bytes
 /// set         := signature, history-bytes, versions, old-version-bytes; each plus 1, or 0 to leave it
 /// bump        := signature, revision, expires-leases (0 | 1)

@@ -73,30 +73,34 @@ public sealed record DeleteRange(KeyRange Range) : StoreOperation
 }
 
 /// <summary>
-/// A transaction: <paramref name="Then"/> if all conditions hold, else <paramref name="Else"/>; all of it in one revision, or
-/// nothing. Each operation sees what those before it wrote, and no key is written twice. A <see cref="ConditionalResult"/>.
+/// A transaction: <paramref name="Then"/> if all conditions hold, else <paramref name="Else"/>; all of it in one
+/// revision, or nothing. Each operation sees what those before it wrote, and no key is written twice. A
+/// <see cref="ConditionalResult"/>.
 /// </summary>
 public sealed record Conditional(
-    IReadOnlyList<Condition> When, IReadOnlyList<StoreOperation> Then, IReadOnlyList<StoreOperation> Else) : StoreOperation;
+    IReadOnlyList<Condition> When, IReadOnlyList<StoreOperation> Then, IReadOnlyList<StoreOperation> Else)
+    : StoreOperation;
 
 /// <summary>Forgets the history before that revision: a plain <see cref="StoreResult"/>.</summary>
 public sealed record Compact(long Revision) : StoreCommand
 {
     /// <summary>
-    /// Watches poll, so they read the newest revision a moment after its writer has heard of it. Wait so long before sending this,
-    /// as <c>CompactAsync</c> does, and it ends none that keeps up.
+    /// Watches poll, so they read the newest revision a moment after its writer has heard of it. Wait so long before
+    /// sending this, as <c>CompactAsync</c> does, and it ends none that keeps up.
     /// </summary>
     public static TimeSpan Grace { get; } = TimeSpan.FromMilliseconds(500);
 }
 
 /// <summary>
-/// Reads what changed in any of the ranges, from that revision on and in order: a <see cref="ChangesResult"/>. Watches are made
-/// of this.
+/// Reads what changed in any of the ranges, from that revision on and in order: a <see cref="ChangesResult"/>. Watches
+/// are made of this.
 /// </summary>
 /// <param name="FromRevision">0 for the next one: no changes then, and the result tells where to go on.</param>
 public sealed record ReadChanges(IReadOnlyList<KeyRange> Ranges, long FromRevision) : StoreCommand
 {
-    /// <summary>How many changes of that revision, in any key, were read already: <see cref="ChangesResult.NextIndex"/>.</summary>
+    /// <summary>
+    /// How many changes of that revision, in any key, were read already: <see cref="ChangesResult.NextIndex"/>.
+    /// </summary>
     public int FromIndex { get; init; }
 
     /// <summary>Whether each change has the entry that it replaced.</summary>
@@ -135,12 +139,16 @@ public sealed record ListLeases(long From = long.MinValue) : StoreCommand;
 /// <summary>Reads how large the store is: a <see cref="StoreStatus"/>. It does not make revisions begin.</summary>
 public sealed record GetStoreStatus : StoreCommand;
 
-/// <summary>Revisions are counted from here on; nothing if they are already. A plain <see cref="StoreResult"/>.</summary>
+/// <summary>
+/// Revisions are counted from here on; nothing if they are already. A plain <see cref="StoreResult"/>.
+/// </summary>
 internal sealed record BeginRevisions : StoreCommand
 {
     /// <summary>The most bytes of the history, from now on.</summary>
     public long HistoryBytes { get; init; } = Revisions.StoreLimits.DefaultHistoryBytes;
 
-    /// <summary>Where the ids of leases begin: a holder from another deployment must not find its id in use here.</summary>
+    /// <summary>
+    /// Where the ids of leases begin: a holder from another deployment must not find its id in use here.
+    /// </summary>
     public long LeaseSeed { get; init; }
 }

@@ -1,6 +1,8 @@
 namespace Paxi.Actors.Revisions;
 
-/// <summary>What bounds a command's size and work. Replicas refuse by these, so they are the same in every version.</summary>
+/// <summary>
+/// What bounds a command's size and work. Replicas refuse by these, so they are the same in every version.
+/// </summary>
 internal static class StoreLimits
 {
     public const long DefaultHistoryBytes = 64 << 20;
@@ -32,7 +34,8 @@ internal static class StoreLimits
     public const int PastScans = 16;
 
     /// <summary>
-    /// Keys that one command compares, sorts or leaves out by their revisions: about 0.1 s of work, far from an election.
+    /// Keys that one command compares, sorts or leaves out by their revisions: about 0.1 s of work, far from an
+    /// election.
     /// </summary>
     public const int VisitedKeys = 100_000;
 

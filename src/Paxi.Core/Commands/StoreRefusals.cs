@@ -26,8 +26,8 @@ internal static partial class StoreRefusals
     public static byte[] Body(StoreFault fault, string line) => Encoding.UTF8.GetBytes(Reason(fault, line, 0, 0));
 
     /// <summary>
-    /// What a store without revisions says. These are the words of a version that knows no such command: sessions keep them, and
-    /// must be equal on replicas of both versions.
+    /// What a store without revisions says. These are the words of a version that knows no such command: sessions keep
+    /// them, and must be equal on replicas of both versions.
     /// </summary>
     public static InvalidCommandException Unknown(StoreCode code) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} is not a command of the key-value store"));
@@ -57,7 +57,8 @@ internal static partial class StoreRefusals
     public static bool IsUnknown(string reason) => UnknownCommand().IsMatch(reason);
 
     private static string Reason(StoreFault fault, string line, long oldest, long revision) =>
-        string.Create(CultureInfo.InvariantCulture, $"{line} [fault {(byte)fault}, oldest {oldest}, revision {revision}]");
+        string.Create(
+            CultureInfo.InvariantCulture, $"{line} [fault {(byte)fault}, oldest {oldest}, revision {revision}]");
 
     [GeneratedRegex(@" \[fault ([0-9]{1,2}), oldest ([0-9]{1,18}), revision ([0-9]{1,18})\]$")]
     private static partial Regex Figures();

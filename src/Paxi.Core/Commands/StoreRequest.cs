@@ -1,9 +1,9 @@
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// What a client puts before a <see cref="Store.StoreCommand"/>, and only <c>StoreGate</c> takes off. Where a replica of
-/// an earlier version lets it into the log as it is, all versions refuse it alike, down to what their sessions keep. It also
-/// tells such a command from one of a user's state machine.
+/// What a client puts before a <see cref="Store.StoreCommand"/>, and only <c>StoreGate</c> takes off. Where a replica
+/// of an earlier version lets it into the log as it is, all versions refuse it alike, down to what their sessions keep.
+/// It also tells such a command from one of a user's state machine.
 /// <code>
 /// request := mark{12}, command
 /// </code>
@@ -22,7 +22,8 @@ internal static class StoreRequest
 
     private const byte First = 201;
 
-    public static bool IsOne(ReadOnlySpan<byte> body) => body is [First, ..] && body.Length > Mark.Length && body.StartsWith(Mark);
+    public static bool IsOne(ReadOnlySpan<byte> body) =>
+        body is [First, ..] && body.Length > Mark.Length && body.StartsWith(Mark);
 
     public static ReadOnlyMemory<byte> CommandOf(ReadOnlyMemory<byte> request) => request[Mark.Length..];
 }

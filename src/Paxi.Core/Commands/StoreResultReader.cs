@@ -4,7 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Reads the result of a <see cref="StoreCommand"/>: the store's revision, and then as below. Numbers are as in commands.
+/// Reads the result of a <see cref="StoreCommand"/>: the store's revision, and then as below. Numbers are as in
+/// commands.
 /// <code>
 /// put         := 0 | 1 entry
 /// delete      := deleted, (1 entry)*, 0
@@ -35,7 +36,8 @@ internal ref struct StoreResultReader
         var result = reader.Result(command);
         return reader._reader.End
             ? result
-            : throw new WireFormatException($"{reader._reader.Remaining} bytes after the result of a {command.GetType().Name}");
+            : throw new WireFormatException(
+                $"{reader._reader.Remaining} bytes after the result of a {command.GetType().Name}");
     }
 
     private StoreResult Result(StoreCommand command) => command switch
@@ -93,7 +95,9 @@ internal ref struct StoreResultReader
         return changes;
     }
 
-    /// <summary>Watches share a page, and each buffers by the size of its own changes: a slice would keep all of the page.</summary>
+    /// <summary>
+    /// Watches share a page, and each buffers by the size of its own changes: a slice would keep all of the page.
+    /// </summary>
     private StoreEntry? Copied(string key) => _reader.Bool() ? State(key, isCopied: true) : null;
 
     private StoreEntry State(string key, bool isCopied = false) =>

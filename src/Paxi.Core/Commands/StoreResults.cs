@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>A key as it is, or was, in the store. One that is older than revisions has 1 for all three numbers.</summary>
+/// <summary>
+/// A key as it is, or was, in the store. One that is older than revisions has 1 for all three numbers.
+/// </summary>
 /// <param name="CreateRevision">In which it was written when it was last absent.</param>
 /// <param name="ModRevision">In which it was last written.</param>
 /// <param name="Version">How often it was written since it was last absent.</param>
@@ -42,7 +44,9 @@ public sealed record DeleteResult(long Deleted, IReadOnlyList<StoreEntry> Previo
 /// <param name="Results">One for each operation that was done.</param>
 public sealed record ConditionalResult(bool Succeeded, IReadOnlyList<StoreResult> Results) : StoreResult;
 
-/// <summary>Of <see cref="ReadChanges"/>. All was read when <paramref name="NextRevision"/> is past the store's.</summary>
+/// <summary>
+/// Of <see cref="ReadChanges"/>. All was read when <paramref name="NextRevision"/> is past the store's.
+/// </summary>
 /// <param name="NextRevision">Where to go on.</param>
 /// <param name="NextIndex">0, unless one revision alone has more than a page holds.</param>
 public sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRevision, int NextIndex) : StoreResult;
@@ -50,7 +54,8 @@ public sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRe
 /// <summary>Of <see cref="GrantLease"/> and <see cref="GetLease"/>.</summary>
 /// <param name="TimeToLive">As it was granted.</param>
 /// <param name="Remaining">By the clock of the log; never more than was granted.</param>
-public sealed record LeaseResult(long Id, TimeSpan TimeToLive, TimeSpan Remaining, IReadOnlyList<string> Keys) : StoreResult;
+public sealed record LeaseResult(long Id, TimeSpan TimeToLive, TimeSpan Remaining, IReadOnlyList<string> Keys)
+    : StoreResult;
 
 /// <summary>Of <see cref="RenewLeases"/>.</summary>
 /// <param name="TimesToLive">One for each id; zero for a lease that has ended, or never was.</param>
@@ -81,7 +86,9 @@ public enum StoreFault : byte
     /// <summary>The protocol has no order of all commands, which the command needs.</summary>
     NoOrder = 1,
 
-    /// <summary>Revisions have not begun, and cannot while a voter is of an earlier version or has not told its own.</summary>
+    /// <summary>
+    /// Revisions have not begun, and cannot while a voter is of an earlier version or has not told its own.
+    /// </summary>
     NotBegun,
 
     /// <summary>The history does not reach back so far.</summary>

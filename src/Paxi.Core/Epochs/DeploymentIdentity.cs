@@ -5,7 +5,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// What tells a deployment from others, and a voter from one that has its id and another disk: agreed with the first epoch and carried on by all that follow. Immutable, compared by content.
+/// What tells a deployment from others, and a voter from one that has its id and another disk: agreed with the first
+/// epoch and carried on by all that follow. Immutable, compared by content.
 /// </summary>
 public sealed record DeploymentIdentity
 {
@@ -25,7 +26,9 @@ public sealed record DeploymentIdentity
     /// <summary>The deployment's id.</summary>
     public ulong Id { get; }
 
-    /// <summary>The epoch in which it was agreed: 1, or a later one of a deployment that is older than the ids.</summary>
+    /// <summary>
+    /// The epoch in which it was agreed: 1, or a later one of a deployment that is older than the ids.
+    /// </summary>
     public long Since { get; }
 
     /// <summary>The id of the journal with which a member votes. One that is not listed has never taken part.</summary>
@@ -35,9 +38,12 @@ public sealed record DeploymentIdentity
     public ulong JournalOf(ReplicaId member) => Journals.GetValueOrDefault(member);
 
     /// <summary>That member votes with that journal.</summary>
-    public DeploymentIdentity With(ReplicaId member, ulong journal) => new(Id, Since, Journals.SetItem(member, journal));
+    public DeploymentIdentity With(ReplicaId member, ulong journal) =>
+        new(Id, Since, Journals.SetItem(member, journal));
 
-    /// <summary>Without those that are no members any more: what they had voted with says nothing when they come back.</summary>
+    /// <summary>
+    /// Without those that are no members any more: what they had voted with says nothing when they come back.
+    /// </summary>
     public DeploymentIdentity For(ImmutableArray<ReplicaId> members) =>
         new(Id, Since, Journals.Where(journal => members.BinarySearch(journal.Key) >= 0));
 

@@ -6,8 +6,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// The members at a time, by number. Epoch 1 has those of the configuration file. A change of the members takes two epochs: a joint one, in which quorums must be quorums
-/// of the old and of the new voters, and the new one. Immutable, compared by content.
+/// The members at a time, by number. Epoch 1 has those of the configuration file. A change of the members takes two
+/// epochs: a joint one, in which quorums must be quorums of the old and of the new voters, and the new one. Immutable,
+/// compared by content.
 /// </summary>
 public sealed record Epoch
 {
@@ -34,7 +35,8 @@ public sealed record Epoch
     public ImmutableArray<ReplicaId> Before { get; }
 
     /// <summary>
-    /// Which deployment it is, and with which journals its members vote; null for as long as a replica votes whose version knows no such ids.
+    /// Which deployment it is, and with which journals its members vote; null for as long as a replica votes whose
+    /// version knows no such ids.
     /// </summary>
     public DeploymentIdentity? Identity { get; init; }
 
@@ -50,31 +52,44 @@ public sealed record Epoch
     /// <summary>The first step of a change: old and new together.</summary>
     /// <exception cref="InvalidOperationException">This one is joint itself: one change at a time.</exception>
     public Epoch ToJoint(ImmutableArray<ReplicaId> voters) =>
-        IsJoint ? throw new InvalidOperationException($"epoch {Number} is joint") : new Epoch(Number + 1, voters, Voters) { Identity = Identity, Lineup = Lineup };
+        IsJoint
+            ? throw new InvalidOperationException($"epoch {Number} is joint")
+            : new Epoch(Number + 1, voters, Voters) { Identity = Identity, Lineup = Lineup };
 
     /// <summary>The second step: the new voters alone.</summary>
     /// <exception cref="InvalidOperationException">This one is not joint.</exception>
-    public Epoch ToFinal() => IsJoint ? To(Voters) : throw new InvalidOperationException($"epoch {Number} is not joint");
+    public Epoch ToFinal() =>
+        IsJoint ? To(Voters) : throw new InvalidOperationException($"epoch {Number} is not joint");
 
     /// <summary>
-    /// Back to the voters before: always safe, because what was decided in the joint epoch has a phase-2 quorum of them, and what was won in it a phase-1 quorum.
+    /// Back to the voters before: always safe, because what was decided in the joint epoch has a phase-2 quorum of
+    /// them, and what was won in it a phase-1 quorum.
     /// </summary>
     /// <exception cref="InvalidOperationException">This one is not joint.</exception>
-    public Epoch ToAborted() => IsJoint ? To(Before) : throw new InvalidOperationException($"epoch {Number} is not joint");
+    public Epoch ToAborted() =>
+        IsJoint ? To(Before) : throw new InvalidOperationException($"epoch {Number} is not joint");
 
     /// <summary>The same voters, with what has become known of the deployment or of their journals.</summary>
     /// <exception cref="InvalidOperationException">This one is joint.</exception>
     public Epoch ToIdentified(DeploymentIdentity identity) =>
-        IsJoint ? throw new InvalidOperationException($"epoch {Number} is joint") : new Epoch(Number + 1, Voters) { Identity = identity, Lineup = Lineup };
+        IsJoint
+            ? throw new InvalidOperationException($"epoch {Number} is joint")
+            : new Epoch(Number + 1, Voters) { Identity = identity, Lineup = Lineup };
 
     /// <summary>
-    /// The same voters, of whom others take part. One step: what was decided before needed all of the old ones, so whoever of them is whole has it, and refuses the old epoch's messages.
+    /// The same voters, of whom others take part. One step: what was decided before needed all of the old ones, so
+    /// whoever of them is whole has it, and refuses the old epoch's messages.
     /// </summary>
     /// <exception cref="InvalidOperationException">This one is joint.</exception>
     public Epoch ToLineup(Lineup lineup) =>
-        IsJoint ? throw new InvalidOperationException($"epoch {Number} is joint") : new Epoch(Number + 1, Voters) { Identity = Identity, Lineup = lineup };
+        IsJoint
+            ? throw new InvalidOperationException($"epoch {Number} is joint")
+            : new Epoch(Number + 1, Voters) { Identity = Identity, Lineup = lineup };
 
-    /// <summary>Whether that member votes here with that journal; a member whose journal is not known is taken at its word where nobody has an id.</summary>
+    /// <summary>
+    /// Whether that member votes here with that journal; a member whose journal is not known is taken at its word where
+    /// nobody has an id.
+    /// </summary>
     public bool Seats(ReplicaId member, ulong journal) => Identity is null || Identity.JournalOf(member) == journal;
 
     /// <summary>Whether that replica takes part in the protocol.</summary>
@@ -82,21 +97,27 @@ public sealed record Epoch
 
     /// <summary>By which the next epoch is decided, whoever takes part in the protocol.</summary>
     public QuorumSystem Majority() =>
-        IsJoint ? QuorumSystem.Joint(QuorumSystem.Majority(Before), QuorumSystem.Majority(Voters)) : QuorumSystem.Majority(Voters);
+        IsJoint
+            ? QuorumSystem.Joint(QuorumSystem.Majority(Before), QuorumSystem.Majority(Voters))
+            : QuorumSystem.Majority(Voters);
 
     /// <summary>The quorums that the protocol's rules give for these members.</summary>
     /// <param name="of">The protocol's rules for a set of voters.</param>
     /// <exception cref="QuorumException">The rules cannot be met by these voters: the one line to show.</exception>
     public QuorumSystem Quorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>
-        Lineup is not null ? of([.. Lineup.Members.Order()]) : IsJoint ? QuorumSystem.Joint(of(Before), of(Voters)) : of(Voters);
+        Lineup is not null ? of([.. Lineup.Members.Order()])
+        : IsJoint ? QuorumSystem.Joint(of(Before), of(Voters))
+        : of(Voters);
 
     public bool Equals(Epoch? other) =>
-        other is not null && Number == other.Number && Voters.SequenceEqual(other.Voters) && Before.SequenceEqual(other.Before) && Identity == other.Identity && Lineup == other.Lineup;
+        other is not null && Number == other.Number && Voters.SequenceEqual(other.Voters)
+        && Before.SequenceEqual(other.Before) && Identity == other.Identity && Lineup == other.Lineup;
 
     public override int GetHashCode() => HashCode.Combine(Number, Voters.Length, Before.Length);
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"epoch {Number}: {(IsJoint ? $"{Show(Before)} and {Show(Voters)} jointly" : Show(Voters))}{(Lineup is null ? "" : $"; {Lineup} take part")}");
+        $"epoch {Number}: {(IsJoint ? $"{Show(Before)} and {Show(Voters)} jointly" : Show(Voters))}"
+            + $"{(Lineup is null ? "" : $"; {Lineup} take part")}");
 
     /// <summary>Whether both epochs can be of one cluster. Epochs of release 0.1.0 have no cluster ID.</summary>
     internal bool CanFollow(Epoch earlier) =>
@@ -112,7 +133,8 @@ public sealed record Epoch
     }
 
     /// <summary>
-    /// It is the last thing in whatever holds it: the identity is there when something follows, and versions without ids write none; behind it, in the same way, who takes part.
+    /// It is the last thing in whatever holds it: the identity is there when something follows, and versions without
+    /// ids write none; behind it, in the same way, who takes part.
     /// </summary>
     /// <exception cref="WireFormatException">The bytes are no epoch.</exception>
     internal static Epoch Read(ref WireReader reader)
@@ -149,7 +171,9 @@ public sealed record Epoch
             ids.Add(reader.Replica());
         }
 
-        return ids.Count <= VoteSet.MaxMembers ? ids.ToImmutable() : throw new WireFormatException($"an epoch of {ids.Count} voters");
+        return ids.Count <= VoteSet.MaxMembers
+            ? ids.ToImmutable()
+            : throw new WireFormatException($"an epoch of {ids.Count} voters");
     }
 
     /// <summary>A voter that goes may take a part of the second copy with it.</summary>

@@ -5,8 +5,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Which voters take part in the protocol, in their order, where a protocol decides only with all of them (<c>IProtocol.LeavesOutAfter</c>): the others vote on epochs alone. Immutable, compared
-/// by content.
+/// Which voters take part in the protocol, in their order, where a protocol decides only with all of them
+/// (<c>IProtocol.LeavesOutAfter</c>): the others vote on epochs alone. Immutable, compared by content.
 /// </summary>
 public sealed record Lineup
 {
@@ -14,14 +14,15 @@ public sealed record Lineup
     /// <param name="whole">See <see cref="Whole"/>.</param>
     /// <exception cref="ArgumentException">Nobody is whole, or somebody is named twice.</exception>
     public Lineup(ImmutableArray<ReplicaId> members, int whole)
-        : this(members, whole, leastWhole: 1)
+        : this(members, whole, minCaughtUp: 1)
     {
     }
 
-    private Lineup(ImmutableArray<ReplicaId> members, int whole, int leastWhole)
+    private Lineup(ImmutableArray<ReplicaId> members, int whole, int minCaughtUp)
     {
         (Members, Whole) = (members, whole);
-        if (whole < leastWhole || members.IsEmpty || whole > members.Length || members.Distinct().Count() < members.Length)
+        if (whole < minCaughtUp || members.IsEmpty || whole > members.Length
+            || members.Distinct().Count() < members.Length)
         {
             throw new ArgumentException($"{whole} whole members of {string.Join(", ", members)}", nameof(whole));
         }
@@ -31,12 +32,16 @@ public sealed record Lineup
     public ImmutableArray<ReplicaId> Members { get; }
 
     /// <summary>
-    /// The first so many hold, durably, all that was decided before the epoch; the others have joined and may lack the last of it. As many as are known: one may be whole that is not counted.
-    /// With 0 the members have all of it only together, and the protocol must gather it from each of them before it decides anything.
+    /// The first so many hold, durably, all that was decided before the epoch; the others have joined and may lack the
+    /// last of it. As many as are known: one may be whole that is not counted. With 0 the members have all of it only
+    /// together, and the protocol must gather it from each of them before it decides anything.
     /// </summary>
     public int Whole { get; }
 
-    /// <summary>Where only one member is whole: the journals of the other voters together hold all that is decided, so they can go on when it loses its own.</summary>
+    /// <summary>
+    /// Where only one member is whole: the journals of the other voters together hold all that is decided, so they can
+    /// go on when it loses its own.
+    /// </summary>
     public bool HasSecondCopy { get; private init; }
 
     /// <summary>Whether that replica takes part.</summary>
@@ -54,18 +59,24 @@ public sealed record Lineup
     }
 
     /// <summary>Those that are among these voters; null when none of them is known to be whole.</summary>
-    public Lineup? For(ImmutableArray<ReplicaId> voters) => Of(Members.Where(member => voters.Contains(member)), IsWhole);
+    public Lineup? For(ImmutableArray<ReplicaId> voters) =>
+        Of(Members.Where(member => voters.Contains(member)), IsWhole);
 
-    public bool Equals(Lineup? other) => other is not null && Whole == other.Whole && HasSecondCopy == other.HasSecondCopy && Members.SequenceEqual(other.Members);
+    public bool Equals(Lineup? other) =>
+        other is not null && Whole == other.Whole && HasSecondCopy == other.HasSecondCopy
+        && Members.SequenceEqual(other.Members);
 
     public override int GetHashCode() => HashCode.Combine(Whole, Members.Length);
 
     public override string ToString() => string.Join(" > ", Members);
 
     /// <summary>Of whom nobody is known to be whole, and who hold all that was decided together.</summary>
-    internal static Lineup Gathering(ImmutableArray<ReplicaId> members) => new(members, 0, leastWhole: 0);
+    internal static Lineup Gathering(ImmutableArray<ReplicaId> members) => new(members, 0, minCaughtUp: 0);
 
-    /// <summary>For a lineup that follows one in which the others had a second copy. A single member would decide alone, and so end that.</summary>
+    /// <summary>
+    /// For a lineup that follows one in which the others had a second copy. A single member would decide alone, and so
+    /// end that.
+    /// </summary>
     internal Lineup WithSecondCopy() => this with { HasSecondCopy = Whole == 1 && Members.Length > 1 };
 
     internal void Write(WireWriter writer)
@@ -85,7 +96,7 @@ public sealed record Lineup
         var whole = reader.VarInt();
         try
         {
-            var lineup = new Lineup(members, whole is >= 0 and <= VoteSet.MaxMembers ? (int)whole : -1, leastWhole: 0);
+            var lineup = new Lineup(members, whole is >= 0 and <= VoteSet.MaxMembers ? (int)whole : -1, minCaughtUp: 0);
             return !reader.End && reader.Bool() ? lineup.WithSecondCopy() : lineup;
         }
         catch (ArgumentException fault)

@@ -12,14 +12,18 @@ public sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<R
 /// <param name="Error">Null when the change is in force; else one line that says why not.</param>
 public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage;
 
-/// <summary>Asks a replica for the newest epoch that it knows; answered with <see cref="EpochView"/>. So a node that joins learns who votes.</summary>
+/// <summary>
+/// Asks a replica for the newest epoch that it knows; answered with <see cref="EpochView"/>. So a node that joins
+/// learns who votes.
+/// </summary>
 public sealed record EpochRequest : IColdMessage
 {
     public static readonly EpochRequest Instance = new();
 }
 
 /// <summary>An <see cref="Epochs.Epoch"/> as plain data.</summary>
-public sealed record EpochView(long Number, IReadOnlyList<ReplicaId> Voters, IReadOnlyList<ReplicaId> Before) : IColdMessage
+public sealed record EpochView(long Number, IReadOnlyList<ReplicaId> Voters, IReadOnlyList<ReplicaId> Before)
+    : IColdMessage
 {
     /// <summary>The epoch in a form that Hyperion writes.</summary>
     public static EpochView Of(Epoch epoch)

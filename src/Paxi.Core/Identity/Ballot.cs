@@ -10,8 +10,9 @@ namespace Paxi.Actors;
 public readonly record struct Ballot(uint Counter, ReplicaId Owner) : IComparable<Ballot>, ISpanParsable<Ballot>
 {
     /// <summary>
-    /// Every ballot that a protocol takes, sees or makes has a lower counter. Each election adds one, so no replica comes near, and of a forged ballot above there would soon be none higher. It is one limit
-    /// for all roles: an acceptor that took a ballot in which proposers do not believe would shut them out.
+    /// Every ballot that a protocol takes, sees or makes has a lower counter. Each election adds one, so no replica
+    /// comes near, and of a forged ballot above there would soon be none higher. It is one limit for all roles: an
+    /// acceptor that took a ballot in which proposers do not believe would shut them out.
     /// </summary>
     public const uint LargestCounter = 0xF000_0000;
 
@@ -30,7 +31,9 @@ public readonly record struct Ballot(uint Counter, ReplicaId Owner) : IComparabl
     /// <summary>The inverse of <see cref="Packed"/>.</summary>
     public static Ballot FromPacked(ulong packed) => new((uint)(packed >> 32), ReplicaId.FromPacked((uint)packed));
 
-    /// <exception cref="FormatException">The text is not <c>counter.zone.node</c> within 32, 16 and 16 bits.</exception>
+    /// <exception cref="FormatException">
+    /// The text is not <c>counter.zone.node</c> within 32, 16 and 16 bits.
+    /// </exception>
     public static Ballot Parse(string text) => Parse(text.AsSpan(), provider: null);
 
     /// <inheritdoc cref="Parse(string)"/>

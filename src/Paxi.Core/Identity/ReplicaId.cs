@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Paxi.Actors;
 
-/// <summary>The name of a replica: <c>zone.node</c>, ordered by zone, then node. The text form is Paxi's: <c>1.1</c>.</summary>
+/// <summary>
+/// The name of a replica: <c>zone.node</c>, ordered by zone, then node. The text form is Paxi's: <c>1.1</c>.
+/// </summary>
 public readonly record struct ReplicaId(ushort Zone, ushort Node) : IComparable<ReplicaId>, ISpanParsable<ReplicaId>
 {
     /// <summary>Zone in the high 16 bits, node in the low 16 bits; keeps the order of the ids.</summary>

@@ -3,9 +3,10 @@ using System.Numerics;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// The quorums while the members change: a set of votes is a quorum when it is one of the old system and one of the new (Ongaro and Ousterhout: In Search of an Understandable
-/// Consensus Algorithm, ATC 2014, section 6, for flexible quorums by phase). Each phase-1 quorum meets the phase-2 quorums of both systems, so replicas that use the old system, or the new one, and those that
-/// use this one never decide apart. Old and new alone need not intersect.
+/// The quorums while the members change: a set of votes is a quorum when it is one of the old system and one of the new
+/// (Ongaro and Ousterhout: In Search of an Understandable Consensus Algorithm, ATC 2014, section 6, for flexible
+/// quorums by phase). Each phase-1 quorum meets the phase-2 quorums of both systems, so replicas that use the old
+/// system, or the new one, and those that use this one never decide apart. Old and new alone need not intersect.
 /// </summary>
 internal sealed class JointQuorumSystem : QuorumSystem
 {
@@ -24,9 +25,11 @@ internal sealed class JointQuorumSystem : QuorumSystem
 
     public override string Name => $"both of [{_old.Name}] and [{_new.Name}]";
 
-    public override bool IsPhase1Quorum(VoteSet votes) => _old.IsPhase1Quorum(In(_oldIndex, votes)) && _new.IsPhase1Quorum(In(_newIndex, votes));
+    public override bool IsPhase1Quorum(VoteSet votes) =>
+        _old.IsPhase1Quorum(In(_oldIndex, votes)) && _new.IsPhase1Quorum(In(_newIndex, votes));
 
-    public override bool IsPhase2Quorum(VoteSet votes) => _old.IsPhase2Quorum(In(_oldIndex, votes)) && _new.IsPhase2Quorum(In(_newIndex, votes));
+    public override bool IsPhase2Quorum(VoteSet votes) =>
+        _old.IsPhase2Quorum(In(_oldIndex, votes)) && _new.IsPhase2Quorum(In(_newIndex, votes));
 
     public override VoteSet SmallestPhase1(int self) =>
         Out(_old, _old.SmallestPhase1(Near(_old, self))).Union(Out(_new, _new.SmallestPhase1(Near(_new, self))));

@@ -27,8 +27,8 @@ public sealed class QuorumRule
 
     /// <summary>
     /// EPaxos' fast quorum with the leader's own vote counted: F + ⌊(F+1)/2⌋ of N = 2F+1, which is Paxi's ⌊3N/4⌋
-    /// (Moraru, Andersen, Kaminsky: There Is More Consensus in Egalitarian Parliaments, SOSP 2013, section 4.3). Never less
-    /// than a majority, which ⌊3N/4⌋ would be for one or two replicas.
+    /// (Moraru, Andersen, Kaminsky: There Is More Consensus in Egalitarian Parliaments, SOSP 2013, section 4.3). Never
+    /// less than a majority, which ⌊3N/4⌋ would be for one or two replicas.
     /// </summary>
     public static QuorumRule Fast { get; } = new("a fast quorum",
         grid => Threshold.Of(Math.Max(3 * grid.Members.Length / 4, grid.Members.Length / 2 + 1)));
@@ -58,14 +58,18 @@ public sealed class QuorumRule
         string.Create(CultureInfo.InvariantCulture, $"{name}={count}"),
         grid => count >= 1 && count <= grid.Members.Length
             ? Threshold.Of(count)
-            : throw new QuorumException($"{name} = {count} must be from 1 to {grid.Members.Length}, the number of replicas"));
+            : throw new QuorumException(
+                $"{name} = {count} must be from 1 to {grid.Members.Length}, the number of replicas"));
 
     /// <summary>
-    /// Phase 1 of the flexible grid: a majority, or with <paramref name="nodeFaults"/> at least fn + 1 replicas, in each
-    /// of at least Z - fz zones (WPaxos, TPDS 2020, section 2, in its floor form: as minima per zone, never as caps).
+    /// Phase 1 of the flexible grid: a majority, or with <paramref name="nodeFaults"/> at least fn + 1 replicas, in
+    /// each of at least Z - fz zones (WPaxos, TPDS 2020, section 2, in its floor form: as minima per zone, never as
+    /// caps).
     /// </summary>
     /// <param name="zoneFaults">fz, from 0 to the number of zones - 1.</param>
-    /// <param name="nodeFaults">fn, from 0 to the size of the smallest zone - 1; null for a majority of each zone.</param>
+    /// <param name="nodeFaults">
+    /// fn, from 0 to the size of the smallest zone - 1; null for a majority of each zone.
+    /// </param>
     public static QuorumRule FlexibleGridPhase1(int zoneFaults, int? nodeFaults = null) => new(
         Describe(1, zoneFaults, nodeFaults),
         grid =>
@@ -128,7 +132,9 @@ public sealed class QuorumRule
     }
 }
 
-/// <summary>A rule with its numbers filled in: <c>Overall</c> votes, or <c>InZone[z]</c> votes in each of <c>Zones</c>.</summary>
+/// <summary>
+/// A rule with its numbers filled in: <c>Overall</c> votes, or <c>InZone[z]</c> votes in each of <c>Zones</c>.
+/// </summary>
 internal sealed class Threshold
 {
     public int Overall { get; private init; }

@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// Which sets of members are enough for phase 1 and for phase 2. A value that knows its members (at most 64, in the order
-/// of their ids) and answers without allocating. Every phase-1 quorum intersects every phase-2 quorum; construction fails
-/// otherwise. (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS 2016, section 4.)
+/// Which sets of members are enough for phase 1 and for phase 2. A value that knows its members (at most 64, in the
+/// order of their ids) and answers without allocating. Every phase-1 quorum intersects every phase-2 quorum;
+/// construction fails otherwise. (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS 2016, section 4.)
 /// </summary>
 public abstract class QuorumSystem
 {
@@ -44,14 +44,14 @@ public abstract class QuorumSystem
     public abstract bool IsPhase2Quorum(VoteSet votes);
 
     /// <summary>
-    /// A phase-1 quorum of the fewest votes that begins at <paramref name="self"/> (a member index) and its own zone: whom a
-    /// quorum read asks.
+    /// A phase-1 quorum of the fewest votes that begins at <paramref name="self"/> (a member index) and its own zone:
+    /// whom a quorum read asks.
     /// </summary>
     public abstract VoteSet SmallestPhase1(int self);
 
     /// <summary>
-    /// A phase-2 quorum of the fewest votes that begins at <paramref name="self"/> (a member index) and its own zone: whom a
-    /// thrifty leader asks.
+    /// A phase-2 quorum of the fewest votes that begins at <paramref name="self"/> (a member index) and its own zone:
+    /// whom a thrifty leader asks.
     /// </summary>
     public abstract VoteSet SmallestPhase2(int self);
 
@@ -59,7 +59,9 @@ public abstract class QuorumSystem
     public string Show(VoteSet votes) => new MemberGrid(Members).Show(votes.Bits);
 
     /// <summary>A system of any two rules.</summary>
-    /// <exception cref="QuorumException">A number is out of range, or two quorums miss each other; both are printed.</exception>
+    /// <exception cref="QuorumException">
+    /// A number is out of range, or two quorums miss each other; both are printed.
+    /// </exception>
     public static QuorumSystem Of(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2) =>
         new RuleQuorumSystem(members, phase1, phase2);
 
@@ -67,22 +69,27 @@ public abstract class QuorumSystem
     public static QuorumSystem Majority(IEnumerable<ReplicaId> members) =>
         Of(members, QuorumRule.Majority, QuorumRule.Majority);
 
-    /// <summary>Any q1 replicas in phase 1, any q2 in phase 2; q1 + q2 must exceed their number (Flexible Paxos).</summary>
+    /// <summary>
+    /// Any q1 replicas in phase 1, any q2 in phase 2; q1 + q2 must exceed their number (Flexible Paxos).
+    /// </summary>
     /// <exception cref="QuorumException">A size is out of range or the quorums miss each other.</exception>
     public static QuorumSystem Flexible(IEnumerable<ReplicaId> members, int q1, int q2) =>
         Of(members, QuorumRule.Count(q1, "q1"), QuorumRule.Count(q2, "q2"));
 
     /// <summary>
-    /// The slow quorum (a majority) in phase 1 and the fast quorum in phase 2 (EPaxos, SOSP 2013). The proposer's own vote
-    /// counts, once.
+    /// The slow quorum (a majority) in phase 1 and the fast quorum in phase 2 (EPaxos, SOSP 2013). The proposer's own
+    /// vote counts, once.
     /// </summary>
-    public static QuorumSystem Fast(IEnumerable<ReplicaId> members) => Of(members, QuorumRule.Majority, QuorumRule.Fast);
+    public static QuorumSystem Fast(IEnumerable<ReplicaId> members) =>
+        Of(members, QuorumRule.Majority, QuorumRule.Fast);
 
     /// <summary>Any single replica in phase 1, all in phase 2.</summary>
     public static QuorumSystem All(IEnumerable<ReplicaId> members) =>
         Of(members, QuorumRule.Count(1, "q1"), QuorumRule.All);
 
-    /// <summary>All of one zone in phase 1, one of each zone in phase 2: every decision is known in every zone.</summary>
+    /// <summary>
+    /// All of one zone in phase 1, one of each zone in phase 2: every decision is known in every zone.
+    /// </summary>
     public static QuorumSystem AllZones(IEnumerable<ReplicaId> members) =>
         Of(members, QuorumRule.GridColumn, QuorumRule.AllZones);
 
@@ -94,7 +101,9 @@ public abstract class QuorumSystem
     public static QuorumSystem Grid(IEnumerable<ReplicaId> members) =>
         Of(members, QuorumRule.GridRow, QuorumRule.GridColumn);
 
-    /// <summary>WPaxos' flexible grid: survives fz whole zones, and fn replicas of each other zone (null: a minority).</summary>
+    /// <summary>
+    /// WPaxos' flexible grid: survives fz whole zones, and fn replicas of each other zone (null: a minority).
+    /// </summary>
     /// <exception cref="QuorumException">fz or fn is out of range.</exception>
     public static QuorumSystem FlexibleGrid(IEnumerable<ReplicaId> members, int fz, int? fn = null) =>
         Of(members, QuorumRule.FlexibleGridPhase1(fz, fn), QuorumRule.FlexibleGridPhase2(fz, fn));
@@ -103,7 +112,10 @@ public abstract class QuorumSystem
     /// <exception cref="QuorumException">Together there are more than 64 members.</exception>
     public static QuorumSystem Joint(QuorumSystem old, QuorumSystem @new) => new JointQuorumSystem(old, @new);
 
-    /// <summary>Whether every phase-1 and every phase-2 quorum has a member among these: without them nothing can be decided or taken over.</summary>
+    /// <summary>
+    /// Whether every phase-1 and every phase-2 quorum has a member among these: without them nothing can be decided or
+    /// taken over.
+    /// </summary>
     public bool Blocks(VoteSet members)
     {
         var rest = Everyone.Except(members);

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// Who has voted: one bit a member, by the member's index in <see cref="QuorumSystem.Members"/>. A value: adding the same
-/// member twice changes nothing, so no acceptor is ever counted twice.
+/// Who has voted: one bit a member, by the member's index in <see cref="QuorumSystem.Members"/>. A value: adding the
+/// same member twice changes nothing, so no acceptor is ever counted twice.
 /// </summary>
 public readonly record struct VoteSet(ulong Bits)
 {

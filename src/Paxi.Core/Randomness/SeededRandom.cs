@@ -25,7 +25,10 @@ public sealed class SeededRandom : Random
         _s3 = SplitMix(ref state);
     }
 
-    /// <summary>A generator of its own for <paramref name="name"/>: depends on this one's seed and the name, not on what was drawn.</summary>
+    /// <summary>
+    /// A generator of its own for <paramref name="name"/>: depends on this one's seed and the name, not on what was
+    /// drawn.
+    /// </summary>
     public SeededRandom Fork(string name)
     {
         var hash = 14695981039346656037UL;

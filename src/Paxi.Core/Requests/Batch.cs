@@ -1,14 +1,15 @@
 namespace Paxi.Actors.Commands;
 
 /// <summary>
-/// Commands that travel, are voted on and are executed together, in their encoded form: leaders, acceptors and journals never look inside.
+/// Commands that travel, are voted on and are executed together, in their encoded form: leaders, acceptors and journals
+/// never look inside.
 /// <code>
 /// batch   := block*
 /// block   := session u64, lowest varint, count varint, command{count}
 /// command := sequence varint, length varint, body{length}
 /// </code>
-/// <c>lowest</c> is the session's lowest outstanding sequence number: everything below it was answered and may be forgotten.
-/// The body belongs to the state machine. A batch without commands is a no-op.
+/// <c>lowest</c> is the session's lowest outstanding sequence number: everything below it was answered and may be
+/// forgotten. The body belongs to the state machine. A batch without commands is a no-op.
 /// </summary>
 public class Batch(int count, ReadOnlyMemory<byte> payload)
 {
@@ -30,7 +31,10 @@ public class Batch(int count, ReadOnlyMemory<byte> payload)
     /// <summary>Whether there is no command in it.</summary>
     public bool IsNoOp => Count == 0;
 
-    /// <summary>Some of its commands as a batch of their own. The part of a client's request is one still: the gateway can refuse it or pass it on.</summary>
+    /// <summary>
+    /// Some of its commands as a batch of their own. The part of a client's request is one still: the gateway can
+    /// refuse it or pass it on.
+    /// </summary>
     /// <param name="block">One block, of the session whose block this batch is.</param>
     public virtual Batch Part(Batch block) => block;
 

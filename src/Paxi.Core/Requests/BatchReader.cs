@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Commands;
 
 /// <summary>
-/// Walks a batch: <see cref="NextBlock"/>, then <see cref="NextCommand"/> until it is false, and so on. The batch must be well formed; what
-/// comes from outside is checked once, by <c>TryValidate</c>.
+/// Walks a batch: <see cref="NextBlock"/>, then <see cref="NextCommand"/> until it is false, and so on. The batch must
+/// be well formed; what comes from outside is checked once, by <c>TryValidate</c>.
 /// </summary>
 public ref struct BatchReader(Batch batch)
 {
@@ -38,7 +38,9 @@ public ref struct BatchReader(Batch batch)
     /// <summary>The command's number in its session, from 1.</summary>
     public long Sequence { get; private set; }
 
-    /// <summary>The command in the encoding of the state machine; a slice of the batch. Empty: it opens the session.</summary>
+    /// <summary>
+    /// The command in the encoding of the state machine; a slice of the batch. Empty: it opens the session.
+    /// </summary>
     public ReadOnlyMemory<byte> Body { get; private set; }
 
     /// <summary>Moves to the next block, passing over what is left of this one; false at the end.</summary>
@@ -75,13 +77,15 @@ public ref struct BatchReader(Batch batch)
     }
 
     /// <summary>
-    /// Whether this is exactly one block, with as many commands as the batch says and ascending sequence numbers, from the lowest on, which
-    /// is 1 or more, and not longer than <see cref="MaxBlockBytes"/>.
+    /// Whether this is exactly one block, with as many commands as the batch says and ascending sequence numbers, from
+    /// the lowest on, which is 1 or more, and not longer than <see cref="MaxBlockBytes"/>.
     /// </summary>
-    public static bool TryValidate(Batch block, [NotNullWhen(false)] out string? error) => TryValidate(block, isOne: true, out error);
+    public static bool TryValidate(Batch block, [NotNullWhen(false)] out string? error) =>
+        TryValidate(block, isOne: true, out error);
 
     /// <summary>Whether this is one such block or several, with as many commands together as the batch says.</summary>
-    public static bool TryValidateBlocks(Batch batch, [NotNullWhen(false)] out string? error) => TryValidate(batch, isOne: false, out error);
+    public static bool TryValidateBlocks(Batch batch, [NotNullWhen(false)] out string? error) =>
+        TryValidate(batch, isOne: false, out error);
 
     private static bool TryValidate(Batch batch, bool isOne, out string? error)
     {
@@ -113,7 +117,8 @@ public ref struct BatchReader(Batch batch)
                 return "more than one block in a request";
             }
 
-            if (reader.Count is 0 or > MaxCommandsPerBlock || reader.Lowest < 1 || (isOne && reader.Count != batch.Count))
+            if (reader.Count is 0 or > MaxCommandsPerBlock || reader.Lowest < 1
+                || (isOne && reader.Count != batch.Count))
             {
                 return $"a block of {reader.Count} commands in a batch of {batch.Count}, lowest {reader.Lowest}";
             }
@@ -127,6 +132,8 @@ public ref struct BatchReader(Batch batch)
             }
         }
 
-        return blocks == 0 ? "a request without a command" : commands != batch.Count ? $"{commands} commands in a batch of {batch.Count}" : null;
+        return blocks == 0 ? "a request without a command"
+            : commands != batch.Count ? $"{commands} commands in a batch of {batch.Count}"
+            : null;
     }
 }

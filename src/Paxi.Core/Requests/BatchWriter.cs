@@ -8,7 +8,8 @@ public static class BatchWriter
     /// <param name="session">Whose commands.</param>
     /// <param name="lowest">The session's lowest outstanding sequence number, from 1.</param>
     /// <param name="commands">Ascending sequence numbers with their bodies.</param>
-    public static Batch Block(ulong session, long lowest, IReadOnlyList<(long Sequence, ReadOnlyMemory<byte> Body)> commands)
+    public static Batch Block(
+        ulong session, long lowest, IReadOnlyList<(long Sequence, ReadOnlyMemory<byte> Body)> commands)
     {
         var size = 0;
         for (var index = 0; index < commands.Count; index++)
@@ -23,7 +24,8 @@ public static class BatchWriter
 
     /// <inheritdoc cref="Block"/>
     /// <param name="writer">Takes the block.</param>
-    internal static void WriteBlock(ulong session, long lowest, IReadOnlyList<(long Sequence, ReadOnlyMemory<byte> Body)> commands, WireWriter writer)
+    internal static void WriteBlock(ulong session, long lowest,
+        IReadOnlyList<(long Sequence, ReadOnlyMemory<byte> Body)> commands, WireWriter writer)
     {
         writer.UInt64(session);
         writer.VarInt(lowest);

@@ -8,8 +8,8 @@ namespace Paxi.Actors.Telemetry;
 internal readonly record struct CommandTrace(long Sequence, ActivityTraceId Trace, ActivitySpanId Parent);
 
 /// <summary>
-/// Goes ahead of commands that are traced, from a client to a replica and from gateway to gateway. A message of its own,
-/// so that requests keep their bytes: a replica that does not know it passes it over, and serves the commands.
+/// Goes ahead of commands that are traced, from a client to a replica and from gateway to gateway. A message of its
+/// own, so that requests keep their bytes: a replica that does not know it passes it over, and serves the commands.
 /// <code>
 /// traces := session u64, count varint, { sequence varint, trace id{16}, span id{8} }*
 /// </code>

@@ -5,8 +5,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The answer to commands whose caller lacks a right. It names no replica as the proposer, which tells it from a gateway's
-/// refusal. They are not invalid: a client of 0.1.0 would call that a failure, though another copy may have taken effect.
+/// The answer to commands whose caller lacks a right. It names no replica as the proposer, which tells it from a
+/// gateway's refusal. They are not invalid: a client of 0.1.0 would call that a failure, though another copy may have
+/// taken effect.
 /// </summary>
 internal static class Denials
 {
@@ -26,5 +27,6 @@ internal static class Denials
         return new ClientReplies(session, default, 0, Ballot.Zero, 0, sequences.Count, results.WrittenMemory);
     }
 
-    public static bool IsOne(ClientReplies replies, CommandStatus status) => status == CommandStatus.Refused && replies.Leader == default;
+    public static bool IsOne(ClientReplies replies, CommandStatus status) =>
+        status == CommandStatus.Refused && replies.Leader == default;
 }

@@ -1,8 +1,8 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Ids for new sessions: the hour in the high bits, chance in the others. Two clients that start at once do not meet, and ids grow with
-/// time, as the floor of <c>SessionTable</c> wants it.
+/// Ids for new sessions: the hour in the high bits, chance in the others. Two clients that start at once do not meet,
+/// and ids grow with time, as the floor of <c>SessionTable</c> wants it.
 /// </summary>
 public static class SessionIds
 {
@@ -17,7 +17,9 @@ public static class SessionIds
     /// <param name="floor">
     /// The smallest id that may be opened, as <see cref="Commands.CommandStatus.SessionExpired"/> told it; 0 at first.
     /// </param>
-    /// <exception cref="InvalidOperationException">The floor is so high that no id is left: some client chose an absurd one.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The floor is so high that no id is left: some client chose an absurd one.
+    /// </exception>
     public static ulong Choose(DateTimeOffset now, Random random, ulong floor = 0)
     {
         var hour = (ulong)Math.Clamp(now.ToUnixTimeSeconds() / 3600, 0, (1L << (64 - RandomBits - 1)) - 1);

@@ -5,22 +5,28 @@ namespace Paxi.Actors.StateMachines;
 /// <param name="MaxOutstanding">How far a sequence number may be above the session's lowest outstanding one.</param>
 public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding = 16_384)
 {
-    /// <summary>The most bytes of results kept for one session; past it the results of its lowest sequence numbers are dropped.</summary>
+    /// <summary>
+    /// The most bytes of results kept for one session; past it the results of its lowest sequence numbers are dropped.
+    /// </summary>
     public int MaxSessionResultBytes { get; init; } = 8 << 20;
 
     /// <summary>
-    /// The most bytes of results kept for all sessions; past it those of the session that was used longest ago are dropped.
+    /// The most bytes of results kept for all sessions; past it those of the session that was used longest ago are
+    /// dropped.
     /// </summary>
     public long MaxResultBytes { get; init; } = 256L << 20;
 
     /// <summary>
-    /// A session is opened by its first write instead of by a command of its own: where there are several tables, a client does not know which it will need. As safe: an id at or below one that was
-    /// forgotten is never opened again. But a client whose session was forgotten here learns it only when it may be too late to tell what became of its write.
+    /// A session is opened by its first write instead of by a command of its own: where there are several tables, a
+    /// client does not know which it will need. As safe: an id at or below one that was forgotten is never opened
+    /// again. But a client whose session was forgotten here learns it only when it may be too late to tell what became
+    /// of its write.
     /// </summary>
     public bool OpensByUse { get; init; }
 
     /// <summary>
-    /// Of what a client sends once the protocol never proposes a second copy. Then a write of a forgotten session is answered with <see cref="Commands.CommandStatus.NotRepeated"/>, too.
+    /// Of what a client sends once the protocol never proposes a second copy. Then a write of a forgotten session is
+    /// answered with <see cref="Commands.CommandStatus.NotRepeated"/>, too.
     /// </summary>
     public bool IsProposedOnce { get; init; }
 

@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace Paxi.Actors.OwnMachines;
 
 /// <summary>
-/// What a gateway puts before a command of version 2 or later when it lets it in. So the log itself tells a command that
-/// all voters knew from bytes that nobody did, also to a replica that cannot read either.
+/// What a gateway puts before a command of version 2 or later when it lets it in. So the log itself tells a command
+/// that all voters knew from bytes that nobody did, also to a replica that cannot read either.
 /// <code>
 /// stamped := mark{12}, version u32, command
 /// </code>

@@ -3,25 +3,27 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// What a user replicates. Every replica feeds it the same commands in the same order, one at a time, on one thread; so execution must be a
-/// function of the state and the command alone: no clock, no chance, no I/O, no iteration over hash-ordered collections.
+/// What a user replicates. Every replica feeds it the same commands in the same order, one at a time, on one thread; so
+/// execution must be a function of the state and the command alone: no clock, no chance, no I/O, no iteration over
+/// hash-ordered collections.
 /// </summary>
 public interface IStateMachine
 {
     /// <summary>
     /// Executes one command and writes its result. A command that cannot be read has no effect and throws
-    /// <see cref="InvalidCommandException"/>: the caller answers with its message. Any other exception is a defect and stops the replica.
+    /// <see cref="InvalidCommandException"/>: the caller answers with its message. Any other exception is a defect and
+    /// stops the replica.
     /// </summary>
     /// <param name="command">
-    /// The command's body, in the state machine's own encoding; valid only during the call. Never empty: an empty body opens a session
-    /// (<c>ReplicatedState</c>).
+    /// The command's body, in the state machine's own encoding; valid only during the call. Never empty: an empty body
+    /// opens a session (<c>ReplicatedState</c>).
     /// </param>
     /// <param name="result">Takes the result, in the state machine's own encoding.</param>
     void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result);
 
     /// <summary>
-    /// True for a command that changes nothing: it may be answered outside the log and needs no place in the session. Never throws; what
-    /// cannot be read may be either.
+    /// True for a command that changes nothing: it may be answered outside the log and needs no place in the session.
+    /// Never throws; what cannot be read may be either.
     /// </summary>
     bool IsReadOnly(ReadOnlySpan<byte> command);
 

@@ -9,18 +9,18 @@ internal abstract class ItemsTarget : ISnapshotTarget
     private bool _isBroken;
 
     /// <summary>Whether all items were read; then no byte may follow.</summary>
-    protected abstract bool IsWhole { get; }
+    protected abstract bool IsComplete { get; }
 
     public void Add(ReadOnlyMemory<byte> part)
     {
         Refuse(_isBroken);
         _isBroken = true;
         _reader.Begin(part);
-        while (!IsWhole && TryItem(_reader))
+        while (!IsComplete && TryItem(_reader))
         {
         }
 
-        if (IsWhole && _reader.Unread > 0)
+        if (IsComplete && _reader.Unread > 0)
         {
             throw new WireFormatException($"{_reader.Unread} bytes after the end of a snapshot");
         }
@@ -31,7 +31,7 @@ internal abstract class ItemsTarget : ISnapshotTarget
 
     public void Complete()
     {
-        Refuse(_isBroken || !IsWhole);
+        Refuse(_isBroken || !IsComplete);
         _isBroken = true;
         Take();
     }

@@ -3,14 +3,16 @@ using System.Text;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The name of an object: what has an owner and a log of its own in WPaxos and its family. Bytes, for the key-value store the key in UTF-8. Compared bytewise,
-/// so that every replica sorts alike.
+/// The name of an object: what has an owner and a log of its own in WPaxos and its family. Bytes, for the key-value
+/// store the key in UTF-8. Compared bytewise, so that every replica sorts alike.
 /// </summary>
 public readonly struct ObjectKey : IEquatable<ObjectKey>, IComparable<ObjectKey>
 {
     private readonly byte[]? _bytes;
 
-    /// <param name="bytes">Kept, not copied: an array of its own, never a slice of a frame that it would keep alive.</param>
+    /// <param name="bytes">
+    /// Kept, not copied: an array of its own, never a slice of a frame that it would keep alive.
+    /// </param>
     public ObjectKey(byte[] bytes) => _bytes = bytes;
 
     /// <param name="bytes">Copied.</param>
@@ -32,7 +34,9 @@ public readonly struct ObjectKey : IEquatable<ObjectKey>, IComparable<ObjectKey>
 
     public override bool Equals(object? obj) => obj is ObjectKey other && Equals(other);
 
-    /// <summary>Differs between processes, like that of text: nothing may depend on the order of a dictionary.</summary>
+    /// <summary>
+    /// Differs between processes, like that of text: nothing may depend on the order of a dictionary.
+    /// </summary>
     public override int GetHashCode() => KeyHash.Of(Span);
 
     public int CompareTo(ObjectKey other) => Span.SequenceCompareTo(other.Span);

@@ -4,8 +4,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Reads a form that comes in parts, cut anywhere. What can be read is read from the part itself; the rest, the beginning of one item, is kept for the next part. Each method reads a whole item or,
-/// when that is not there yet, gives false and reads nothing.
+/// Reads a form that comes in parts, cut anywhere. What can be read is read from the part itself; the rest, the
+/// beginning of one item, is kept for the next part. Each method reads a whole item or, when that is not there yet,
+/// gives false and reads nothing.
 /// </summary>
 internal sealed class PartReader
 {
@@ -114,9 +115,9 @@ internal sealed class PartReader
     }
 
     /// <summary>A byte string after its length; valid until <see cref="End"/>.</summary>
-    /// <param name="most">Its most bytes: a longer one is refused before it is there.</param>
+    /// <param name="max">Its most bytes: a longer one is refused before it is there.</param>
     /// <param name="value">The bytes.</param>
-    public bool TryBytes(int most, out ReadOnlySpan<byte> value)
+    public bool TryBytes(int max, out ReadOnlySpan<byte> value)
     {
         value = default;
         var start = Position;
@@ -125,9 +126,9 @@ internal sealed class PartReader
             return false;
         }
 
-        if (length > most)
+        if (length > max)
         {
-            throw new WireFormatException($"a length of {length} where at most {most} is allowed");
+            throw new WireFormatException($"a length of {length} where at most {max} is allowed");
         }
 
         if (!TryPass((int)length))

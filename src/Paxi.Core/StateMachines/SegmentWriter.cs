@@ -2,10 +2,12 @@ using System.Buffers;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Takes a snapshot as a whole, in memory and up to a bound; in segments, so that nothing is copied for it to grow.</summary>
+/// <summary>
+/// Takes a snapshot as a whole, in memory and up to a bound; in segments, so that nothing is copied for it to grow.
+/// </summary>
 /// <param name="machine">The name of whose state it is.</param>
-/// <param name="mostBytes">Who writes more gets <see cref="SnapshotTooLargeException"/>.</param>
-internal sealed class SegmentWriter(string machine, long mostBytes) : IBufferWriter<byte>
+/// <param name="maxBytes">Who writes more gets <see cref="SnapshotTooLargeException"/>.</param>
+internal sealed class SegmentWriter(string machine, long maxBytes) : IBufferWriter<byte>
 {
     private const int SegmentBytes = 64 << 10;
 
@@ -19,9 +21,9 @@ internal sealed class SegmentWriter(string machine, long mostBytes) : IBufferWri
     {
         _used += count;
         Length += count;
-        if (Length > mostBytes)
+        if (Length > maxBytes)
         {
-            throw new SnapshotTooLargeException(machine, mostBytes);
+            throw new SnapshotTooLargeException(machine, maxBytes);
         }
     }
 

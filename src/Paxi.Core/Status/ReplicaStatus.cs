@@ -31,8 +31,12 @@ public sealed record StatusRequest : IColdMessage
 /// <param name="Id">Which replica.</param>
 /// <param name="State">Whether it runs.</param>
 /// <param name="Reason">Why it does not run; empty when it does.</param>
-/// <param name="Roles">In the order: links, journal, epochs, gateway, then the protocol's roles; without those that did not answer within a second.</param>
-public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reason, IReadOnlyList<RoleStatus> Roles) : IColdMessage
+/// <param name="Roles">
+/// In the order: links, journal, epochs, gateway, then the protocol's roles; without those that did not answer within a
+/// second.
+/// </param>
+public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reason, IReadOnlyList<RoleStatus> Roles)
+    : IColdMessage
 {
     /// <summary>The value of that name of that role, or null.</summary>
     public string? Find(string role, string name)
@@ -58,6 +62,7 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
         var leader = Find(KernelRoles.Gateway, "leader") ?? "none";
         return State == ReplicaState.Running && (leader != "none" || !needsLeader)
             ? null
-            : $"{State.ToString().ToLowerInvariant()}, leader {leader}{(string.IsNullOrEmpty(Reason) ? "" : "; ")}{Reason}";
+            : $"{State.ToString().ToLowerInvariant()}, "
+                + $"leader {leader}{(string.IsNullOrEmpty(Reason) ? "" : "; ")}{Reason}";
     }
 }

@@ -2,7 +2,10 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Asks a role for what <c>status</c> and a transcript's <c>state</c> show; answered to the sender with <see cref="RoleStatus"/>.</summary>
+/// <summary>
+/// Asks a role for what <c>status</c> and a transcript's <c>state</c> show; answered to the sender with
+/// <see cref="RoleStatus"/>.
+/// </summary>
 public sealed record StatusQuery : INoSerializationVerificationNeeded
 {
     public static readonly StatusQuery Instance = new();
@@ -11,4 +14,5 @@ public sealed record StatusQuery : INoSerializationVerificationNeeded
 /// <summary>How a role is.</summary>
 /// <param name="Role">The role's name.</param>
 /// <param name="Values">Name and value, in the order to show them. Short names: <c>ballot</c>, <c>executed</c>.</param>
-public sealed record RoleStatus(string Role, IReadOnlyList<KeyValuePair<string, string>> Values) : INoSerializationVerificationNeeded;
+public sealed record RoleStatus(string Role, IReadOnlyList<KeyValuePair<string, string>> Values)
+    : INoSerializationVerificationNeeded;

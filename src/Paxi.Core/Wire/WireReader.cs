@@ -4,8 +4,9 @@ using System.Text;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Reads what <see cref="WireWriter"/> wrote. Byte strings are slices of the input, not copies. Every length is checked against
-/// what is left, so that garbage fails with <see cref="WireFormatException"/> and never allocates by a forged length.
+/// Reads what <see cref="WireWriter"/> wrote. Byte strings are slices of the input, not copies. Every length is checked
+/// against what is left, so that garbage fails with <see cref="WireFormatException"/> and never allocates by a forged
+/// length.
 /// </summary>
 public ref struct WireReader(ReadOnlyMemory<byte> input)
 {
@@ -67,7 +68,9 @@ public ref struct WireReader(ReadOnlyMemory<byte> input)
         return value <= long.MaxValue ? (long)value : throw new WireFormatException($"number {value} is out of range");
     }
 
-    /// <summary>A count of things of which each takes at least <paramref name="bytesEach"/> bytes of what is left.</summary>
+    /// <summary>
+    /// A count of things of which each takes at least <paramref name="bytesEach"/> bytes of what is left.
+    /// </summary>
     public int Count(int bytesEach = 1)
     {
         var value = VarUInt();

@@ -4,7 +4,10 @@ using System.Text;
 
 namespace Paxi.Actors.Wire;
 
-/// <summary>Writes the compact binary form: little-endian fixed-width numbers, LEB128 variable-width ones, byte strings after their length.</summary>
+/// <summary>
+/// Writes the compact binary form: little-endian fixed-width numbers, LEB128 variable-width ones, byte strings after
+/// their length.
+/// </summary>
 public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
 {
     private byte[] _bytes = new byte[Math.Max(capacity, 16)];
@@ -130,7 +133,8 @@ public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
     {
         if (_bytes.Length - _length < length)
         {
-            Array.Resize(ref _bytes, Math.Max(checked(_length + length), (int)Math.Min(2L * _bytes.Length, Array.MaxLength)));
+            Array.Resize(
+                ref _bytes, Math.Max(checked(_length + length), (int)Math.Min(2L * _bytes.Length, Array.MaxLength)));
         }
     }
 }

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Revisions;
 internal static class ChangeReader
 {
     /// <param name="reset">The revision to which the store was last bumped, or 0.</param>
-    public static void Execute(ReadChanges read, RevisedKeys store, Effort effort, long reset)
+    public static void Execute(ReadChanges read, MvccStore store, WorkBudget budget, long reset)
     {
         var (from, oldest) = (read.FromRevision == 0 ? store.Revision + 1 : read.FromRevision, store.History.Oldest);
         if (from < reset)
@@ -21,25 +21,27 @@ internal static class ChangeReader
         }
 
         var changes = store.History.Changes;
-        var start = from > store.Revision ? changes.End : Math.Min(changes.Find(from) + read.FromIndex, changes.Find(from + 1));
+        var start = from > store.Revision
+            ? changes.End
+            : Math.Min(changes.Find(from) + read.FromIndex, changes.Find(from + 1));
         var chosen = new List<long>();
         var next = start == changes.End ? start : Choose(read, changes, start, chosen);
-        effort.Add(chosen.Count);
+        budget.Add(chosen.Count);
         foreach (var number in chosen)
         {
-            effort.Result.Raw(Told(read, changes[number]));
+            budget.Result.Raw(Encoded(read, changes[number]));
             if (!read.WantsPrevious)
             {
-                effort.Result.Bool(false);
+                budget.Result.Bool(false);
             }
         }
 
         var revision = next == changes.End ? Math.Max(from, store.Revision + 1) : changes.RevisionOf(next);
-        effort.Add(revision);
-        effort.Add(next - changes.Find(revision));
+        budget.Add(revision);
+        budget.Add(next - changes.Find(revision));
     }
 
-    private static ReadOnlySpan<byte> Told(ReadChanges read, Change change) =>
+    private static ReadOnlySpan<byte> Encoded(ReadChanges read, Change change) =>
         read.WantsPrevious ? change.Bytes : change.WithoutBefore;
 
     /// <summary>Adds the changes of one page; the first change behind it.</summary>
@@ -64,7 +66,7 @@ internal static class ChangeReader
                 continue;
             }
 
-            bytes += Told(read, change).Length + 1;
+            bytes += Encoded(read, change).Length + 1;
             if (bytes > StoreLimits.PageBytes && chosen.Count > 0)
             {
                 // A revision is cut only where it has the page to itself.

@@ -20,12 +20,12 @@ internal static class Conditions
     /// <summary>
     /// Adds whether the conditions hold, of it and of each transaction in the branch that is taken, in their order.
     /// </summary>
-    public static void Decide(Conditional conditional, RevisedKeys store, Effort effort, Queue<bool> decisions)
+    public static void Decide(Conditional conditional, MvccStore store, WorkBudget budget, Queue<bool> decisions)
     {
         var holds = true;
         for (var index = 0; holds && index < conditional.When.Count; index++)
         {
-            holds = Holds(conditional.When[index], store, effort);
+            holds = Holds(conditional.When[index], store, budget);
         }
 
         decisions.Enqueue(holds);
@@ -33,16 +33,16 @@ internal static class Conditions
         {
             if (operation is Conditional inner)
             {
-                Decide(inner, store, effort, decisions);
+                Decide(inner, store, budget, decisions);
             }
         }
     }
 
     /// <summary>Whichever branches are taken, no key is put twice, or put and deleted. Deletes may overlap.</summary>
     /// <exception cref="InvalidCommandException">One may be.</exception>
-    public static void CheckWrites(Conditional conditional, RevisedKeys store) => Collect(conditional, store, []);
+    public static void CheckWrites(Conditional conditional, MvccStore store) => Collect(conditional, store, []);
 
-    private static void Collect(StoreOperation operation, RevisedKeys store, List<(KeyRange Range, bool IsPut)> writes)
+    private static void Collect(StoreOperation operation, MvccStore store, List<(KeyRange Range, bool IsPut)> writes)
     {
         switch (operation)
         {
@@ -59,7 +59,8 @@ internal static class Conditions
         }
     }
 
-    private static void Collect(IReadOnlyList<StoreOperation> branch, RevisedKeys store, List<(KeyRange Range, bool IsPut)> writes)
+    private static void Collect(
+        IReadOnlyList<StoreOperation> branch, MvccStore store, List<(KeyRange Range, bool IsPut)> writes)
     {
         var first = writes.Count;
         foreach (var operation in branch)
@@ -70,7 +71,9 @@ internal static class Conditions
             {
                 for (var earlier = first; earlier < own; earlier++)
                 {
-                    var (put, other) = writes[later].IsPut ? (writes[later], writes[earlier]) : (writes[earlier], writes[later]);
+                    var (put, other) = writes[later].IsPut
+                        ? (writes[later], writes[earlier])
+                        : (writes[earlier], writes[later]);
                     if (put.IsPut && other.Range.Contains(put.Range.Start.Span))
                     {
                         throw store.Refusal(StoreFault.DuplicateKey,
@@ -83,14 +86,17 @@ internal static class Conditions
 
     /// <summary>A key, short enough and in one line.</summary>
     public static string Shown(ReadOnlySpan<byte> key) =>
-        $"\"{Encoding.UTF8.GetString(key[..Math.Min(key.Length, 100)]).ReplaceLineEndings(" ")}{(key.Length > 100 ? "…" : "")}\"";
+        $"\"{Encoding.UTF8.GetString(key[..Math.Min(key.Length, 100)]).ReplaceLineEndings(" ")}"
+        + $"{(key.Length > 100 ? "…" : "")}\"";
 
-    private static bool Holds(Condition condition, RevisedKeys store, Effort effort)
+    private static bool Holds(Condition condition, MvccStore store, WorkBudget budget)
     {
         var isEmpty = true;
-        for (var walk = new RangeWalk(store, condition.Range, RangeWalk.Now); walk.TryNext(out var found); isEmpty = false)
+        for (var walk = new RangeWalk(store, condition.Range, RangeWalk.Now);
+            walk.TryNext(out var found);
+            isEmpty = false)
         {
-            effort.Visit(1);
+            budget.Visit(1);
             if (!Holds(condition, found.StateIn(store)))
             {
                 return false;

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Revisions;
 /// An index is built by the first such scan, and later scans update it from the change log, so writes pay nothing.
 /// The indexes are a cache: they are not in snapshots, and they change no result.
 /// </summary>
-internal sealed class CreationIndexes(RevisedKeys store)
+internal sealed class CreationIndexes(MvccStore store)
 {
     /// <summary>A smaller range is cheaper to sort than to index.</summary>
     public const int MinKeys = 32;

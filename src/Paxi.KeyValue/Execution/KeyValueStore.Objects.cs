@@ -62,7 +62,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <inheritdoc/>
     public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state)
     {
-        if (_revised is not null)
+        if (_mvcc is not null)
         {
             throw new InvalidOperationException("a store with revisions is restored as a whole, not key by key");
         }
@@ -89,7 +89,8 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         reader.Begin(state);
         if (!versions.TryRead(reader) || reader.Unread > 0)
         {
-            throw new WireFormatException("an object of the store is as many versions as it says, and nothing behind them");
+            throw new WireFormatException(
+                "an object of the store is as many versions as it says, and nothing behind them");
         }
 
         _keys.Replace(key.Span, versions.Versions);
@@ -108,9 +109,9 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     internal (byte[] Value, long Lease) Newest(ObjectKey key)
     {
         var number = _keys.Find(key.Span, out var versions);
-        return (versions.Newest.ToArray(), _revised?.StateOf(number).Facts.Lease ?? 0);
+        return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Facts.Lease ?? 0);
     }
 
     /// <inheritdoc/>
-    public void OrderEachObject() => (_mostContentBytes, _hasNoOrder) = (long.MaxValue, true);
+    public void OrderEachObject() => (_maxContentBytes, _hasNoOrder) = (long.MaxValue, true);
 }

@@ -8,7 +8,7 @@ namespace Paxi.Actors.StateMachines;
 public sealed partial class KeyValueStore
 {
     /// <summary>Null until revisions begin.</summary>
-    private RevisedKeys? _revised;
+    private MvccStore? _mvcc;
 
     /// <summary>Of the present keys, with revisions or without; null until it is needed.</summary>
     private StoreExecutor? _executor;
@@ -16,40 +16,42 @@ public sealed partial class KeyValueStore
     private bool _hasNoOrder;
 
     /// <summary>All 0 until revisions begin.</summary>
-    internal StorePulse Pulse => _revised is null ? default : Executor.Pulse;
+    internal StoreNotification Notification => _mvcc is null ? default : Executor.Notification;
 
     /// <inheritdoc cref="RangeScanner.SortWork"/>
     internal long SortWork => Executor.SortWork;
 
     /// <summary>
-    /// Called after each command that changed <see cref="Pulse"/>, and after each restore; on the thread that executes, so it must
-    /// be cheap and must not call the store, but for that.
+    /// Called after each command that changed <see cref="Notification"/>, and after each restore; on the thread that
+    /// executes, so it must be cheap and must not call the store, but for that.
     /// </summary>
-    internal Action<StorePulse>? Pulsed { get; set; }
+    internal Action<StoreNotification>? StateChanged { get; set; }
 
-    /// <summary>Called after each command and each restore, under the same rules as <see cref="Pulsed"/>.</summary>
-    internal Action<RetentionPulse>? Retained { get; set; }
+    /// <summary>
+    /// Called after each command and each restore, under the same rules as <see cref="StateChanged"/>.
+    /// </summary>
+    internal Action<RetentionNotification>? Retained { get; set; }
 
     internal Retention Retention { get; private set; } = new();
 
     private StoreExecutor Executor =>
-        _executor ??= new StoreExecutor(this, _revised ?? new RevisedKeys(_keys, 0, new History(0, 0)));
+        _executor ??= new StoreExecutor(this, _mvcc ?? new MvccStore(_keys, 0, new History(0, 0)));
 
     /// <summary>Freezes a range at the current revision. Several may be open at a time.</summary>
     /// <param name="range">The keys to read.</param>
     /// <param name="maxBytes">The memory that all open ranges may take together. Above it, the largest fails.</param>
     /// <returns>Null if revisions have not begun.</returns>
-    internal FrozenRange? Freeze(KeyRange range, long maxBytes) => _revised?.Frozen.Open(range, maxBytes);
+    internal FrozenRange? Freeze(KeyRange range, long maxBytes) => _mvcc?.Frozen.Open(range, maxBytes);
 
-    private void ExecuteRevised(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    private void ExecuteMvcc(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        var before = Pulse;
+        var before = Notification;
         if (code == StoreCode.None)
         {
             ExecutePlain(command, result);
-            _revised!.Commit();
+            _mvcc!.Commit();
         }
-        else if (_revised is null)
+        else if (_mvcc is null)
         {
             ExecuteWithoutRevisions(code, command, result);
         }
@@ -63,9 +65,9 @@ public sealed partial class KeyValueStore
             Retention.Level = StoreBodies.LevelOf(code);
         }
 
-        if (Pulsed is { } pulsed && Pulse is var after && after != before)
+        if (StateChanged is { } stateChanged && Notification is var after && after != before)
         {
-            pulsed(after);
+            stateChanged(after);
         }
     }
 
@@ -80,15 +82,17 @@ public sealed partial class KeyValueStore
         if (command is Conditional conditional ? SingleKeys.Of(conditional) is null : _hasNoOrder)
         {
             throw StoreRefusals.Of(StoreFault.NoOrder,
-                command is Conditional ? SingleKeys.Rule : "revisions need one order of all commands, which this protocol has not");
+                command is Conditional
+                    ? SingleKeys.Rule
+                    : "revisions need one order of all commands, which this protocol has not");
         }
 
         if (command is BeginRevisions begin)
         {
-            (_revised, _executor) = (new RevisedKeys(_keys, 1, new History(begin.HistoryBytes, 1)), null);
+            (_mvcc, _executor) = (new MvccStore(_keys, 1, new History(begin.HistoryBytes, 1)), null);
 
             // Room above it, so that the count never overflows.
-            _revised.Leases.Drawn = begin.LeaseSeed >>> 8;
+            _mvcc.Leases.IdCounter = begin.LeaseSeed >>> 8;
         }
 
         Executor.Execute(command, result);
@@ -106,13 +110,14 @@ public sealed partial class KeyValueStore
         return StoreCommandReader.Read(_command.AsMemory(0, body.Length));
     }
 
-    private void Restored(StoredKeys keys, RevisedKeys? revised, Retention retention)
+    private void Restored(StoredKeys keys, MvccStore? mvcc, Retention retention)
     {
-        (_keys, _revised, _executor, Retention) = (keys, revised, null, retention);
-        Pulsed?.Invoke(Pulse);
+        (_keys, _mvcc, _executor, Retention) = (keys, mvcc, null, retention);
+        StateChanged?.Invoke(Notification);
         ReportRetention();
     }
 
     private void ReportRetention() => Retained?.Invoke(
-        new RetentionPulse(Retention.Level, _keys.OldVersionBytes, Retention.TrimFrom is not null, _mostContentBytes));
+        new RetentionNotification(
+            Retention.Level, _keys.OldVersionBytes, Retention.TrimFrom is not null, _maxContentBytes));
 }

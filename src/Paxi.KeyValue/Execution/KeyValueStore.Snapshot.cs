@@ -9,7 +9,7 @@ namespace Paxi.Actors.StateMachines;
 //   snapshot := count varint, (key, versions){count}
 //   versions := count varint from 1, value{count}, the newest first
 //
-// Once revisions have begun it is a RevisedSnapshot. A RetentionSnapshot wraps either form.
+// Once revisions have begun it is a MvccSnapshot. A RetentionSnapshot wraps either form.
 public sealed partial class KeyValueStore : IPartedStateMachine
 {
     /// <inheritdoc/>
@@ -20,17 +20,20 @@ public sealed partial class KeyValueStore : IPartedStateMachine
             RetentionSnapshot.WriteHead(Retention, snapshot);
         }
 
-        if (_revised is null)
+        if (_mvcc is null)
         {
             _keys.Write(snapshot);
         }
         else
         {
-            RevisedSnapshot.Write(_revised, snapshot);
+            MvccSnapshot.Write(_mvcc, snapshot);
         }
     }
 
-    /// <summary>Keeps the newest <see cref="MaxVersions"/> of a snapshot that has more. It is taken even where it is over <see cref="MaxContentBytes"/>.</summary>
+    /// <summary>
+    /// Keeps the newest <see cref="MaxVersions"/> of a snapshot that has more. It is taken even where it is over
+    /// <see cref="MaxContentBytes"/>.
+    /// </summary>
     /// <exception cref="WireFormatException">The bytes are no snapshot; the store is as it was.</exception>
     public void ReadSnapshot(ReadOnlyMemory<byte> snapshot)
     {
@@ -43,7 +46,7 @@ public sealed partial class KeyValueStore : IPartedStateMachine
     /// <remarks>What it takes is bounded by what is written until it is disposed of.</remarks>
     public ISnapshotParts BeginSnapshot()
     {
-        ISnapshotParts parts = _revised is null ? _keys.Freeze() : new RevisedSnapshot(_revised);
+        ISnapshotParts parts = _mvcc is null ? _keys.Freeze() : new MvccSnapshot(_mvcc);
         return Retention.Level >= FeatureLevel.Retention ? new RetentionSnapshot(Retention, parts) : parts;
     }
 

@@ -4,13 +4,15 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The multi-version key-value store. Each write makes a version. A delete makes the key absent and forgets its versions, so a history
-/// begins with the first write after the key was last absent, and an absent key takes no memory. Of each key the newest
-/// <see cref="MaxVersions"/> versions are kept, as long as they have <see cref="MaxHistoryBytes"/> together; the newest is always kept.
+/// The multi-version key-value store. Each write makes a version. A delete makes the key absent and forgets its
+/// versions, so a history begins with the first write after the key was last absent, and an absent key takes no memory.
+/// Of each key the newest <see cref="MaxVersions"/> versions are kept, as long as they have
+/// <see cref="MaxHistoryBytes"/> together; the newest is always kept.
 /// <para>
-/// A transaction does its commands one after the other at one instant, each seeing what those before it wrote and reporting a result of its
-/// own. A compare-and-set that does not find what it expects reports that it did not write; the others go on. A transaction that cannot be
-/// read, whose results would exceed <see cref="MaxTransactionBytes"/>, or that finds the store full, has no effect at all.
+/// A transaction does its commands one after the other at one instant, each seeing what those before it wrote and
+/// reporting a result of its own. A compare-and-set that does not find what it expects reports that it did not write;
+/// the others go on. A transaction that cannot be read, whose results would exceed <see cref="MaxTransactionBytes"/>,
+/// or that finds the store full, has no effect at all.
 /// </para>
 /// <code>
 /// result             := get | write | swap | history | transaction, by the command
@@ -53,7 +55,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     private StoredKeys _keys = new();
 
     /// <summary>Where objects are ordered each for itself there is no bound over all of them.</summary>
-    private long _mostContentBytes = DefaultMaxContentBytes;
+    private long _maxContentBytes = DefaultMaxContentBytes;
 
     /// <param name="maxVersions">How many versions of a key are kept, at least 1; the same on every replica.</param>
     public KeyValueStore(int maxVersions = DefaultMaxVersions)
@@ -66,21 +68,25 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public int MaxVersions => Retention.MaxVersions ?? _configuredVersions;
 
     /// <summary>
-    /// The most bytes of all keys and versions, each with its length; the same on every replica. A write that would exceed it costs its key the older versions; one that would exceed it even so is refused.
-    /// What makes nothing longer is always done. Where each object has an order of its own (<see cref="IObjectStateMachine.OrderEachObject"/>), it does not hold.
+    /// The most bytes of all keys and versions, each with its length; the same on every replica. A write that would
+    /// exceed it costs its key the older versions; one that would exceed it even so is refused. What makes nothing
+    /// longer is always done. Where each object has an order of its own
+    /// (<see cref="IObjectStateMachine.OrderEachObject"/>), it does not hold.
     /// </summary>
     public long MaxContentBytes
     {
-        get => _mostContentBytes;
+        get => _maxContentBytes;
         init
         {
             ArgumentOutOfRangeException.ThrowIfLessThan(value, 0);
-            _mostContentBytes = value;
+            _maxContentBytes = value;
         }
     }
 
-    /// <summary>Bytes of all keys and versions, each with its length, and 128 for each lease: a function of the state alone.</summary>
-    public long ContentBytes => _revised is null ? _keys.Bytes : _revised.Bytes;
+    /// <summary>
+    /// Bytes of all keys and versions, each with its length, and 128 for each lease: a function of the state alone.
+    /// </summary>
+    public long ContentBytes => _mvcc is null ? _keys.Bytes : _mvcc.Bytes;
 
     /// <summary>
     /// <see cref="ContentBytes"/> plus, where each object has its own order, the bytes of the objects' sessions and of
@@ -98,13 +104,13 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         var code = StoreBodies.CodeOf(command);
-        if (_revised is null && code == StoreCode.None)
+        if (_mvcc is null && code == StoreCode.None)
         {
             ExecutePlain(command, result);
         }
         else
         {
-            ExecuteRevised(code, command, result);
+            ExecuteMvcc(code, command, result);
         }
 
         ReportRetention();
@@ -137,16 +143,19 @@ public sealed partial class KeyValueStore : IBuiltInStore
     }
 
     /// <summary>
-    /// True if some key is written by one and read or written by the other. Bytes that are no command conflict with everything.
+    /// True if some key is written by one and read or written by the other. Bytes that are no command conflict with
+    /// everything.
     /// </summary>
     public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
         try
         {
-            if (StoreBodies.CodeOf(left) == StoreCode.MarkedConditional || StoreBodies.CodeOf(right) == StoreCode.MarkedConditional)
+            if (StoreBodies.CodeOf(left) == StoreCode.MarkedConditional
+                || StoreBodies.CodeOf(right) == StoreCode.MarkedConditional)
             {
                 var others = SingleKeys.Of(right);
-                return SingleKeys.Of(left).Any(key => others.TryGetValue(key.Key, out var writes) && (writes || key.Value));
+                return SingleKeys.Of(left)
+                    .Any(key => others.TryGetValue(key.Key, out var writes) && (writes || key.Value));
             }
 
             for (var one = new KeyValueReader(left); one.Next();)
@@ -182,21 +191,23 @@ public sealed partial class KeyValueStore : IBuiltInStore
     }
 
     /// <inheritdoc cref="IObjectStateMachine.Removes"/>
-    public bool Removes(ReadOnlySpan<byte> command) => !command.IsEmpty && (KeyValueOperation)command[0] == KeyValueOperation.Delete;
+    public bool Removes(ReadOnlySpan<byte> command) =>
+        !command.IsEmpty && (KeyValueOperation)command[0] == KeyValueOperation.Delete;
 
     /// <summary>
-    /// How many versions the key may have with the one that is written next: only that where there is no room for one more, and 0
-    /// where there is none even so.
+    /// How many versions the key may have with the one that is written next: only that where there is no room for one
+    /// more, and 0 where there is none even so.
     /// </summary>
     internal int VersionsWithRoom(int keyBytes, int valueBytes, in Versions before)
     {
         var added = BufferWriting.SizeOfBytes(valueBytes) + (before.IsAbsent ? BufferWriting.SizeOfBytes(keyBytes) : 0);
-        var room = _mostContentBytes - ContentBytes;
+        var room = _maxContentBytes - ContentBytes;
         return added <= room && Retention.HasRoomFor(in before, _keys) ? MaxVersions
             : added - before.Size <= Math.Max(room, 0) ? 1 : 0;
     }
 
-    private static bool IsRead(KeyValueOperation operation) => operation is KeyValueOperation.Get or KeyValueOperation.History;
+    private static bool IsRead(KeyValueOperation operation) =>
+        operation is KeyValueOperation.Get or KeyValueOperation.History;
 
     private void ExecutePlain(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
@@ -223,15 +234,15 @@ public sealed partial class KeyValueStore : IBuiltInStore
                 WriteNewest(result, in before);
                 break;
             case KeyValueOperation.Set:
-                var mostVersions = MostVersions(in command, in before);
+                var versionLimit = VersionLimit(in command, in before);
                 WriteNewest(result, in before);
-                Put(in command, number, mostVersions);
+                Put(in command, number, versionLimit);
                 break;
             case KeyValueOperation.Delete:
                 WriteNewest(result, in before);
-                if (number >= 0 && _revised is not null)
+                if (number >= 0 && _mvcc is not null)
                 {
-                    _revised.Delete(number);
+                    _mvcc.Delete(number);
                 }
                 else if (number >= 0)
                 {
@@ -253,20 +264,20 @@ public sealed partial class KeyValueStore : IBuiltInStore
         var matches = command.ExpectsValue
             ? !before.IsAbsent && command.Expected.SequenceEqual(before.Newest)
             : before.IsAbsent;
-        var mostVersions = matches ? MostVersions(in command, in before) : 0;
+        var versionLimit = matches ? VersionLimit(in command, in before) : 0;
         result.WriteByte(matches ? (byte)1 : (byte)0);
         WriteNewest(result, in before);
         if (matches)
         {
-            Put(in command, number, mostVersions);
+            Put(in command, number, versionLimit);
         }
     }
 
-    private void Put(in KeyValueReader command, int number, int mostVersions)
+    private void Put(in KeyValueReader command, int number, int versionLimit)
     {
-        if (_revised is not null)
+        if (_mvcc is not null)
         {
-            _revised.Put(number, command.Key, command.Value, 0, mostVersions);
+            _mvcc.Put(number, command.Key, command.Value, 0, versionLimit);
         }
         else if (number < 0)
         {
@@ -274,29 +285,30 @@ public sealed partial class KeyValueStore : IBuiltInStore
         }
         else
         {
-            _keys.Add(number, command.Value, mostVersions);
+            _keys.Add(number, command.Value, versionLimit);
         }
     }
 
     /// <exception cref="InvalidCommandException">There is no room.</exception>
-    private int MostVersions(in KeyValueReader command, in Versions before) =>
-        VersionsWithRoom(command.Key.Length, command.Value.Length, in before) is > 0 and var most
-            ? most
-            : throw new InvalidCommandException(KeyValueLimits.Content(_mostContentBytes));
+    private int VersionLimit(in KeyValueReader command, in Versions before) =>
+        VersionsWithRoom(command.Key.Length, command.Value.Length, in before) is > 0 and var limit
+            ? limit
+            : throw new InvalidCommandException(KeyValueLimits.Content(_maxContentBytes));
 
     /// <summary>
-    /// The command was read through once, so that only its results can still be too long, or the store too full; then all is undone.
+    /// The command was read through once, so that only its results can still be too long, or the store too full; then
+    /// all is undone.
     /// </summary>
     private void ExecuteTransaction(KeyValueReader reader, IBufferWriter<byte> result)
     {
         _results.ResetWrittenCount();
         _undo.Clear();
-        _revised?.BeginUndoable();
+        _mvcc?.BeginUndoable();
         try
         {
             while (reader.Next())
             {
-                if (_revised is null && !IsRead(reader.Operation))
+                if (_mvcc is null && !IsRead(reader.Operation))
                 {
                     Remember(reader.Key);
                 }
@@ -310,7 +322,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
         }
         catch (InvalidCommandException)
         {
-            _revised?.Undo();
+            _mvcc?.Undo();
             Undo();
             throw;
         }

@@ -4,10 +4,10 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Executes the commands of leases. The time of a lease counts from a tick behind its grant or renewal, since the credit of that
-/// tick may be for time that passed before.
+/// Executes the commands of leases. The time of a lease counts from a tick behind its grant or renewal, since the
+/// credit of that tick may be for time that passed before.
 /// </summary>
-internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
+internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
 {
     private readonly LeaseTable _leases = store.Leases;
 
@@ -26,24 +26,25 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
 
         if (!hasItAlready && _leases.KeyCount(number) >= StoreLimits.LeaseKeys)
         {
-            throw store.Refusal(StoreFault.TooLarge, $"a lease has at most {StoreLimits.LeaseKeys} keys; lease {id:x} has them");
+            throw store.Refusal(
+                StoreFault.TooLarge, $"a lease has at most {StoreLimits.LeaseKeys} keys; lease {id:x} has them");
         }
     }
 
-    public void Grant(GrantLease grant, long mostBytes)
+    public void Grant(GrantLease grant, long maxBytes)
     {
         if (grant.Id != 0 && _leases.Find(grant.Id) >= 0)
         {
             throw store.Refusal(StoreFault.LeaseExists, $"there is a lease {grant.Id:x} already");
         }
 
-        if (StoreLimits.LeaseBytes > mostBytes - store.Bytes)
+        if (StoreLimits.LeaseBytes > maxBytes - store.Bytes)
         {
-            throw store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(mostBytes)}");
+            throw store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(maxBytes)}");
         }
 
         var timeToLive = Math.Max(grant.TimeToLive.Ticks, StoreLimits.MinTimeToLive.Ticks);
-        var lease = new Lease(grant.Id == 0 ? _leases.DrawId() : grant.Id, timeToLive, 0);
+        var lease = new Lease(grant.Id == 0 ? _leases.NextId() : grant.Id, timeToLive, 0);
         _leases.Add(lease);
         Write(lease, []);
     }
@@ -54,7 +55,7 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
         {
             var number = _leases.Find(id);
             var lives = number >= 0 && !_leases.IsDue(_leases[number]);
-            effort.Add(lives ? _leases[number].TimeToLive : 0);
+            budget.Add(lives ? _leases[number].TimeToLive : 0);
             if (lives)
             {
                 _leases.SetDeadline(number, 0);
@@ -74,13 +75,13 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
     {
         var walk = _leases.From(list.From);
         var count = walk.Count;
-        effort.Add(Math.Min(count, StoreLimits.ListedLeases));
+        budget.Add(Math.Min(count, StoreLimits.ListedLeases));
         for (var listed = 0; listed < StoreLimits.ListedLeases && walk.TryNext(false, out var number); listed++)
         {
-            effort.Add(_leases[number].Id);
+            budget.Add(_leases[number].Id);
         }
 
-        effort.Result.Bool(count > StoreLimits.ListedLeases);
+        budget.Result.Bool(count > StoreLimits.ListedLeases);
     }
 
     public void Tick(Tick tick)
@@ -92,7 +93,9 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
             _leases.Clock += Math.Min(tick.Elapsed.Ticks, StoreLimits.MaxTickCredit.Ticks);
             EndDue();
             var start = _leases.Clock + Math.Min(tick.Allowance.Ticks, StoreLimits.MaxTickCredit.Ticks);
-            for (var started = 0; started < StoreLimits.StartsPerTick && _leases.FirstWaiting is >= 0 and var number; started++)
+            for (var started = 0;
+                started < StoreLimits.StartsPerTick && _leases.FirstWaiting is >= 0 and var number;
+                started++)
             {
                 _leases.SetDeadline(number, start + _leases[number].TimeToLive);
             }
@@ -100,10 +103,10 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
 
         var hasWork = _leases.FirstWaiting >= 0 || _leases.FirstDue >= 0;
         IsBehind = counts ? hasWork : IsBehind;
-        effort.Add(_leases.LastTick);
-        effort.Add(_leases.Count);
-        effort.Result.Bool(hasWork);
-        effort.Result.Bool(counts);
+        budget.Add(_leases.LastTick);
+        budget.Add(_leases.Count);
+        budget.Result.Bool(hasWork);
+        budget.Result.Bool(counts);
     }
 
     /// <summary>
@@ -127,7 +130,8 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
         for (var ended = 0; ended < StoreLimits.EndsPerTick && _leases.FirstDue is >= 0 and var number; ended++)
         {
             End(number);
-            if (keys - store.Keys.Count >= StoreLimits.KeysPerTick || bytes - store.Keys.Bytes >= StoreLimits.BytesPerTick)
+            if (keys - store.Keys.Count >= StoreLimits.KeysPerTick
+                || bytes - store.Keys.Bytes >= StoreLimits.BytesPerTick)
             {
                 return;
             }
@@ -150,16 +154,17 @@ internal sealed class LeaseExecutor(RevisedKeys store, Effort effort)
 
     private void Write(in Lease lease, int[] keys)
     {
-        effort.Add(lease.Id);
-        effort.Add(lease.TimeToLive);
-        effort.Add(lease.Deadline == 0 ? lease.TimeToLive : Math.Clamp(lease.Deadline - _leases.Clock, 0, lease.TimeToLive));
-        effort.Add(keys.Length);
+        budget.Add(lease.Id);
+        budget.Add(lease.TimeToLive);
+        budget.Add(
+            lease.Deadline == 0 ? lease.TimeToLive : Math.Clamp(lease.Deadline - _leases.Clock, 0, lease.TimeToLive));
+        budget.Add(keys.Length);
         foreach (var key in keys)
         {
-            effort.Result.Bytes(store.Keys.KeyOf(key));
-            if (effort.Result.Length > StoreLimits.PageBytes)
+            budget.Result.Bytes(store.Keys.KeyOf(key));
+            if (budget.Result.Length > StoreLimits.PageBytes)
             {
-                throw effort.TooLong();
+                throw budget.TooLong();
             }
         }
     }

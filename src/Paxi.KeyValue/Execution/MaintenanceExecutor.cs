@@ -4,17 +4,17 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>Executes the commands of <see cref="FeatureLevel.Retention"/>.</summary>
-internal sealed class MaintenanceExecutor(KeyValueStore owner, RevisedKeys store, LeaseExecutor leases, Effort effort)
+internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, LeaseExecutor leases, WorkBudget budget)
 {
     private Retention Retention => owner.Retention;
 
     public void Get()
     {
-        effort.Add(store.Revision == 0 ? 0 : store.History.MostBytes + 1);
-        effort.Add(owner.MaxVersions);
-        effort.Add((Retention.MaxOldVersionBytes + 1) ?? 0);
-        effort.Add(store.Keys.OldVersionBytes);
-        effort.Result.Bool(Retention.TrimFrom is not null);
+        budget.Add(store.Revision == 0 ? 0 : store.History.MaxBytes + 1);
+        budget.Add(owner.MaxVersions);
+        budget.Add((Retention.MaxOldVersionBytes + 1) ?? 0);
+        budget.Add(store.Keys.OldVersionBytes);
+        budget.Result.Bool(Retention.TrimFrom is not null);
     }
 
     public void Set(SetRetention set)
@@ -50,7 +50,7 @@ internal sealed class MaintenanceExecutor(KeyValueStore owner, RevisedKeys store
         var revision = Math.Max(bump.Revision, store.Revision + 2);
 
         // The counter of the lease IDs skips as far as the revision does.
-        store.Leases.Drawn += revision - store.Revision;
+        store.Leases.IdCounter += revision - store.Revision;
         store.SkipTo(revision);
         Retention.ResetRevision = revision;
     }

@@ -3,13 +3,13 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>Executes a <see cref="Scan"/>.</summary>
-internal sealed class RangeScanner(RevisedKeys store, Effort effort)
+internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
 {
     private const int RememberedCounts = 256;
 
     /// <summary>
-    /// How many keys are left behind pages that were read. Counting the past reads all changes since, which the next page is
-    /// spared. No part of the state: it changes no result.
+    /// How many keys are left behind pages that were read. Counting the past reads all changes since, which the next
+    /// page is spared. No part of the state: it changes no result.
     /// </summary>
     private readonly Dictionary<(long Revision, KeyRange Range), long> _counts = [];
 
@@ -23,11 +23,11 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     {
         var revision = RevisionOf(scan);
         var count = Count(scan.Range, revision);
-        effort.Add(count);
+        budget.Add(count);
         var hasMore = !scan.CountOnly && count > 0
             && (scan.SortBy == EntryField.Key ? WriteByKey(scan, revision, count) : WriteSorted(scan, revision, count));
-        effort.Result.Bool(false);
-        effort.Result.Bool(hasMore);
+        budget.Result.Bool(false);
+        budget.Result.Bool(hasMore);
     }
 
     /// <summary>Drops what was derived from the writes of a transaction that was rolled back.</summary>
@@ -35,7 +35,8 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
 
     private static bool Passes(Scan scan, in KeyFacts facts) =>
         facts.Mod >= scan.MinModRevision && (scan.MaxModRevision == 0 || facts.Mod <= scan.MaxModRevision)
-        && facts.Create >= scan.MinCreateRevision && (scan.MaxCreateRevision == 0 || facts.Create <= scan.MaxCreateRevision);
+        && facts.Create >= scan.MinCreateRevision
+        && (scan.MaxCreateRevision == 0 || facts.Create <= scan.MaxCreateRevision);
 
     private long RevisionOf(Scan scan)
     {
@@ -46,9 +47,11 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
         }
 
         return revision > store.Revision
-            ? throw store.Refusal(StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {store.Revision}")
+            ? throw store.Refusal(
+                StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {store.Revision}")
             : revision < oldest
-            ? throw store.Refusal(StoreFault.Compacted, $"revision {revision} is compacted; the history begins at {oldest}")
+            ? throw store.Refusal(
+                StoreFault.Compacted, $"revision {revision} is compacted; the history begins at {oldest}")
             : revision;
     }
 
@@ -66,7 +69,9 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
 
         count = RangeWalk.Count(store.Keys, range);
         var changes = store.History.Changes;
-        for (var number = revision == RangeWalk.Now ? changes.End : changes.Find(revision + 1); number < changes.End; number++)
+        for (var number = revision == RangeWalk.Now ? changes.End : changes.Find(revision + 1);
+            number < changes.End;
+            number++)
         {
             var growth = changes.GrowthBy(number);
             count -= growth != 0 && range.Contains(changes[number].Key) ? growth : 0;
@@ -84,7 +89,7 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
             var state = found.StateIn(store);
             if (!Passes(scan, state.Facts))
             {
-                effort.Visit(1);
+                budget.Visit(1);
                 passed++;
             }
             else if (TryWrite(scan, found, state, written))
@@ -105,7 +110,7 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     /// <summary>Whether entries were left out.</summary>
     private bool WriteSorted(Scan scan, long revision, long count)
     {
-        effort.Visit(scan.SortBy == EntryField.Value ? StoreLimits.HeavyVisit * count : count);
+        budget.Visit(scan.SortBy == EntryField.Value ? StoreLimits.HeavyVisit * count : count);
         if (revision == RangeWalk.Now && _indexes.TryFindFirst(scan, count, out var first, out var hasMore))
         {
             return first is { } key && TryWrite(scan, key, key.StateIn(store), 0) && hasMore;
@@ -144,9 +149,10 @@ internal sealed class RangeScanner(RevisedKeys store, Effort effort)
     }
 
     /// <summary>A page is never empty for lack of room: that would look like an absent key.</summary>
-    private bool TryWrite(Scan scan, Found found, in KeyState state, long written) => (written == 0 || written != scan.Limit)
-        && (effort.TryAdd(found.KeyIn(store), scan.KeysOnly ? new KeyState(state.Facts, default) : state)
-            || (written == 0 ? throw effort.TooLong() : false));
+    private bool TryWrite(Scan scan, Found found, in KeyState state, long written) =>
+        (written == 0 || written != scan.Limit)
+            && (budget.TryAdd(found.KeyIn(store), scan.KeysOnly ? new KeyState(state.Facts, default) : state)
+                || (written == 0 ? throw budget.TooLong() : false));
 
     private void Remember(Scan scan, long revision, ReadOnlySpan<byte> last, long left)
     {

@@ -7,14 +7,14 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Executes a <see cref="StoreCommand"/>; results are as in <see cref="StoreResultReader"/>. A command that stands alone is refused
-/// before its first write; a transaction is undone.
+/// Executes a <see cref="StoreCommand"/>; results are as in <see cref="StoreResultReader"/>. A command that stands
+/// alone is refused before its first write; a transaction is undone.
 /// </summary>
 internal sealed class StoreExecutor
 {
     private readonly KeyValueStore _bounds;
-    private readonly RevisedKeys _store;
-    private readonly Effort _effort;
+    private readonly MvccStore _store;
+    private readonly WorkBudget _budget;
     private readonly RangeScanner _scanner;
     private readonly LeaseExecutor _leases;
     private readonly MaintenanceExecutor _maintenance;
@@ -23,15 +23,16 @@ internal sealed class StoreExecutor
     private readonly byte[] _key = new byte[KeyValueStore.MaxKeyBytes];
 
     /// <param name="bounds">Tells how much there may be.</param>
-    public StoreExecutor(KeyValueStore bounds, RevisedKeys store)
+    public StoreExecutor(KeyValueStore bounds, MvccStore store)
     {
-        (_bounds, _store, _effort) = (bounds, store, new Effort(store));
-        _scanner = new RangeScanner(store, _effort);
-        _leases = new LeaseExecutor(store, _effort);
-        _maintenance = new MaintenanceExecutor(bounds, store, _leases, _effort);
+        (_bounds, _store, _budget) = (bounds, store, new WorkBudget(store));
+        _scanner = new RangeScanner(store, _budget);
+        _leases = new LeaseExecutor(store, _budget);
+        _maintenance = new MaintenanceExecutor(bounds, store, _leases, _budget);
     }
 
-    public StorePulse Pulse => new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind);
+    public StoreNotification Notification =>
+        new(_store.Revision, _store.Leases.LastTick, _store.Leases.Count, _leases.IsBehind);
 
     /// <inheritdoc cref="RangeScanner.SortWork"/>
     public long SortWork => _scanner.SortWork;
@@ -39,7 +40,7 @@ internal sealed class StoreExecutor
     /// <exception cref="InvalidCommandException">It is refused, and had no effect.</exception>
     public void Execute(StoreCommand command, IBufferWriter<byte> result)
     {
-        _effort.Begin();
+        _budget.Begin();
         switch (command)
         {
             case Conditional conditional:
@@ -49,7 +50,7 @@ internal sealed class StoreExecutor
                 Execute(operation);
                 break;
             case ReadChanges read:
-                ChangeReader.Execute(read, _store, _effort, _bounds.Retention.ResetRevision);
+                ChangeReader.Execute(read, _store, _budget, _bounds.Retention.ResetRevision);
                 break;
             case Compact compact:
                 Compact(compact.Revision);
@@ -85,23 +86,23 @@ internal sealed class StoreExecutor
                 _maintenance.Bump(bump);
                 break;
             case GetStoreStatus:
-                _effort.Add(_store.History.Oldest);
-                _effort.Add(_store.Keys.Count);
-                _effort.Add(_store.Leases.Count);
-                _effort.Add(_store.Bytes + _store.History.Changes.Bytes);
+                _budget.Add(_store.History.Oldest);
+                _budget.Add(_store.Keys.Count);
+                _budget.Add(_store.Leases.Count);
+                _budget.Add(_store.Bytes + _store.History.Changes.Bytes);
                 break;
         }
 
         _store.Commit();
         result.WriteVarUInt((ulong)_store.Revision);
-        result.Write(_effort.Result.WrittenSpan);
+        result.Write(_budget.Result.WrittenSpan);
     }
 
     private void Transact(Conditional conditional)
     {
         Conditions.CheckWrites(conditional, _store);
         _decisions.Clear();
-        Conditions.Decide(conditional, _store, _effort, _decisions);
+        Conditions.Decide(conditional, _store, _budget, _decisions);
         _store.BeginUndoable();
         try
         {
@@ -130,7 +131,7 @@ internal sealed class StoreExecutor
                 break;
             case Conditional conditional:
                 var holds = _decisions.Dequeue();
-                _effort.Result.Bool(holds);
+                _budget.Result.Bool(holds);
                 foreach (var part in holds ? conditional.Then : conditional.Else)
                 {
                     Execute(part);
@@ -157,22 +158,22 @@ internal sealed class StoreExecutor
         }
 
         var value = put.KeepsValue ? before.Value.ToArray() : put.Value.Span;
-        var mostVersions = _bounds.VersionsWithRoom(key.Length, value.Length, versions);
-        if (mostVersions == 0)
+        var versionLimit = _bounds.VersionsWithRoom(key.Length, value.Length, versions);
+        if (versionLimit == 0)
         {
             throw _store.Refusal(StoreFault.Full, $"{KeyValueLimits.Content(_bounds.MaxContentBytes)}");
         }
 
         if (put.WantsPrevious && number >= 0)
         {
-            _effort.Add(key, before);
+            _budget.Add(key, before);
         }
         else
         {
-            _effort.Result.Bool(false);
+            _budget.Result.Bool(false);
         }
 
-        _store.Put(number, key, value, put.KeepsLease ? before.Facts.Lease : put.Lease, mostVersions);
+        _store.Put(number, key, value, put.KeepsLease ? before.Facts.Lease : put.Lease, versionLimit);
         _store.CheckUndoBytes();
     }
 
@@ -184,19 +185,19 @@ internal sealed class StoreExecutor
             throw TooMany(delete.Range, count);
         }
 
-        _effort.Visit(StoreLimits.HeavyVisit * count);
-        _effort.Add(count);
+        _budget.Visit(StoreLimits.HeavyVisit * count);
+        _budget.Add(count);
         _deleted.Clear();
         for (var walk = new RangeWalk(_store, delete.Range, RangeWalk.Now); walk.TryNext(out var found);)
         {
             _deleted.Add(found.Number);
             if (delete.WantsPrevious)
             {
-                _effort.Add(found.KeyIn(_store), found.StateIn(_store));
+                _budget.Add(found.KeyIn(_store), found.StateIn(_store));
             }
         }
 
-        _effort.Result.Bool(false);
+        _budget.Result.Bool(false);
         _store.Delete(CollectionsMarshal.AsSpan(_deleted));
     }
 
@@ -210,8 +211,9 @@ internal sealed class StoreExecutor
         }
 
         var end = Conditions.Shown(found.KeyIn(_store));
+        var advice = $"take longer prefixes, or first the keys before {end}";
         return _store.Refusal(StoreFault.TooLarge,
-            $"a command deletes at most {StoreLimits.DeletedKeys} keys, not {count}; take longer prefixes, or first the keys before {end}");
+            $"a command deletes at most {StoreLimits.DeletedKeys} keys, not {count}; {advice}");
     }
 
     private void Compact(long revision)
@@ -219,7 +221,8 @@ internal sealed class StoreExecutor
         var oldest = _store.History.Oldest;
         if (revision > _store.Revision)
         {
-            throw _store.Refusal(StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {_store.Revision}");
+            throw _store.Refusal(
+                StoreFault.FutureRevision, $"revision {revision} has not come; the store is at {_store.Revision}");
         }
 
         if (revision < oldest || (revision == oldest && oldest > 1))

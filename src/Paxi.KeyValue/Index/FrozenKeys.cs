@@ -6,8 +6,9 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The snapshot of a key-value store at one moment, read while the store goes on. It has the order of the keys of that moment, and takes the versions from the store itself; so a key that is about to change
-/// is saved here first, unless it was written or is newer. What this costs is bounded by what changes meanwhile.
+/// The snapshot of a key-value store at one moment, read while the store goes on. It has the order of the keys of that
+/// moment, and takes the versions from the store itself; so a key that is about to change is saved here first, unless
+/// it was written or is newer. What this costs is bounded by what changes meanwhile.
 /// </summary>
 internal sealed class FrozenKeys : ISnapshotParts
 {
@@ -15,13 +16,18 @@ internal sealed class FrozenKeys : ISnapshotParts
 
     private readonly KeyTable _table;
 
-    /// <summary>Null without revisions. A slot changes only right after its key, and is saved with it: behind the key's bytes.</summary>
+    /// <summary>
+    /// Null without revisions. A slot changes only right after its key, and is saved with it: behind the key's bytes.
+    /// </summary>
     private readonly Segments<KeySlot>? _slots;
     private KeyRecords _records = new();
     private Action? _thaw;
     private KeyOrder.Cursor _order;
 
-    /// <summary>The records of what was saved, each and one, by the keys' numbers, in pages that are made when they are needed; of each page the block, and one.</summary>
+    /// <summary>
+    /// The records of what was saved, each and one, by the keys' numbers, in pages that are made when they are needed;
+    /// of each page the block, and one.
+    /// </summary>
     private uint[] _saved;
     private Slabs _pages = new();
 
@@ -41,7 +47,8 @@ internal sealed class FrozenKeys : ISnapshotParts
     /// <summary>The key of that number changes or vanishes next.</summary>
     public void Save(int number)
     {
-        // A number may be that of a later key, after its own was saved or written; then this is in vain, and does no harm.
+        // A number may be that of a later key, after its own was saved or written; then this is in vain, and does no
+        // harm.
         if (number >= _end || _table.KeyOf(number).SequenceCompareTo(_last) <= 0)
         {
             return;

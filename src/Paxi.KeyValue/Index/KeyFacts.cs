@@ -16,7 +16,8 @@ internal readonly record struct KeyFacts(long Create, long Mod, long Version, lo
     /// <summary>How many bytes the varint of the number has.</summary>
     public static int SizeOf(long number) => (BitOperations.Log2((ulong)number) / 7) + 1;
 
-    public void Write(IBufferWriter<byte> writer) => writer.Advance(Put(writer.GetSpan(4 * BufferWriting.MaxVarUIntBytes)));
+    public void Write(IBufferWriter<byte> writer) =>
+        writer.Advance(Put(writer.GetSpan(4 * BufferWriting.MaxVarUIntBytes)));
 
     /// <summary>How many bytes it took.</summary>
     public int Put(Span<byte> to)
@@ -62,7 +63,9 @@ internal struct KeySlot
     /// <summary>The default for a key that was not written since revisions began.</summary>
     public KeyFacts Written;
 
-    /// <summary>The number of its last change in the <see cref="ChangeLog"/>, which may have forgotten it; 0 for none.</summary>
+    /// <summary>
+    /// The number of its last change in the <see cref="ChangeLog"/>, which may have forgotten it; 0 for none.
+    /// </summary>
     public long LastChange;
 
     /// <summary>The neighbours among the keys of its lease: each a key's number and one.</summary>

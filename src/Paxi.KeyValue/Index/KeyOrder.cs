@@ -3,13 +3,13 @@ using System.Collections;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The numbers of a table's keys, ascending by the unsigned bytes of the keys, in blocks; touched only when a key appears or vanishes. An order that was frozen stays as it is: its blocks are copied
-/// before they change.
+/// The numbers of a table's keys, ascending by the unsigned bytes of the keys, in blocks; touched only when a key
+/// appears or vanishes. An order that was frozen stays as it is: its blocks are copied before they change.
 /// </summary>
 internal sealed class KeyOrder(KeyTable table)
 {
     /// <summary>Two neighbours that have no more than half of it together become one.</summary>
-    private const int MostInBlock = 512;
+    private const int MaxInBlock = 512;
 
     /// <summary>So many numbers are passed over in the time in which one is sorted by its key.</summary>
     private const int PassedForOneSorted = 256;
@@ -21,7 +21,9 @@ internal sealed class KeyOrder(KeyTable table)
     /// <summary>Blocks that are older belong to the frozen order as well.</summary>
     private int _frozenAge;
 
-    /// <summary>Guesses that spare neighbours the search: where the last key was added, and where the last was removed.</summary>
+    /// <summary>
+    /// Guesses that spare neighbours the search: where the last key was added, and where the last was removed.
+    /// </summary>
     private (int Block, int Index) _added;
     private int _removed;
 
@@ -34,7 +36,7 @@ internal sealed class KeyOrder(KeyTable table)
             ? default
             : new Walk(_blocks, PlaceOf(start), isEndless ? (_count, 0) : PlaceOf(end));
 
-    /// <summary>The order as it is now, until <see cref="Thaw"/>, whatever is added and removed.</summary>
+    /// <summary>The order as it is now, until <see cref="Unfreeze"/>, whatever is added and removed.</summary>
     public Cursor Freeze()
     {
         _frozenAge = ++_age;
@@ -42,7 +44,7 @@ internal sealed class KeyOrder(KeyTable table)
     }
 
     /// <summary>The frozen order is not read any more.</summary>
-    public void Thaw() => _frozenAge = 0;
+    public void Unfreeze() => _frozenAge = 0;
 
     /// <summary>Adds a key that the table has already.</summary>
     public void Add(int number)
@@ -61,12 +63,12 @@ internal sealed class KeyOrder(KeyTable table)
             place = Find(_blocks[index], key);
         }
 
-        if (_blocks[index].Count == MostInBlock)
+        if (_blocks[index].Count == MaxInBlock)
         {
             var upper = new Block(_age);
-            Own(index).MoveTo(upper, MostInBlock / 2);
+            Own(index).MoveTo(upper, MaxInBlock / 2);
             Insert(index + 1, upper);
-            (index, place) = place > MostInBlock / 2 ? (index + 1, place - (MostInBlock / 2)) : (index, place);
+            (index, place) = place > MaxInBlock / 2 ? (index + 1, place - (MaxInBlock / 2)) : (index, place);
         }
 
         Own(index).Insert(place, number);
@@ -93,7 +95,7 @@ internal sealed class KeyOrder(KeyTable table)
         }
 
         var left = index + 1 < _count ? index : index - 1;
-        if (left >= 0 && _blocks[left].Count + _blocks[left + 1].Count <= MostInBlock / 2)
+        if (left >= 0 && _blocks[left].Count + _blocks[left + 1].Count <= MaxInBlock / 2)
         {
             _blocks[left + 1].CopyTo(Own(left));
             Drop(left + 1);
@@ -134,7 +136,7 @@ internal sealed class KeyOrder(KeyTable table)
     /// <summary>Keys that come in their order leave full blocks behind.</summary>
     private void Append(int number)
     {
-        if (_count == 0 || _blocks[_count - 1].Count == MostInBlock)
+        if (_count == 0 || _blocks[_count - 1].Count == MaxInBlock)
         {
             Insert(_count, new Block(_age));
         }
@@ -258,7 +260,9 @@ internal sealed class KeyOrder(KeyTable table)
             }
         }
 
-        /// <summary>The number of the least key that is left, or of the greatest; false and -1 when there is none.</summary>
+        /// <summary>
+        /// The number of the least key that is left, or of the greatest; false and -1 when there is none.
+        /// </summary>
         public bool TryNext(bool descends, out int number)
         {
             if (_start == _end)
@@ -269,23 +273,27 @@ internal sealed class KeyOrder(KeyTable table)
 
             if (descends)
             {
-                _end = _end.Index > 0 ? (_end.Block, _end.Index - 1) : (_end.Block - 1, blocks[_end.Block - 1].Count - 1);
+                _end = _end.Index > 0
+                    ? (_end.Block, _end.Index - 1)
+                    : (_end.Block - 1, blocks[_end.Block - 1].Count - 1);
                 number = blocks[_end.Block].Numbers[_end.Index];
             }
             else
             {
                 number = blocks[_start.Block].Numbers[_start.Index];
-                _start = _start.Index + 1 < blocks[_start.Block].Count ? (_start.Block, _start.Index + 1) : (_start.Block + 1, 0);
+                _start = _start.Index + 1 < blocks[_start.Block].Count
+                    ? (_start.Block, _start.Index + 1)
+                    : (_start.Block + 1, 0);
             }
 
             return true;
         }
     }
 
-    /// <summary>Up to <see cref="MostInBlock"/> numbers; never empty between calls.</summary>
+    /// <summary>Up to <see cref="MaxInBlock"/> numbers; never empty between calls.</summary>
     internal sealed class Block(int age)
     {
-        public readonly int[] Numbers = new int[MostInBlock];
+        public readonly int[] Numbers = new int[MaxInBlock];
 
         public int Age => age;
 

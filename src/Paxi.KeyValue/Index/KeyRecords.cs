@@ -4,8 +4,9 @@ using System.Runtime.InteropServices;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Keys, each with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, room, and the versions at the end. The room takes the next versions, so that the others need not be moved each
-/// time. The few keys with versions too long for that have a <see cref="KeyVersions"/> beside the record.
+/// Keys, each with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, room, and the
+/// versions at the end. The room takes the next versions, so that the others need not be moved each time. The few keys
+/// with versions too long for that have a <see cref="KeyVersions"/> beside the record.
 /// </summary>
 internal sealed class KeyRecords
 {
@@ -54,26 +55,27 @@ internal sealed class KeyRecords
     /// <summary>The key gets a version more.</summary>
     /// <param name="record">The key's; another one afterwards where it needs another block.</param>
     /// <param name="value">The version.</param>
-    /// <param name="mostVersions">How many are kept.</param>
+    /// <param name="versionLimit">How many are kept.</param>
     /// <returns>By how many bytes its versions are longer.</returns>
-    public int Add(ref uint record, ReadOnlySpan<byte> value, int mostVersions)
+    public int Add(ref uint record, ReadOnlySpan<byte> value, int versionLimit)
     {
         var bytes = _slabs[record];
         ref var head = ref HeadOf(bytes);
         if (head.Ring != 0)
         {
-            return Add(_rings[head.Ring - 1]!, value, mostVersions);
+            return Add(_rings[head.Ring - 1]!, value, versionLimit);
         }
 
         var before = head.Length;
         var added = BufferWriting.SizeOfBytes(value.Length);
         var each = head.Each;
-        var kept = bytes.Slice(head.Start, PackedVersions.LengthOf(bytes.Slice(head.Start, before), mostVersions - 1, ref each));
+        var kept = bytes.Slice(
+            head.Start, PackedVersions.LengthOf(bytes.Slice(head.Start, before), versionLimit - 1, ref each));
         var size = added + kept.Length;
         if (size > PackedVersions.MaxBytes)
         {
             var ring = new KeyVersions(kept);
-            Add(ring, value, mostVersions);
+            Add(ring, value, versionLimit);
             record = Replace(record, new Versions(ring));
             return ring.PackedBytes - before;
         }
@@ -123,21 +125,24 @@ internal sealed class KeyRecords
         _slabs.Free(record);
     }
 
-    private static int Add(KeyVersions ring, ReadOnlySpan<byte> value, int mostVersions)
+    private static int Add(KeyVersions ring, ReadOnlySpan<byte> value, int versionLimit)
     {
         var before = ring.PackedBytes;
-        ring.Add(value.ToArray(), mostVersions, KeyValueLimits.MaxHistoryBytes);
+        ring.Add(value.ToArray(), versionLimit, KeyValueLimits.MaxHistoryBytes);
         return ring.PackedBytes - before;
     }
 
     private static ref Head HeadOf(Span<byte> bytes) => ref MemoryMarshal.AsRef<Head>(bytes);
 
-    private static ReadOnlySpan<byte> KeyIn(Span<byte> bytes) => bytes.Slice(Unsafe.SizeOf<Head>(), HeadOf(bytes).KeyLength);
+    private static ReadOnlySpan<byte> KeyIn(Span<byte> bytes) =>
+        bytes.Slice(Unsafe.SizeOf<Head>(), HeadOf(bytes).KeyLength);
 
     private Versions VersionsIn(Span<byte> bytes)
     {
         ref var head = ref HeadOf(bytes);
-        return head.Ring == 0 ? new Versions(bytes.Slice(head.Start, head.Length)) : new Versions(_rings[head.Ring - 1]!);
+        return head.Ring == 0
+            ? new Versions(bytes.Slice(head.Start, head.Length))
+            : new Versions(_rings[head.Ring - 1]!);
     }
 
     /// <summary>The versions have so many bytes and stand at the end; where they start.</summary>

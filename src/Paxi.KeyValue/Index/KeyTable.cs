@@ -1,7 +1,8 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Keys with their versions, in <see cref="KeyRecords"/>, found by hash. It grows by a bucket or two with each key (linear hashing) and in segments, so that no call takes longer because there are many keys. A key has the same
+/// Keys with their versions, in <see cref="KeyRecords"/>, found by hash. It grows by a bucket or two with each key
+/// (linear hashing) and in segments, so that no call takes longer because there are many keys. A key has the same
 /// number, from 0, as long as it is there.
 /// </summary>
 internal sealed class KeyTable
@@ -13,7 +14,9 @@ internal sealed class KeyTable
     /// <summary>The first one begins small and grows.</summary>
     private Entry[][] _segments = [new Entry[FirstLength]];
 
-    /// <summary>The first link of each bucket, in segments as well. A link is a key's number and one; 0 ends a chain.</summary>
+    /// <summary>
+    /// The first link of each bucket, in segments as well. A link is a key's number and one; 0 ends a chain.
+    /// </summary>
     private int[][] _buckets = [new int[FirstLength]];
     private int _bucketCount = FirstLength;
 
@@ -93,7 +96,8 @@ internal sealed class KeyTable
 
     private ref int Bucket(int hash)
     {
-        // Where there is no such bucket yet, the one of half the mask still has its keys. Without a branch, which would be guessed wrong all the time.
+        // Where there is no such bucket yet, the one of half the mask still has its keys. Without a branch, which would
+        // be guessed wrong all the time.
         var index = hash & _mask;
         var isMissing = (uint)(_bucketCount - 1 - index) >> 31;
         return ref BucketAt(index & (_mask >> (int)isMissing));

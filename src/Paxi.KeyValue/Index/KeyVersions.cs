@@ -1,6 +1,8 @@
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The versions of one key that are too long for <see cref="PackedVersions"/>, in a ring that grows up to the limit.</summary>
+/// <summary>
+/// The versions of one key that are too long for <see cref="PackedVersions"/>, in a ring that grows up to the limit.
+/// </summary>
 internal sealed class KeyVersions
 {
     private byte[][] _ring;
@@ -50,7 +52,9 @@ internal sealed class KeyVersions
     /// <summary>From the oldest, 0.</summary>
     public byte[] this[int index] => _ring[(_first + index) % _ring.Length];
 
-    /// <summary>Adds the newest version, and drops the oldest as long as the limits ask for it; the newest always stays.</summary>
+    /// <summary>
+    /// Adds the newest version, and drops the oldest as long as the limits ask for it; the newest always stays.
+    /// </summary>
     public void Add(byte[] value, int maxVersions, int maxBytes)
     {
         Trim(maxVersions - 1, maxBytes - value.Length);

@@ -1,8 +1,9 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The versions of one key behind one another, the newest first: <c>(length varint, value)*</c>. This is what nearly every key has. A write moves all of them, so they are kept like this only up to
-/// <see cref="MaxBytes"/>; past that the key has <see cref="KeyVersions"/>.
+/// The versions of one key behind one another, the newest first: <c>(length varint, value)*</c>. This is what nearly
+/// every key has. A write moves all of them, so they are kept like this only up to <see cref="MaxBytes"/>; past that
+/// the key has <see cref="KeyVersions"/>.
 /// </summary>
 internal static class PackedVersions
 {
@@ -31,7 +32,10 @@ internal static class PackedVersions
     /// <summary>How many bytes the newest of them take.</summary>
     /// <param name="versions">All.</param>
     /// <param name="newest">How many of them.</param>
-    /// <param name="each">The bytes of each with its length, where they are known to be the same: then nothing need be read. Else 0; afterwards those of the newest, if they are found to be the same.</param>
+    /// <param name="each">
+    /// The bytes of each with its length, where they are known to be the same: then nothing need be read. Else 0;
+    /// afterwards those of the newest, if they are found to be the same.
+    /// </param>
     public static int LengthOf(ReadOnlySpan<byte> versions, int newest, ref ushort each)
     {
         if (each > 0)

@@ -4,17 +4,20 @@ using System.Numerics;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Short blocks of bytes in arrays of 64 KiB. Millions of objects that live long cost the garbage collector pauses of tenths of a second; some thousand arrays cost it nothing. Each array has blocks of one size,
-/// and is given up when none of them is in use. A block is named by a number that stays as long as it is in use.
+/// Short blocks of bytes in arrays of 64 KiB. Millions of objects that live long cost the garbage collector pauses of
+/// tenths of a second; some thousand arrays cost it nothing. Each array has blocks of one size, and is given up when
+/// none of them is in use. A block is named by a number that stays as long as it is in use.
 /// </summary>
 internal sealed class Slabs
 {
     private const int UnitBits = 4;
     private const int SlabBits = 12;
-    private const int MostUnits = 1 << SlabBits;
+    private const int MaxUnits = 1 << SlabBits;
     private const int None = -1;
 
-    /// <summary>Blocks in the first slab of a size; each further one has twice as many, up to the full length.</summary>
+    /// <summary>
+    /// Blocks in the first slab of a size; each further one has twice as many, up to the full length.
+    /// </summary>
     private const int FirstBlocks = 4;
 
     private readonly List<Size> _sizes = [];
@@ -28,7 +31,7 @@ internal sealed class Slabs
         get
         {
             ref var slab = ref _slabs[block >> SlabBits];
-            return slab.Bytes.AsSpan((int)(block & (MostUnits - 1)) << UnitBits, slab.BlockBytes);
+            return slab.Bytes.AsSpan((int)(block & (MaxUnits - 1)) << UnitBits, slab.BlockBytes);
         }
     }
 
@@ -77,7 +80,7 @@ internal sealed class Slabs
         ref var slab = ref _slabs[index];
         var size = _sizes[SizeOf(slab.BlockBytes).Index];
         var wasFull = slab.IsFull;
-        var unit = (int)(block & (MostUnits - 1));
+        var unit = (int)(block & (MaxUnits - 1));
         BinaryPrimitives.WriteInt32LittleEndian(slab.Bytes.AsSpan(unit << UnitBits), slab.Free);
         slab.Free = unit;
         slab.Live--;
@@ -127,10 +130,11 @@ internal sealed class Slabs
             _free = _slabs[index].Next;
         }
 
-        var blocks = Math.Min(MostUnits / units, FirstBlocks << Math.Min(size.Slabs, SlabBits));
+        var blocks = Math.Min(MaxUnits / units, FirstBlocks << Math.Min(size.Slabs, SlabBits));
         _slabs[index] = new Slab
         {
-            Bytes = GC.AllocateUninitializedArray<byte>((blocks * units) << UnitBits, pinned: blocks == MostUnits / units),
+            Bytes = GC.AllocateUninitializedArray<byte>(
+                (blocks * units) << UnitBits, pinned: blocks == MaxUnits / units),
             BlockBytes = units << UnitBits,
             Free = None,
         };

@@ -4,8 +4,9 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// All that a key-value store holds: keys with their versions, found by hash and in order, with the bytes that they take. No call takes longer because there are many keys. Every change goes through here, so
-/// that a frozen state keeps what it had.
+/// All that a key-value store holds: keys with their versions, found by hash and in order, with the bytes that they
+/// take. No call takes longer because there are many keys. Every change goes through here, so that a frozen state keeps
+/// what it had.
 /// </summary>
 internal sealed class StoredKeys
 {
@@ -35,7 +36,8 @@ internal sealed class StoredKeys
     public Versions VersionsOf(int number) => _table.VersionsOf(number);
 
     /// <inheritdoc cref="KeyOrder.Between"/>
-    public KeyOrder.Walk Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndless) => _order.Between(start, end, isEndless);
+    public KeyOrder.Walk Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndless) =>
+        _order.Between(start, end, isEndless);
 
     /// <inheritdoc cref="KeyOrder.Sort"/>
     public void Sort(int[] numbers) => _order.Sort(numbers);
@@ -67,20 +69,20 @@ internal sealed class StoredKeys
     }
 
     /// <summary>The key of that number gets a version more.</summary>
-    public void Add(int number, ReadOnlySpan<byte> value, int mostVersions)
+    public void Add(int number, ReadOnlySpan<byte> value, int versionLimit)
     {
         _frozen?.Save(number);
         var replaced = BufferWriting.SizeOfBytes(_table.VersionsOf(number).Newest.Length);
-        var growth = _table.Records.Add(ref _table.RecordOf(number), value, mostVersions);
+        var growth = _table.Records.Add(ref _table.RecordOf(number), value, versionLimit);
         Bytes += growth;
         OldVersionBytes += growth + replaced - BufferWriting.SizeOfBytes(value.Length);
     }
 
     /// <summary>The key of that number keeps at most that many of its newest versions.</summary>
-    public void Trim(int number, int mostVersions)
+    public void Trim(int number, int versionLimit)
     {
         var before = _table.VersionsOf(number);
-        var kept = before.Take(mostVersions);
+        var kept = before.Take(versionLimit);
         if (kept.Size < before.Size)
         {
             Replace(number, before, kept);
@@ -129,10 +131,12 @@ internal sealed class StoredKeys
         }
     }
 
-    /// <summary>Freezes what is there now, until it is disposed of; the parts, joined, are what <see cref="Write"/> writes now.</summary>
+    /// <summary>
+    /// Freezes what is there now, until it is disposed of; the parts, joined, are what <see cref="Write"/> writes now.
+    /// </summary>
     /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
     public FrozenKeys Freeze(Segments<KeySlot>? slots = null) => _frozen = _frozen is null
-        ? new FrozenKeys(_table, _order.Freeze(), slots, Thaw)
+        ? new FrozenKeys(_table, _order.Freeze(), slots, Unfreeze)
         : throw new InvalidOperationException("there is one snapshot at a time; the one before was not disposed of");
 
     private void Replace(int number, Versions before, Versions versions)
@@ -144,9 +148,9 @@ internal sealed class StoredKeys
         record = _table.Records.Replace(record, versions);
     }
 
-    private void Thaw()
+    private void Unfreeze()
     {
         _frozen = null;
-        _order.Thaw();
+        _order.Unfreeze();
     }
 }

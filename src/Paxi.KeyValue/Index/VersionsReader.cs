@@ -13,7 +13,9 @@ internal sealed class VersionsReader(int maxVersions)
     /// <summary>What was read; good until the next read.</summary>
     public Versions Versions => new(_kept.WrittenSpan);
 
-    /// <summary>Reads the versions; false when not all of them are there yet: then the same is called again with the next part.</summary>
+    /// <summary>
+    /// Reads the versions; false when not all of them are there yet: then the same is called again with the next part.
+    /// </summary>
     /// <exception cref="WireFormatException">The bytes are no versions.</exception>
     public bool TryRead(PartReader reader)
     {

@@ -1,6 +1,8 @@
 namespace Paxi.Actors.Revisions;
 
-/// <summary>The numbers of leases by deadline and id: a heap that knows where each stands, so that any can be taken out.</summary>
+/// <summary>
+/// The numbers of leases by deadline and id: a heap that knows where each stands, so that any can be taken out.
+/// </summary>
 internal sealed class LeaseQueue
 {
     private readonly Segments<Entry> _heap = new();

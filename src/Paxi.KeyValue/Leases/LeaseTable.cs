@@ -19,7 +19,9 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     private readonly LeaseQueue _running = new();
     private readonly Segments<(int First, int Count)> _keys = new();
 
-    /// <summary>The id, with time to live and deadline as its value; all big-endian, and the id with its sign turned.</summary>
+    /// <summary>
+    /// The id, with time to live and deadline as its value; all big-endian, and the id with its sign turned.
+    /// </summary>
     public StoredKeys ById { get; } = new();
 
     public int Count => ById.Count;
@@ -30,7 +32,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     public long Clock { get; set; }
 
     /// <summary>How many ids were drawn.</summary>
-    public long Drawn { get; set; }
+    public long IdCounter { get; set; }
 
     /// <summary>The number of the first lease, by id, that waits for its time to count; -1 for none.</summary>
     public int FirstWaiting => _waiting.FirstUpTo(0);
@@ -54,12 +56,12 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     public KeyOrder.Walk From(long id) => ById.Between(KeyOf(id, stackalloc byte[Width]), default, isEndless: true);
 
     /// <summary>A positive id that no lease has, and that was not drawn before.</summary>
-    public long DrawId()
+    public long NextId()
     {
         while (true)
         {
             // Each step maps the numbers of 63 bits onto themselves, one to one.
-            var id = (++Drawn * 0x2545F4914F6CDD1D) & long.MaxValue;
+            var id = (++IdCounter * 0x2545F4914F6CDD1D) & long.MaxValue;
             id = ((id ^ (id >> 31)) * 0x5851F42D4C957F2D) & long.MaxValue;
             id ^= id >> 29;
             if (Find(id) < 0)
@@ -71,7 +73,8 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
 
     /// <summary>Adds a lease that is not there.</summary>
     public void Add(in Lease lease) =>
-        QueueOf(lease).Add(ById.Add(KeyOf(lease.Id, stackalloc byte[Width]), ValueOf(lease, stackalloc byte[2 * Width])), lease);
+        QueueOf(lease)
+            .Add(ById.Add(KeyOf(lease.Id, stackalloc byte[Width]), ValueOf(lease, stackalloc byte[2 * Width])), lease);
 
     public void SetDeadline(int number, long deadline)
     {

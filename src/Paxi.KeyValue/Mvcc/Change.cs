@@ -80,10 +80,10 @@ internal readonly ref struct Change
         throw Damaged();
     }
 
-    private static ReadOnlySpan<byte> Take(ReadOnlySpan<byte> bytes, scoped ref int position, int most)
+    private static ReadOnlySpan<byte> Take(ReadOnlySpan<byte> bytes, scoped ref int position, int max)
     {
         var length = Number(bytes, ref position);
-        if ((ulong)length > (ulong)Math.Min(most, bytes.Length - position))
+        if ((ulong)length > (ulong)Math.Min(max, bytes.Length - position))
         {
             throw Damaged();
         }
@@ -102,7 +102,8 @@ internal readonly ref struct Change
         }
 
         var facts = new KeyFacts(
-            Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position));
+            Number(bytes, ref position), Number(bytes, ref position), Number(bytes, ref position),
+            Number(bytes, ref position));
         return kind == 1 && facts.Version > 0
             ? new KeyState(facts, Take(bytes, ref position, KeyValueLimits.MaxValueBytes))
             : throw Damaged();

@@ -3,8 +3,9 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The changes of the history, each after its length, behind one another in large arrays. They are numbered from 1; the numbers are
-/// no part of the state. What is forgotten stays until it is dropped, so that a compaction need not touch each change.
+/// The changes of the history, each after its length, behind one another in large arrays. They are numbered from 1; the
+/// numbers are no part of the state. What is forgotten stays until it is dropped, so that a compaction need not touch
+/// each change.
 /// </summary>
 internal sealed class ChangeLog
 {
@@ -53,7 +54,8 @@ internal sealed class ChangeLog
         }
     }
 
-    public long BytesFrom(long number) => number == End ? 0 : _position - At(number).Position + ((End - number) * Overhead);
+    public long BytesFrom(long number) =>
+        number == End ? 0 : _position - At(number).Position + ((End - number) * Overhead);
 
     public long RevisionOf(long number) => At(number).Revision;
 

@@ -26,7 +26,7 @@ internal sealed class FrozenRange : IDisposable
     /// <summary>Bounds the time of one read, which passes over the keys that are newer than the revision.</summary>
     private const int MaxVisits = 4096;
 
-    private readonly RevisedKeys _store;
+    private readonly MvccStore _store;
     private readonly PriorityQueue<Copy, ObjectKey> _copies = new();
 
     /// <summary>Copies made for the current command, which may still be undone.</summary>
@@ -35,7 +35,7 @@ internal sealed class FrozenRange : IDisposable
     private long _left;
     private string? _failure;
 
-    internal FrozenRange(RevisedKeys store, KeyRange range)
+    internal FrozenRange(MvccStore store, KeyRange range)
     {
         (_store, _unread) = (store, range);
         (Revision, _left) = (store.Revision, RangeWalk.Count(store.Keys, range));

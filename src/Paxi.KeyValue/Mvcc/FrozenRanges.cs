@@ -3,7 +3,7 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>The open <see cref="FrozenRange"/>s of a store, which share one memory limit.</summary>
-internal sealed class FrozenRanges(RevisedKeys store)
+internal sealed class FrozenRanges(MvccStore store)
 {
     private const long MaxOrderedBytes = 32 << 20;
 

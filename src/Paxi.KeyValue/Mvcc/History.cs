@@ -4,17 +4,19 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The changes from the oldest revision on. Each has the key as it was before, and leads to the change of that key before it; so
-/// the past of a key is found from its last change. That of a key which is absent now stands in <see cref="Deleted"/>.
+/// The changes from the oldest revision on. Each has the key as it was before, and leads to the change of that key
+/// before it; so the past of a key is found from its last change. That of a key which is absent now stands in
+/// <see cref="Deleted"/>.
 /// </summary>
-/// <param name="mostBytes">Past it, the oldest revisions are forgotten.</param>
-internal sealed class History(long mostBytes, long oldest)
+/// <param name="maxBytes">Past it, the oldest revisions are forgotten.</param>
+internal sealed class History(long maxBytes, long oldest)
 {
     /// <summary>Forgotten changes that a command drops, beyond as many as its own.</summary>
     private const int DroppedAtOnce = 16_384;
 
     /// <summary>
-    /// Deletes take long to drop, and a turn has thousands of commands: each drops so many, or as many bytes as it added.
+    /// Deletes take long to drop, and a turn has thousands of commands: each drops so many, or as many bytes as it
+    /// added.
     /// </summary>
     private const int DeletesAtOnce = 4;
 
@@ -23,9 +25,11 @@ internal sealed class History(long mostBytes, long oldest)
     /// <summary>Keys that are absent, each with the number of its last change as its value.</summary>
     public StoredKeys Deleted { get; private set; } = new();
 
-    public long MostBytes { get; private set; } = mostBytes;
+    public long MaxBytes { get; private set; } = maxBytes;
 
-    /// <summary>Its changes and all later ones are there. It is the next revision when the last alone was over the bound.</summary>
+    /// <summary>
+    /// Its changes and all later ones are there. It is the next revision when the last alone was over the bound.
+    /// </summary>
     public long Oldest { get; private set; } = oldest;
 
     /// <summary>The last change of the key of that number in <see cref="Deleted"/>.</summary>
@@ -74,7 +78,7 @@ internal sealed class History(long mostBytes, long oldest)
     /// <summary>Changes the bound. It searches for what must go, because that may be millions of revisions.</summary>
     public void Resize(long bytes)
     {
-        MostBytes = bytes;
+        MaxBytes = bytes;
         var (low, high) = (Changes.First, Changes.End);
         while (low < high)
         {
@@ -93,7 +97,7 @@ internal sealed class History(long mostBytes, long oldest)
     public void Trim(long first)
     {
         var (added, addedBytes) = (Changes.End - first, Changes.BytesFrom(first));
-        while (Changes.Bytes > MostBytes)
+        while (Changes.Bytes > MaxBytes)
         {
             Oldest = Changes.RevisionOf(Changes.First) + 1;
             var next = Changes.First + 1;
@@ -126,7 +130,8 @@ internal sealed class History(long mostBytes, long oldest)
             {
                 end = number;
             }
-            else if (Deleted.Find(Changes[number].Key, out _) is >= 0 and var deleted && LastChangeOf(deleted) == number)
+            else if (Deleted.Find(Changes[number].Key, out _) is >= 0 and var deleted
+                && LastChangeOf(deleted) == number)
             {
                 Deleted.Remove(deleted);
             }

@@ -5,7 +5,9 @@ namespace Paxi.Actors.Revisions;
 /// <summary>The keys of several ranges, each found by a binary search.</summary>
 internal readonly struct RangeSet
 {
-    /// <summary>By their starts; each ends behind the one before, so the last that starts at or before a key decides.</summary>
+    /// <summary>
+    /// By their starts; each ends behind the one before, so the last that starts at or before a key decides.
+    /// </summary>
     private readonly List<KeyRange> _ranges;
 
     public RangeSet(IReadOnlyList<KeyRange> ranges)
@@ -36,5 +38,6 @@ internal readonly struct RangeSet
 
     private static bool Covers(KeyRange earlier, KeyRange later) => later.IsSingle
         ? earlier.Contains(later.Start.Span)
-        : earlier.IsEndless || (!earlier.IsSingle && !later.IsEndless && later.End.Span.SequenceCompareTo(earlier.End.Span) <= 0);
+        : earlier.IsEndless
+            || (!earlier.IsSingle && !later.IsEndless && later.End.Span.SequenceCompareTo(earlier.End.Span) <= 0);
 }

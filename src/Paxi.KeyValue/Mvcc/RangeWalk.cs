@@ -6,22 +6,23 @@ namespace Paxi.Actors.Revisions;
 /// <summary>A key as it is or was: the number of one that is there, or the change before which it was so.</summary>
 internal readonly record struct Found(int Number, long Change)
 {
-    public ReadOnlySpan<byte> KeyIn(RevisedKeys store) =>
+    public ReadOnlySpan<byte> KeyIn(MvccStore store) =>
         Change == 0 ? store.Keys.KeyOf(Number) : store.History.Changes[Change].Key;
 
-    public KeyState StateIn(RevisedKeys store) => Change == 0 ? store.StateOf(Number) : store.History.Changes[Change].Before;
+    public KeyState StateIn(MvccStore store) =>
+        Change == 0 ? store.StateOf(Number) : store.History.Changes[Change].Before;
 }
 
 /// <summary>
-/// The keys that a range had at a revision, in their order; good until the next change. For the past it merges the keys that are
-/// there with those that were deleted; what it passes over is bounded by the history.
+/// The keys that a range had at a revision, in their order; good until the next change. For the past it merges the keys
+/// that are there with those that were deleted; what it passes over is bounded by the history.
 /// </summary>
 internal struct RangeWalk
 {
     /// <summary>In place of a revision: with what is not committed yet.</summary>
     public const long Now = long.MaxValue;
 
-    private readonly RevisedKeys _store;
+    private readonly MvccStore _store;
     private readonly long _revision;
     private readonly bool _descends;
     private KeyOrder.Walk _present;
@@ -31,7 +32,7 @@ internal struct RangeWalk
     private int _nextPresent;
     private int _nextDeleted = -1;
 
-    public RangeWalk(RevisedKeys store, KeyRange range, long revision, bool descends = false)
+    public RangeWalk(MvccStore store, KeyRange range, long revision, bool descends = false)
     {
         (_store, _revision, _descends) = (store, revision, descends);
         _nextPresent = Begin(store.Keys, range, out _present);
@@ -74,7 +75,8 @@ internal struct RangeWalk
     }
 
     private readonly bool IsPresentFirst() =>
-        (_store.Keys.KeyOf(_nextPresent).SequenceCompareTo(_store.History.Deleted.KeyOf(_nextDeleted)) < 0) != _descends;
+        (_store.Keys.KeyOf(_nextPresent).SequenceCompareTo(_store.History.Deleted.KeyOf(_nextDeleted)) < 0)
+        != _descends;
 
     private readonly int Begin(StoredKeys keys, KeyRange range, out KeyOrder.Walk walk)
     {

@@ -59,5 +59,5 @@ internal sealed class Retention
 
 /// <summary>What a replica needs to know of the retention of its store.</summary>
 /// <param name="MaxContentBytes">The store's own bound.</param>
-internal readonly record struct RetentionPulse(
+internal readonly record struct RetentionNotification(
     FeatureLevel Level, long OldVersionBytes, bool IsTrimming, long MaxContentBytes);

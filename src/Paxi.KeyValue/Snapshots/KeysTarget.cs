@@ -7,7 +7,7 @@ namespace Paxi.Actors.StateMachines;
 /// <summary>Reads the snapshot of a key-value store.</summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>
 /// <param name="take">Takes all keys at the end, their revisions where they have begun, and the retention.</param>
-internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys?, Retention> take) : ItemsTarget
+internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?, Retention> take) : ItemsTarget
 {
     private readonly StoredKeys _keys = new();
     private VersionsReader _versions = new(maxVersions);
@@ -23,9 +23,9 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
     private int _last = -1;
 
     /// <summary>Reads all behind the mark of a store with revisions.</summary>
-    private RevisedSnapshotReader? _revised;
+    private MvccSnapshotReader? _mvcc;
 
-    protected override bool IsWhole => _revised?.IsWhole ?? _left == 0;
+    protected override bool IsComplete => _mvcc?.IsComplete ?? _left == 0;
 
     /// <summary>
     /// Once the number can change, the keys that are not trimmed yet have more versions, and must keep them.
@@ -34,9 +34,9 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
 
     protected override bool TryItem(PartReader reader)
     {
-        if (_revised is not null)
+        if (_mvcc is not null)
         {
-            return _revised.TryItem(reader);
+            return _mvcc.TryItem(reader);
         }
 
         if (_left is null)
@@ -56,12 +56,12 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
     }
 
     protected override void Take() =>
-        take(_revised?.Store.Keys ?? _keys, _revised?.Store, _retention ?? new Retention());
+        take(_mvcc?.Store.Keys ?? _keys, _mvcc?.Store, _retention ?? new Retention());
 
     private bool TryBegin(PartReader reader)
     {
         var start = reader.Position;
-        if (reader.TryByte(out var first) && first == RevisedSnapshot.Mark[0])
+        if (reader.TryByte(out var first) && first == MvccSnapshot.Mark[0])
         {
             if (!reader.TryByte(out var second))
             {
@@ -69,7 +69,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
                 return false;
             }
 
-            if (second == RevisedSnapshot.Mark[1])
+            if (second == MvccSnapshot.Mark[1])
             {
                 var isRead = TryForm(reader);
                 reader.Position = isRead ? reader.Position : start;
@@ -98,7 +98,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, RevisedKeys
         }
 
         reader.Position = start;
-        _revised = new RevisedSnapshotReader(KeptVersions);
+        _mvcc = new MvccSnapshotReader(KeptVersions);
         return true;
     }
 

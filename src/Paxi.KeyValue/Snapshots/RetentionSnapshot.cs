@@ -27,7 +27,7 @@ internal sealed class RetentionSnapshot : ISnapshotParts
 
     public static void WriteHead(Retention retention, IBufferWriter<byte> writer)
     {
-        writer.Write(RevisedSnapshot.Mark);
+        writer.Write(MvccSnapshot.Mark);
         ReadOnlySpan<long> numbers =
         [
             Form, (long)retention.Level, retention.MaxVersions ?? 0, (retention.MaxOldVersionBytes + 1) ?? 0,

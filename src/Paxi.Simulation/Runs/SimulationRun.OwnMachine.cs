@@ -42,7 +42,7 @@ public sealed partial class SimulationRun
     /// While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its upgrade.
     /// </summary>
     private bool IsLeftBehind(WorldFailure failure) =>
-        failure.Message.Contains(OutdatedMachineException.Wording, StringComparison.Ordinal) && _cluster.Machines.Keys.Any(replica =>
+        failure.Message.Contains(OutdatedMachineException.MessageFragment, StringComparison.Ordinal) && _cluster.Machines.Keys.Any(replica =>
             _cluster.Node(replica).System.Name == failure.System && _cluster.Epochs.WasEverOut(replica));
 
     private void UpgradeWhenDue()

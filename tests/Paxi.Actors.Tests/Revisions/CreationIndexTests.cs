@@ -35,7 +35,7 @@ public sealed class CreationIndexTests
             {
                 0 => read => new Conditional([], [write, pair, read], []),
                 1 or 2 => _ => new DeleteRange(KeyRange.Prefix("a/p")),
-                3 => _ => new Compact(indexed.Pulse.Revision),
+                3 => _ => new Compact(indexed.Notification.Revision),
 
                 // The missing lease rolls the transaction back after the scan.
                 < 8 => read => new Conditional([], [write, read, pair with { Lease = 1 }], []),
@@ -58,7 +58,7 @@ public sealed class CreationIndexTests
             return store.Begin(historyBytes);
         }
 
-        long Bound() => random.Next(2) * random.NextInt64(indexed.Pulse.Revision + 2);
+        long Bound() => random.Next(2) * random.NextInt64(indexed.Notification.Revision + 2);
 
         StoreOperation Write()
         {
@@ -98,7 +98,7 @@ public sealed class CreationIndexTests
     [Fact]
     public void The_index_of_a_drained_queue_frees_its_memory()
     {
-        var store = new RevisedKeys(new StoredKeys(), 1, new History(StoreLimits.DefaultHistoryBytes, 1));
+        var store = new MvccStore(new StoredKeys(), 1, new History(StoreLimits.DefaultHistoryBytes, 1));
         for (var key = 0; key < 10_000; key++)
         {
             store.Put(-1, BitConverter.GetBytes(key), [], lease: 0, mostVersions: 1);

@@ -46,7 +46,7 @@ public sealed class LargeCommandsMeasurement(ITestOutputHelper output)
         }
 
         Execute(null, new Set("last", _value));
-        Execute("compact", new Compact(_store.Pulse.Revision));
+        Execute("compact", new Compact(_store.Notification.Revision));
         var writes = Enumerable.Range(0, 4096).Select(key => new Set(Key(key), _value)).ToList();
         Timed("4,096 writes behind it", () => writes.ForEach(write => Execute(null, write)));
         KeepLeases();
@@ -93,14 +93,14 @@ public sealed class LargeCommandsMeasurement(ITestOutputHelper output)
 
         do
         {
-            Execute("tick that starts leases", new Tick(_store.Pulse.LastTick, TimeSpan.FromMilliseconds(1)));
+            Execute("tick that starts leases", new Tick(_store.Notification.LastTick, TimeSpan.FromMilliseconds(1)));
         }
-        while (_store.Pulse.IsBehind);
+        while (_store.Notification.IsBehind);
 
         Copy();
-        while (_store.Pulse.Leases > 0)
+        while (_store.Notification.Leases > 0)
         {
-            Execute("tick that ends leases", new Tick(_store.Pulse.LastTick, TimeSpan.FromSeconds(1)));
+            Execute("tick that ends leases", new Tick(_store.Notification.LastTick, TimeSpan.FromSeconds(1)));
         }
     }
 

@@ -76,7 +76,7 @@ public sealed class ManyKeysTests
     [Fact]
     public void Forgotten_deletes_are_dropped_a_few_at_a_time_and_as_fast_as_the_history_grows()
     {
-        var store = new RevisedKeys(new StoredKeys(), 1, new History(StoreLimits.DefaultHistoryBytes, 1));
+        var store = new MvccStore(new StoredKeys(), 1, new History(StoreLimits.DefaultHistoryBytes, 1));
         var (history, changes) = (store.History, store.History.Changes);
         store.Delete([.. Enumerable.Range(0, 5000).Select(key => store.Keys.Add(Bytes($"{key:D4}"), "v"u8))]);
         store.Commit();

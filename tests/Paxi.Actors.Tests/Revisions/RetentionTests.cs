@@ -134,7 +134,7 @@ public sealed class RetentionTests
         // It never goes back, and still ends a watch that is up to date.
         Assert.Equal(1002, store.Do<StoreResult>(new BumpRevision(5)).Revision);
         Assert.True(store.Do<StoreRefusal>(new ReadChanges([KeyRange.All], 1001)).IsReset);
-        Assert.Equal(50, store.Pulse.Leases);
+        Assert.Equal(50, store.Notification.Leases);
     }
 
     [Fact]

@@ -79,7 +79,7 @@ public sealed class RevisionsMeasurement(ITestOutputHelper output)
 
     private void Page(KeyValueStore store)
     {
-        for (var scan = new Scan(KeyRange.All) { Limit = 1000, Revision = store.Pulse.Revision }; ;)
+        for (var scan = new Scan(KeyRange.All) { Limit = 1000, Revision = store.Notification.Revision }; ;)
         {
             var page = (ScanResult)KeyValueCodec.ReadResult(scan, Execute("page of 1,000 in the past", store, scan)).Store!;
             if (!page.HasMore)
@@ -104,7 +104,7 @@ public sealed class RevisionsMeasurement(ITestOutputHelper output)
         foreach (var some in ids.Concat(ids).Chunk(1000))
         {
             Execute("renew 1,000", store, new RenewLeases(some));
-            Execute("tick", store, new Tick(store.Pulse.LastTick, TimeSpan.FromMilliseconds(10)));
+            Execute("tick", store, new Tick(store.Notification.LastTick, TimeSpan.FromMilliseconds(10)));
         }
     }
 
@@ -125,9 +125,9 @@ public sealed class RevisionsMeasurement(ITestOutputHelper output)
         }
 
         target.Complete();
-        while (copy.Pulse.Leases > 0)
+        while (copy.Notification.Leases > 0)
         {
-            Execute("tick until all have ended", copy, new Tick(copy.Pulse.LastTick, TimeSpan.FromSeconds(1)));
+            Execute("tick until all have ended", copy, new Tick(copy.Notification.LastTick, TimeSpan.FromSeconds(1)));
         }
     }
 

@@ -96,8 +96,8 @@ public sealed class RevisionsPropertyTests
         var model = new RevisionsModel(MaxVersions, mostBytes);
         var commands = new RandomCommands(random, model, random.Next(3, 40));
         var (store, twin) = (NewStore(), NewStore());
-        var (begin, drawn, pulse) = (random.Next(60), new HashSet<long>(), default(StorePulse));
-        store.Pulsed = told => pulse = told;
+        var (begin, drawn, notification) = (random.Next(60), new HashSet<long>(), default(StoreNotification));
+        store.StateChanged = told => notification = told;
         (ISnapshotParts Parts, byte[] Whole, WireWriter Read)? frozen = null;
         for (var step = 0; step < 500; step++)
         {
@@ -120,7 +120,7 @@ public sealed class RevisionsPropertyTests
             }
 
             faults.UnionWith(reply.Store is StoreRefusal refusal ? [refusal.Fault] : []);
-            Assert.Equal((model.Revision, model.LastTick, model.Leases.Count), (pulse.Revision, pulse.LastTick, pulse.Leases));
+            Assert.Equal((model.Revision, model.LastTick, model.Leases.Count), (notification.Revision, notification.LastTick, notification.Leases));
             Assert.Equal(model.Bytes, store.ContentBytes);
             FollowCompaction(store, model, historyBytes);
             if (frozen is var (parts, whole, read) && !parts.Write(read, random.Next(1, read.Length + 30)))

@@ -52,7 +52,7 @@ public sealed class RevisionsTests
         var (store, expected) = (new KeyValueStore(), Sample());
         Assert.Equal(SampleOfForm2, Convert.ToHexString(expected.Snapshot()));
         store.ReadSnapshot(Convert.FromHexString(SampleOfForm2));
-        Assert.Equal(new StorePulse(5, 1, 2, false), store.Pulse);
+        Assert.Equal(new StoreNotification(5, 1, 2, false), store.Notification);
         Assert.Equal(["a", "old"], store.Do<ScanResult>(new Scan(KeyRange.All)).Entries.Select(entry => entry.Key));
         Command[] commands =
         [
@@ -129,7 +129,7 @@ public sealed class RevisionsTests
         var keys = Enumerable.Range(0, 3000).Select(_ => $"{random.Next(9000):D4}").Distinct().ToList();
         keys.ForEach(key => store.Put(key));
         var (scan, read) =
-            (new Scan(KeyRange.All) { Limit = 70, Descending = descends, Revision = store.Pulse.Revision }, new List<string>());
+            (new Scan(KeyRange.All) { Limit = 70, Descending = descends, Revision = store.Notification.Revision }, new List<string>());
         for (var hasMore = true; hasMore;)
         {
             var page = store.Do<ScanResult>(scan);
@@ -261,11 +261,11 @@ public sealed class RevisionsTests
 
         Assert.Equal([true, false], [store.Tick(0).IsBehind, store.Tick(0).IsBehind]);
         Assert.Equal(new TickResult(3, Leases - StoreLimits.EndsPerTick, true) { Revision = 1, Counted = true }, store.Tick(1));
-        Assert.True(store.Pulse.IsBehind);
+        Assert.True(store.Notification.IsBehind);
         Assert.Equal([TimeSpan.Zero], store.Do<RenewResult>(new RenewLeases([Leases])).TimesToLive);
         store.Refuses(StoreFault.NoSuchLease, new Put("a", default) { Lease = Leases });
         Assert.Equal([true, true, true, false], Enumerable.Range(0, 4).Select(_ => store.Tick(0).IsBehind));
-        Assert.Equal(0, store.Pulse.Leases);
+        Assert.Equal(0, store.Notification.Leases);
     }
 
     private static KeyValueStore Sample()

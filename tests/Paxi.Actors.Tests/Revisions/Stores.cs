@@ -56,7 +56,7 @@ internal static class Stores
         store.Do<PutResult>(new Put(key, new byte[valueBytes]) { Lease = lease });
 
     public static TickResult Tick(this KeyValueStore store, double seconds) =>
-        store.Do<TickResult>(new Tick(store.Pulse.LastTick, TimeSpan.FromSeconds(seconds)));
+        store.Do<TickResult>(new Tick(store.Notification.LastTick, TimeSpan.FromSeconds(seconds)));
 
     /// <summary>The command is refused so, and the store is as it was.</summary>
     public static void Refuses(this KeyValueStore store, StoreFault fault, StoreCommand command)

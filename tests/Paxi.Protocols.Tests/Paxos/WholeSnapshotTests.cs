@@ -40,7 +40,7 @@ public sealed class WholeSnapshotTests() : RoleSpec(PaxosRoles.Learner, "snapsho
     public void A_larger_one_that_was_stored_is_read_all_the_same()
     {
         var read = 0;
-        using var target = new WholeTarget(nameof(Huge), whole => read = whole.Length);
+        using var target = new BufferedSnapshotTarget(nameof(Huge), whole => read = whole.Length);
         target.Add(GC.AllocateUninitializedArray<byte>(Bytes));
         target.Complete();
         Assert.Equal(Bytes, read);

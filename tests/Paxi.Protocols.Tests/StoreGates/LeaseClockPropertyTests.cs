@@ -52,10 +52,10 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
             AddClock(voter, state, random, () => TimeSpan.FromMilliseconds(most * random.NextDouble()));
         }
 
-        _store.Pulsed += pulse =>
+        _store.StateChanged += notification =>
         {
             // All have one time to live, so they end in their order.
-            for (; _ended < _granted.Count - pulse.Leases; _ended++)
+            for (; _ended < _granted.Count - notification.Leases; _ended++)
             {
                 Assert.InRange(MonotonicClock - _granted[_ended], TimeToLive, TimeToLive + TimeSpan.FromSeconds(late));
             }
@@ -88,7 +88,7 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
         }
 
         TimeSpan? ended = null;
-        _store.Pulsed += pulse => ended ??= pulse.Leases == 0 ? MonotonicClock : null;
+        _store.StateChanged += notification => ended ??= notification.Leases == 0 ? MonotonicClock : null;
         Grant();
         After(until + TimeSpan.FromMilliseconds(1), Grant);
         Run();
@@ -133,15 +133,15 @@ public sealed class LeaseClockPropertyTests : ITimeProvider
             StateMachine = null!,
             Random = null!,
         };
-        var (timer, seenAt, told) = (0, TimeSpan.Zero, default(StorePulse));
+        var (timer, seenAt, told) = (0, TimeSpan.Zero, default(StoreNotification));
         LeaseClock? clock = null;
         clock = new LeaseClock(context, Wake, this, session, TimeSpan.Zero);
-        _store.Pulsed += pulse =>
+        _store.StateChanged += notification =>
         {
-            if (pulse.LastTick != told.LastTick || pulse.Leases > 0 != told.Leases > 0)
+            if (notification.LastTick != told.LastTick || notification.Leases > 0 != told.Leases > 0)
             {
-                (told, seenAt) = (pulse, new[] { seenAt, MonotonicClock + (delay() / 4) }.Max());
-                After(seenAt - MonotonicClock, () => clock.Follow(pulse, self == Voters[0]));
+                (told, seenAt) = (notification, new[] { seenAt, MonotonicClock + (delay() / 4) }.Max());
+                After(seenAt - MonotonicClock, () => clock.Follow(notification, self == Voters[0]));
             }
         };
 

@@ -3,11 +3,11 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>A snapshot that is in memory as a whole, read in parts; what was read is given up.</summary>
-internal sealed class WholeParts(Queue<ReadOnlyMemory<byte>> segments) : ISnapshotParts
+internal sealed class BufferedSnapshotParts(Queue<ReadOnlyMemory<byte>> segments) : ISnapshotParts
 {
     private ReadOnlyMemory<byte> _segment;
 
-    public WholeParts(ReadOnlyMemory<byte> whole)
+    public BufferedSnapshotParts(ReadOnlyMemory<byte> whole)
         : this(new Queue<ReadOnlyMemory<byte>>([whole]))
     {
     }

@@ -5,21 +5,24 @@ namespace Paxi.Actors.Revisions;
 
 /// <summary>
 /// The state of a store with revisions. Every write goes through here, and belongs to the next revision until
-/// <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it writes the keys and keeps nothing else.
+/// <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it writes the keys and keeps nothing
+/// else.
 /// </summary>
-internal sealed class RevisedKeys
+internal sealed class MvccStore
 {
     private readonly List<Saved> _undo = [];
     private KeyRecords _undoRecords = new();
     private bool _isUndoable;
 
-    /// <summary>Of the keys that were written since <see cref="BeginUndoable"/>, with all their versions before.</summary>
+    /// <summary>
+    /// Of the keys that were written since <see cref="BeginUndoable"/>, with all their versions before.
+    /// </summary>
     private long _undoBytes;
 
     /// <summary>The first change of the next revision.</summary>
     private long _open = 1;
 
-    public RevisedKeys(StoredKeys keys, long revision, History history)
+    public MvccStore(StoredKeys keys, long revision, History history)
     {
         (Keys, Revision, History) = (keys, revision, history);
         Leases = new LeaseTable(Slots);
@@ -49,7 +52,8 @@ internal sealed class RevisedKeys
     /// <summary>The key of that number; absent for -1.</summary>
     public KeyState StateOf(int number) => number < 0
         ? default
-        : new KeyState(Revision == 0 ? new KeyFacts(0, 0, 1, 0) : Slots.Read(number).Facts, Keys.VersionsOf(number).Newest);
+        : new KeyState(
+            Revision == 0 ? new KeyFacts(0, 0, 1, 0) : Slots.Read(number).Facts, Keys.VersionsOf(number).Newest);
 
     /// <summary>To be thrown.</summary>
     public InvalidCommandException Refusal(StoreFault fault, FormattableString line) =>
@@ -58,17 +62,18 @@ internal sealed class RevisedKeys
     /// <param name="number">The key's; -1 when it is absent.</param>
     /// <param name="value">Not the store's own memory.</param>
     /// <param name="lease">One that is there, or 0.</param>
-    public void Put(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, int mostVersions)
+    public void Put(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, int versionLimit)
     {
         Save(number, key);
         if (Revision == 0)
         {
-            Write(number, key, value, mostVersions);
+            Write(number, key, value, versionLimit);
             return;
         }
 
         var before = StateOf(number);
-        var facts = new KeyFacts(number < 0 ? Revision + 1 : before.Facts.Create, Revision + 1, before.Facts.Version + 1, lease);
+        var facts = new KeyFacts(
+            number < 0 ? Revision + 1 : before.Facts.Create, Revision + 1, before.Facts.Version + 1, lease);
         var earlier = LastChangeOf(number, key);
         var change = History.Changes.Append(Revision + 1, key, new KeyState(facts, value), before, earlier);
         if (number < 0 && earlier != 0)
@@ -77,7 +82,7 @@ internal sealed class RevisedKeys
         }
 
         // The keys first: a frozen state saves the slot when they change.
-        Note(Write(number, key, value, mostVersions), facts, change);
+        Note(Write(number, key, value, versionLimit), facts, change);
     }
 
     public void Delete(int number)
@@ -85,10 +90,12 @@ internal sealed class RevisedKeys
         var key = Keys.KeyOf(number);
         Save(number, key);
 
-        // A revision that is over the bound by itself will be forgotten at once, so the rest of it is not worth copying.
-        if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MostBytes))
+        // A revision that is over the bound by itself will be forgotten at once, so the rest of it is not worth
+        // copying.
+        if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MaxBytes))
         {
-            History.AddDeleted(key, History.Changes.Append(Revision + 1, key, default, StateOf(number), LastChangeOf(number, key)));
+            History.AddDeleted(
+                key, History.Changes.Append(Revision + 1, key, default, StateOf(number), LastChangeOf(number, key)));
         }
 
         Keys.Remove(number);
@@ -110,8 +117,9 @@ internal sealed class RevisedKeys
     {
         if (_undoBytes > StoreLimits.UndoBytes)
         {
+            const long Limit = StoreLimits.UndoBytes;
             throw Refusal(StoreFault.TooLarge,
-                $"a transaction overwrites and deletes at most {StoreLimits.UndoBytes} bytes of keys and their versions");
+                $"a transaction overwrites and deletes at most {Limit} bytes of keys and their versions");
         }
     }
 
@@ -194,14 +202,14 @@ internal sealed class RevisedKeys
     private long LastChangeOf(int number, ReadOnlySpan<byte> key) =>
         number < 0 ? History.LastChangeOf(key) : Slots.Read(number).LastChange;
 
-    private int Write(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int mostVersions)
+    private int Write(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int versionLimit)
     {
         if (number < 0)
         {
             return Keys.Add(key, value);
         }
 
-        Keys.Add(number, value, mostVersions);
+        Keys.Add(number, value, versionLimit);
         return number;
     }
 

@@ -4,8 +4,8 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The snapshot of a store with revisions at one moment, read while the store goes on. It begins as the plain form would with an
-/// empty key, which no reader of that form takes. Numbers are varints.
+/// The snapshot of a store with revisions at one moment, read while the store goes on. It begins as the plain form
+/// would with an empty key, which no reader of that form takes. Numbers are varints.
 /// <code>
 /// snapshot := 1 0, form (2), head, leases, keys, changes
 /// head     := revision, oldest revision, history bytes, last tick, clock, ids drawn, count of changes
@@ -14,7 +14,7 @@ namespace Paxi.Actors.Revisions;
 /// changes  := (length, <see cref="Change"/>)*
 /// </code>
 /// </summary>
-internal sealed class RevisedSnapshot : ISnapshotParts
+internal sealed class MvccSnapshot : ISnapshotParts
 {
     public const int Form = 2;
 
@@ -28,7 +28,7 @@ internal sealed class RevisedSnapshot : ISnapshotParts
     private bool _hasKeys = true;
 
     /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
-    public RevisedSnapshot(RevisedKeys store)
+    public MvccSnapshot(MvccStore store)
     {
         _keys = store.Keys.Freeze(store.Slots);
         _leases = store.Leases.ById.Freeze();
@@ -41,7 +41,7 @@ internal sealed class RevisedSnapshot : ISnapshotParts
     public static ReadOnlySpan<byte> Mark => [1, 0];
 
     /// <summary>The whole at once.</summary>
-    public static void Write(RevisedKeys store, IBufferWriter<byte> writer)
+    public static void Write(MvccStore store, IBufferWriter<byte> writer)
     {
         WriteHead(store, writer);
         store.Leases.ById.Write(writer);
@@ -87,13 +87,13 @@ internal sealed class RevisedSnapshot : ISnapshotParts
         (_log, _piece) = (null, default);
     }
 
-    private static void WriteHead(RevisedKeys store, IBufferWriter<byte> writer)
+    private static void WriteHead(MvccStore store, IBufferWriter<byte> writer)
     {
         var (history, leases) = (store.History, store.Leases);
         writer.Write(Mark);
         ReadOnlySpan<long> numbers =
         [
-            Form, store.Revision, history.Oldest, history.MostBytes, leases.LastTick, leases.Clock, leases.Drawn,
+            Form, store.Revision, history.Oldest, history.MaxBytes, leases.LastTick, leases.Clock, leases.IdCounter,
             history.Changes.End - history.Changes.First,
         ];
         foreach (var number in numbers)

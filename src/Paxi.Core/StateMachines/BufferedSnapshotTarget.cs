@@ -5,8 +5,10 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>Joins the parts of a snapshot for one who reads it as a whole.</summary>
 /// <param name="machine">The name of whose state it is.</param>
-/// <param name="restore">Reads the whole; throws <see cref="WireFormatException"/> and changes nothing where it is none.</param>
-internal sealed class WholeTarget(string machine, Action<ReadOnlyMemory<byte>> restore) : ISnapshotTarget
+/// <param name="restore">
+/// Reads the whole; throws <see cref="WireFormatException"/> and changes nothing where it is none.
+/// </param>
+internal sealed class BufferedSnapshotTarget(string machine, Action<ReadOnlyMemory<byte>> restore) : ISnapshotTarget
 {
     private ArrayBufferWriter<byte> _whole = new();
 

@@ -4,19 +4,19 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Reads a <see cref="RevisedSnapshot"/> behind its mark, item by item.</summary>
-internal sealed class RevisedSnapshotReader(int maxVersions)
+/// <summary>Reads a <see cref="MvccSnapshot"/> behind its mark, item by item.</summary>
+internal sealed class MvccSnapshotReader(int maxVersions)
 {
     /// <summary>No revision or count comes near it, and sums of them cannot overflow.</summary>
-    private const long MostNumber = 1L << 59;
-    private const long MostClock = 1L << 62;
+    private const long MaxNumber = 1L << 59;
+    private const long MaxClock = 1L << 62;
 
     private readonly VersionsReader _versions = new(maxVersions);
 
     /// <summary>Read with its numbers, and its versions not yet; else empty.</summary>
     private readonly WireWriter _key = new(KeyValueLimits.MaxKeyBytes);
     private KeyFacts _facts;
-    private RevisedKeys? _store;
+    private MvccStore? _store;
 
     /// <summary>How many are left; null before their count.</summary>
     private long? _leases;
@@ -27,10 +27,10 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
     private int _lastKey = -1;
     private long _lastRevision;
 
-    public bool IsWhole => _keys == 0 && _changes == 0;
+    public bool IsComplete => _keys == 0 && _changes == 0;
 
     /// <summary>What was read.</summary>
-    public RevisedKeys Store => _store!;
+    public MvccStore Store => _store!;
 
     /// <summary>Reads the next item; false when not all of it is there yet.</summary>
     /// <exception cref="WireFormatException">It is none.</exception>
@@ -69,7 +69,8 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
     private static bool IsKey(ReadOnlySpan<byte> key) => !key.IsEmpty && Utf8.IsValid(key);
 
     private static bool AreUpTo(in KeyFacts facts, long revision) =>
-        facts.Create >= 1 && facts.Create <= facts.Mod && facts.Mod <= revision && facts.Version is >= 1 and <= MostNumber;
+        facts.Create >= 1 && facts.Create <= facts.Mod && facts.Mod <= revision
+        && facts.Version is >= 1 and <= MaxNumber;
 
     private bool TryHead(PartReader reader)
     {
@@ -78,24 +79,26 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
             return false;
         }
 
-        if (form != RevisedSnapshot.Form)
+        if (form != MvccSnapshot.Form)
         {
             throw new WireFormatException(
                 $"a snapshot of the store has form {form}; this version knows up to {RetentionSnapshot.Form}");
         }
 
-        if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest) && reader.TryVarInt(out var historyBytes)
-            && reader.TryVarInt(out var tick) && reader.TryVarInt(out var clock) && reader.TryVarInt(out var drawn)
+        if (!(reader.TryVarInt(out var revision) && reader.TryVarInt(out var oldest)
+            && reader.TryVarInt(out var historyBytes)
+            && reader.TryVarInt(out var tick) && reader.TryVarInt(out var clock) && reader.TryVarInt(out var idCounter)
             && reader.TryVarInt(out _changes)))
         {
             return false;
         }
 
-        Require(revision is >= 1 and <= MostNumber && oldest >= 1 && oldest <= revision + 1
-            && historyBytes <= StoreLimits.MaxHistoryBytes && tick <= MostNumber && clock <= MostClock && drawn <= MostNumber,
+        Require(revision is >= 1 and <= MaxNumber && oldest >= 1 && oldest <= revision + 1
+            && historyBytes <= StoreLimits.MaxHistoryBytes && tick <= MaxNumber && clock <= MaxClock
+            && idCounter <= MaxNumber,
             "the numbers of the head are within their ranges");
-        _store = new RevisedKeys(new StoredKeys(), revision, new History(historyBytes, oldest));
-        (_store.Leases.LastTick, _store.Leases.Clock, _store.Leases.Drawn) = (tick, clock, drawn);
+        _store = new MvccStore(new StoredKeys(), revision, new History(historyBytes, oldest));
+        (_store.Leases.LastTick, _store.Leases.Clock, _store.Leases.IdCounter) = (tick, clock, idCounter);
         _lastRevision = Math.Max(oldest, 2);
         return true;
     }
@@ -108,11 +111,15 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
             return false;
         }
 
-        Require(key.Length == sizeof(long) && versions == 1 && value.Length == 2 * sizeof(long), "a lease is an id and two times");
+        Require(
+            key.Length == sizeof(long) && versions == 1 && value.Length == 2 * sizeof(long),
+            "a lease is an id and two times");
         var lease = LeaseTable.Read(key, value);
         Require(lease.Id != 0 && !(lease.Id <= _lastLease), "the ids of the leases ascend");
-        Require(lease.TimeToLive >= StoreLimits.MinTimeToLive.Ticks && lease.TimeToLive <= StoreLimits.MaxTimeToLive.Ticks
-            && lease.Deadline >= 0 && lease.Deadline <= Store.Leases.Clock + StoreLimits.MaxTickCredit.Ticks + lease.TimeToLive,
+        Require(
+            lease.TimeToLive >= StoreLimits.MinTimeToLive.Ticks && lease.TimeToLive <= StoreLimits.MaxTimeToLive.Ticks
+                && lease.Deadline >= 0
+                && lease.Deadline <= Store.Leases.Clock + StoreLimits.MaxTickCredit.Ticks + lease.TimeToLive,
             "the times of a lease are within their ranges");
         Store.Leases.Add(lease);
         _lastLease = lease.Id;
@@ -170,7 +177,7 @@ internal sealed class RevisedSnapshotReader(int maxVersions)
             && (before.Version == 0 || AreUpTo(before, revision)),
             "the revisions of a change are in order");
         Store.Restore(change);
-        Require(Store.History.Changes.Bytes <= Store.History.MostBytes, "the history is within its bound");
+        Require(Store.History.Changes.Bytes <= Store.History.MaxBytes, "the history is within its bound");
         _lastRevision = revision;
         _changes--;
         return true;

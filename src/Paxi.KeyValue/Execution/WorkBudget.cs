@@ -5,7 +5,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>The result of the command that is executed, and the work that it has done; both are bounded.</summary>
-internal sealed class Effort(RevisedKeys store)
+internal sealed class WorkBudget(MvccStore store)
 {
     private long _visited;
 
@@ -23,8 +23,9 @@ internal sealed class Effort(RevisedKeys store)
     {
         if ((_visited += keys) > StoreLimits.VisitedKeys)
         {
+            const int Limit = StoreLimits.VisitedKeys;
             throw store.Refusal(StoreFault.TooLarge,
-                $"a command visits at most {StoreLimits.VisitedKeys} keys, a quarter to delete or sort by value; take a smaller range");
+                $"a command visits at most {Limit} keys, a quarter to delete or sort by value; take a smaller range");
         }
     }
 
