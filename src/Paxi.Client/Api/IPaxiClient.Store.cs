@@ -2,39 +2,45 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 
-/// <content>Ranges, watches, leases and locks. All are made of <c>SendAsync</c>, so an implementation need add
-/// nothing.</content>
+/// <content>
+/// Ranges, watches, leases and locks. They are all built on <c>SendAsync</c>, so an implementation of the interface
+/// need not provide them.
+/// </content>
 public partial interface IPaxiClient
 {
-    /// <summary>Reads one page of a range; linearizable unless the scan names another mode.</summary>
+    /// <summary>Reads one page of a range. The read is linearizable unless the scan sets another mode.</summary>
     /// <exception cref="StoreRefusedException">
-    /// The revision is compacted or has not come, or the protocol has no revisions.
+    /// The revision is compacted or in the future, or the protocol has no revisions.
     /// </exception>
     Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation = default) =>
         StoreClient.Of(this).DoAsync<ScanResult>(scan, cancellation);
 
-    /// <summary>All entries of a range in the order of their keys, page by page, at one revision.</summary>
-    /// <param name="revision">0 for the one at which the first page is read.</param>
-    /// <exception cref="StoreRefusedException">That revision is compacted, perhaps between two pages.</exception>
+    /// <summary>Reads all entries of a range in key order, page by page, at one revision.</summary>
+    /// <param name="revision">
+    /// The revision to read at, or 0 for the one that is current when the first page is read.
+    /// </param>
+    /// <exception cref="StoreRefusedException">
+    /// The revision is compacted. This can also happen between two pages.
+    /// </exception>
     IAsyncEnumerable<StoreEntry> ScanAsync(
         KeyRange range, long revision = 0, CancellationToken cancellation = default) =>
         StoreClient.Of(this).ScanAsync(new Scan(range) { Revision = revision }, cancellation);
 
-    /// <summary>The same for the keys that begin so.</summary>
+    /// <summary>Reads all entries whose keys start with the prefix, in key order, at one revision.</summary>
     IAsyncEnumerable<StoreEntry> ScanAsync(
         string prefix, long revision = 0, CancellationToken cancellation = default) =>
         ScanAsync(KeyRange.Prefix(prefix), revision, cancellation);
 
-    /// <summary>How many keys a range has.</summary>
+    /// <summary>Counts the keys in a range.</summary>
     Task<long> CountAsync(KeyRange range, CancellationToken cancellation = default) =>
         StoreClient.Of(this).CountAsync(range, cancellation);
 
-    /// <summary>A key with its revisions and its lease; null when it is absent.</summary>
+    /// <summary>Reads a key with its revisions and its lease. Returns null if the key is absent.</summary>
     Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation = default) =>
         StoreClient.Of(this).GetEntryAsync(key, cancellation);
 
-    /// <summary>Writes a value, perhaps with a lease.</summary>
-    /// <exception cref="StoreRefusedException">The lease has ended.</exception>
+    /// <summary>Writes a value, optionally attached to a lease.</summary>
+    /// <exception cref="StoreRefusedException">The lease has expired or was revoked.</exception>
     Task<PutResult> PutAsync(Put put, CancellationToken cancellation = default) =>
         StoreClient.Of(this).DoAsync<PutResult>(put, cancellation);
 
@@ -43,14 +49,16 @@ public partial interface IPaxiClient
         StoreClient.Of(this).DoAsync<DeleteResult>(new DeleteRange(range), cancellation);
 
     /// <summary>
-    /// Forgets the history before that revision, after <see cref="Compact.Grace"/>. A watch that is behind it ends.
+    /// Waits for <see cref="Compact.Grace"/>, then discards the history before the given revision. A watch that has not
+    /// reached that revision fails.
     /// </summary>
-    /// <exception cref="StoreRefusedException">It is compacted already, or has not come.</exception>
+    /// <exception cref="StoreRefusedException">The revision is already compacted, or is in the future.</exception>
     Task CompactAsync(long revision, CancellationToken cancellation = default) =>
         StoreClient.Of(this).CompactAsync(revision, cancellation);
 
     /// <summary>
-    /// Does <paramref name="then"/> if all conditions hold, else <paramref name="otherwise"/>, in one revision.
+    /// Executes <paramref name="then"/> if all conditions hold, and <paramref name="otherwise"/> if not. All writes get
+    /// one revision.
     /// </summary>
     Task<ConditionalResult> TransactIfAsync(
         IReadOnlyList<Condition> when,
@@ -59,60 +67,68 @@ public partial interface IPaxiClient
         CancellationToken cancellation = default) =>
         StoreClient.Of(this).DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellation);
 
-    /// <summary>Every change of a range, once and in order, through outages and changes of leader.</summary>
+    /// <summary>Reports every change in a range exactly once and in order, across outages and leader changes.</summary>
     /// <param name="fromRevision">
-    /// The first whose changes are told; 0 for those after the enumeration has begun.
+    /// The first revision to report, or 0 for the changes after the enumeration has started.
     /// </param>
-    /// <exception cref="StoreRefusedException">The history does not reach back to the next change.</exception>
-    /// <exception cref="PaxiFailedException">The range may not be read, or the client has stopped.</exception>
+    /// <exception cref="StoreRefusedException">The next change to report has been compacted.</exception>
+    /// <exception cref="PaxiFailedException">
+    /// The caller lacks the permission to read the range, or the client has stopped.
+    /// </exception>
     IAsyncEnumerable<KeyChange> WatchAsync(
         KeyRange range, long fromRevision = 0, CancellationToken cancellation = default) =>
         Watch.ChangesAsync(StoreClient.Of(this), range, fromRevision, cancellation);
 
-    /// <summary>The same for the keys that begin so.</summary>
+    /// <summary>Watches the keys that start with the prefix.</summary>
     IAsyncEnumerable<KeyChange> WatchAsync(
         string prefix, long fromRevision = 0, CancellationToken cancellation = default) =>
         WatchAsync(KeyRange.Prefix(prefix), fromRevision, cancellation);
 
     /// <summary>
-    /// A watch in batches that tell how far it has come. The first is empty, and says that the watch stands.
+    /// Watches a range, in batches that report the progress of the watch. The first batch is empty and confirms that
+    /// the watch is established.
     /// </summary>
-    /// <exception cref="StoreRefusedException">The history does not reach back to the next change.</exception>
+    /// <exception cref="StoreRefusedException">The next change to report has been compacted.</exception>
     IAsyncEnumerable<WatchBatch> WatchBatchesAsync(
         KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
         Watch.BatchesAsync(StoreClient.Of(this), range, options, cancellation);
 
-    /// <summary>Begins a lease, and renews it until it is disposed of or lost.</summary>
+    /// <summary>Creates a lease and renews it until it is disposed of or lost.</summary>
     /// <exception cref="PaxiUnknownOutcomeException">
-    /// No answer came; a lease that was granted ends by itself.
+    /// No answer arrived. If the lease was granted, it will expire.
     /// </exception>
     Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>
         StoreClient.Of(this).Leases.GrantAsync(timeToLive, cancellation);
 
-    /// <summary>Waits for a lock, in the order of arrival and through outages. It is not reentrant.</summary>
-    /// <exception cref="OperationCanceledException">It was cancelled, and has left the line.</exception>
+    /// <summary>Waits for a lock, in order of arrival and across outages. The lock is not reentrant.</summary>
+    /// <exception cref="OperationCanceledException">
+    /// The wait was cancelled, and the caller has left the queue.
+    /// </exception>
     Task<IHeldLock> AcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
         HeldLock.AcquireAsync<IHeldLock>(StoreClient.Of(this), name, options, cancellation);
 
-    /// <summary>Takes a lock that nobody holds or waits for; null when somebody does.</summary>
-    /// <exception cref="PaxiException">The store did not answer; the lock is not held.</exception>
+    /// <summary>Acquires a lock if nobody holds it or waits for it. Otherwise returns null.</summary>
+    /// <exception cref="PaxiException">The store did not answer. The lock is not held.</exception>
     Task<IHeldLock?> TryAcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
         HeldLock.TryAcquireAsync(StoreClient.Of(this), name, options, cancellation);
 
-    /// <summary>Waits until this candidate leads: a lock whose value others can read and observe.</summary>
-    /// <param name="value">Instead of <see cref="LockOptions.Value"/>.</param>
+    /// <summary>
+    /// Waits until this candidate is the leader. An election is a lock whose value others can read and observe.
+    /// </summary>
+    /// <param name="value">The value to publish. It overrides <see cref="LockOptions.Value"/>.</param>
     Task<ILeadership> ElectAsync(
         string name, string value, LockOptions? options = null, CancellationToken cancellation = default) =>
         HeldLock.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
 
-    /// <summary>The key of whoever leads an election or holds a lock; null when nobody does.</summary>
+    /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
     Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
         new LockKeys(StoreClient.Of(this), name).LeaderAsync(cancellation);
 
     /// <summary>
-    /// The leader, then each new leader or value. One who came and went between two reads may be left out.
+    /// Reports the current leader, and then each new leader or value. A leader that came and went between two reads may
+    /// be skipped.
     /// </summary>
     IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
         new LockKeys(StoreClient.Of(this), name).ObserveAsync(cancellation);

@@ -3,13 +3,13 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// What an application asks of a deployment: take this from dependency injection, and replace it in unit tests.
-/// Thread-safe. Values are bytes; the overloads with text are UTF-8.
+/// The client of a Paxi cluster. Get it from dependency injection, and replace it in unit tests. It is thread-safe.
+/// Values are bytes, and the string overloads use UTF-8.
 /// </summary>
 /// <remarks>
-/// <c>SendAsync</c> returns how a command ended. The other methods return what it brought, or throw:
-/// <see cref="PaxiFailedException"/> when it certainly had no effect, <see cref="PaxiUnknownOutcomeException"/> when it
-/// may have had one, <see cref="OperationCanceledException"/> when it was cancelled and certainly changes nothing.
+/// <c>SendAsync</c> returns the outcome of a command. The other methods return its result, or throw
+/// <see cref="PaxiFailedException"/> if it certainly had no effect, <see cref="PaxiUnknownOutcomeException"/> if it may
+/// have had one, or <see cref="OperationCanceledException"/> if it was cancelled and certainly changes nothing.
 /// </remarks>
 public partial interface IPaxiClient
 {

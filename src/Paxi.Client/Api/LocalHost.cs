@@ -8,9 +8,10 @@ namespace Paxi.Actors.Clients;
 internal static class LocalHost
 {
     /// <summary>
-    /// Towards the first of these replicas to which there is a way: the name of one that is down may be unknown.
+    /// The local address on the route to the first routable replica. The host name of a replica that is down may not
+    /// resolve.
     /// </summary>
-    /// <exception cref="ConfigurationException">There is none; the line is about the first.</exception>
+    /// <exception cref="ConfigurationException">No replica is routable. The message describes the first.</exception>
     public static string Towards(IEnumerable<ReplicaAddress> replicas)
     {
         ConfigurationException? first = null;
@@ -29,7 +30,7 @@ internal static class LocalHost
         throw first!;
     }
 
-    /// <summary>Whether one can listen at that address, or at what that name stands for.</summary>
+    /// <summary>Whether this machine can listen on the address, or on the address that the name resolves to.</summary>
     public static bool IsOwn(string host)
     {
         try
@@ -45,14 +46,14 @@ internal static class LocalHost
         }
     }
 
-    /// <summary>The address of this machine from which the way to the replica leads. Sends nothing.</summary>
-    /// <exception cref="ConfigurationException">There is no way, or no such host.</exception>
+    /// <summary>The local address on the route to the replica. No packet is sent.</summary>
+    /// <exception cref="ConfigurationException">There is no route, or the host is unknown.</exception>
     private static string Towards(ReplicaAddress replica)
     {
         var (host, port) = (replica.Remote.Host.Trim('[', ']'), replica.Remote.Port!.Value);
         try
         {
-            // As a replica chooses where it listens: localhost is 127.0.0.1 also where ::1 is listed first.
+            // Prefer IPv4, as a replica does when it binds: localhost is 127.0.0.1 even if ::1 is listed first.
             var found = Dns.GetHostAddresses(host);
             var target = Array.Find(found, static one => one.AddressFamily == AddressFamily.InterNetwork) ?? found[0];
             using var socket = new Socket(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);

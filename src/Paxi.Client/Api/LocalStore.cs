@@ -2,11 +2,12 @@ using Akka.Actor;
 
 namespace Paxi.Actors.StoreGates;
 
-/// <summary>What the replica of an actor system tells the clients in it. Thread-safe.</summary>
+/// <summary>Passes notifications from a replica to the clients in the same actor system. Thread-safe.</summary>
 internal sealed class LocalStore : IExtension
 {
     /// <summary>
-    /// The store is at another revision. Raised on the thread that executes: a handler must not block or throw.
+    /// Raised when the store's revision changes, on the thread that executes commands. A handler must not block or
+    /// throw.
     /// </summary>
     public event Action? Advanced;
 

@@ -3,20 +3,21 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Locks for a server whose callers bring their own leases. An application calls <c>AcquireLockAsync</c>.
+/// Locks for a server whose callers provide their own leases. Applications should call <c>AcquireLockAsync</c> instead.
 /// </summary>
 public static class LockQueue
 {
     private static readonly TimeSpan CancellationDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Enqueues the key <c>name/&lt;lease in hexadecimal&gt;</c>, unless it is there, and returns its entry when it is
-    /// the first. It waits through outages. Cancelled, it takes its key out, unless another wait with the same lease
-    /// may rely on it or the store does not answer within 5 s; the key then ends with the lease.
+    /// Enqueues the key <c>name/&lt;lease in hexadecimal&gt;</c> unless it exists, and returns its entry once it is
+    /// first in the queue. The wait continues across outages. If it is cancelled, it deletes its key, unless another
+    /// wait with the same lease may rely on the key or the store does not answer within 5 s. In those cases the key
+    /// expires with the lease.
     /// </summary>
-    /// <param name="value">Of the key. One that is not empty replaces that of a key that is there.</param>
+    /// <param name="value">The value of the key. If it is not empty, it replaces the value of an existing key.</param>
     /// <exception cref="StoreRefusedException">
-    /// With <see cref="StoreFault.NoSuchLease"/>: the lease has ended, or the key was deleted while it waited.
+    /// With <see cref="StoreFault.NoSuchLease"/>: the lease has expired, or the key was deleted during the wait.
     /// </exception>
     public static async Task<StoreEntry> WaitAsync(
         IPaxiClient client, string name, long lease, ReadOnlyMemory<byte> value,
@@ -33,7 +34,8 @@ public static class LockQueue
         var store = StoreClient.Of(client);
         var lockKeys = new LockKeys(store, name);
 
-        // Only the answer to its write tells what it may take out, so that and the removal are given some time.
+        // Only the reply to the write says which key may be deleted, so the write and the deletion get some time after
+        // a cancellation.
         using var later = new CancellationTokenSource(Timeout.InfiniteTimeSpan, store.Time);
         using var cancelled = cancellation.Register(() => later.CancelAfter(CancellationDelay));
         (StoreEntry Own, bool IsNew)? written = null;

@@ -6,15 +6,15 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// Akka.Remote warns of each try to reach a peer, and a client tries several times a second. This keeps the first
-/// warning of an outage of each peer: on the console as a filter of Akka's, and for an application <see cref="Around"/>
-/// its loggers, which Akka does not filter. Thread-safe.
+/// Keeps only the first warning of each outage of a peer. Akka.Remote warns about every failed connection attempt, and
+/// a client tries several times a second. This class is an Akka log filter for the console, and <see cref="Around"/>
+/// wraps an application's loggers, which Akka does not filter. Thread-safe.
 /// </summary>
 internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
 {
     private const int MaxPeers = 256;
 
-    /// <summary>A peer that nobody has complained of for so long had come back.</summary>
+    /// <summary>After this long without a warning about a peer, its outage counts as over.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<string, long> _complainedAt = new(StringComparer.Ordinal);
@@ -26,7 +26,7 @@ internal sealed partial class OutageFilter(TimeProvider time) : LogFilterBase
             ? LogFilterDecision.Drop
             : LogFilterDecision.Keep;
 
-    /// <summary>They stay the caller's to dispose of.</summary>
+    /// <summary>Wraps the loggers. The caller must still dispose of them.</summary>
     public ILoggerFactory Around(ILoggerFactory loggers) => new Factory(this, loggers);
 
     [GeneratedRegex(

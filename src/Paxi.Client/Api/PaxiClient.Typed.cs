@@ -7,8 +7,8 @@ namespace Paxi.Actors.Clients;
 /// <content>A method for each command. Values are bytes; the overloads with text are UTF-8.</content>
 public sealed partial class PaxiClient
 {
-    /// <summary>The value of a key; null when it is absent.</summary>
-    /// <exception cref="PaxiFailedException">It was not read: nothing was sent, or no replica takes it.</exception>
+    /// <summary>Reads the value of a key. Returns null if the key is absent.</summary>
+    /// <exception cref="PaxiFailedException">The read was not sent, or no replica accepts it.</exception>
     /// <exception cref="PaxiUnknownOutcomeException">No answer came in time.</exception>
     /// <exception cref="OperationCanceledException">It was cancelled.</exception>
     public async Task<ReadOnlyMemory<byte>?> GetAsync(string key, CancellationToken cancellation = default) =>
@@ -19,17 +19,18 @@ public sealed partial class PaxiClient
         string key, ReadMode mode, CancellationToken cancellation = default) =>
         (await DoAsync(new Get(key) { Mode = mode }, cancellation).ConfigureAwait(false)).Value;
 
-    /// <summary>The value of a key as text; null when it is absent.</summary>
+    /// <summary>Reads the value of a key as UTF-8 text. Returns null if the key is absent.</summary>
     /// <inheritdoc cref="GetAsync(string, CancellationToken)"/>
     public async Task<string?> GetStringAsync(string key, CancellationToken cancellation = default) =>
         Text(await GetAsync(key, cancellation).ConfigureAwait(false));
 
-    /// <summary>Writes a value; returns the previous one, null when the key was absent.</summary>
-    /// <exception cref="PaxiFailedException">It certainly had no effect and will have none.</exception>
+    /// <summary>Writes a value. Returns the previous value, or null if the key was absent.</summary>
+    /// <exception cref="PaxiFailedException">The command had no effect and never will.</exception>
     /// <exception cref="PaxiUnknownOutcomeException">
-    /// It may have taken effect, may yet, or may never; also when it was cancelled after it was sent.
+    /// The command may or may not have taken effect, or may take effect later. This includes a command that was
+    /// cancelled after it was sent.
     /// </exception>
-    /// <exception cref="OperationCanceledException">It was cancelled, and has no effect.</exception>
+    /// <exception cref="OperationCanceledException">The command was cancelled and has no effect.</exception>
     public async Task<ReadOnlyMemory<byte>?> SetAsync(
         string key, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
         (await DoAsync(new Set(key, value), cancellation).ConfigureAwait(false)).Value;
@@ -38,7 +39,7 @@ public sealed partial class PaxiClient
     public async Task<string?> SetAsync(string key, string value, CancellationToken cancellation = default) =>
         Text(await SetAsync(key, Bytes(value), cancellation).ConfigureAwait(false));
 
-    /// <summary>Makes the key absent; returns the previous value, null when it was absent before.</summary>
+    /// <summary>Deletes a key. Returns the previous value, or null if the key was absent.</summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
     public async Task<ReadOnlyMemory<byte>?> DeleteAsync(string key, CancellationToken cancellation = default) =>
         (await DoAsync(new Delete(key), cancellation).ConfigureAwait(false)).Value;
@@ -63,21 +64,23 @@ public sealed partial class PaxiClient
         return new(swap.Swapped, Text(swap.Previous));
     }
 
-    /// <summary>Does all of these in their order at one instant; returns the end of each.</summary>
+    /// <summary>Executes the commands atomically and in order. Returns the reply to each.</summary>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
     public async Task<IReadOnlyList<Reply>> TransactAsync(
         IReadOnlyList<KeyCommand> commands, CancellationToken cancellation = default) =>
         (await DoAsync(new Transact(commands), cancellation).ConfigureAwait(false)).Parts!;
 
-    /// <summary>The versions of a key that the store keeps, the oldest first.</summary>
+    /// <summary>Reads the versions of a key that the store keeps, oldest first.</summary>
     /// <inheritdoc cref="GetAsync(string, CancellationToken)"/>
     public async Task<IReadOnlyList<ReadOnlyMemory<byte>>> HistoryAsync(
         string key, CancellationToken cancellation = default) =>
         (await DoAsync(new GetHistory(key), cancellation).ConfigureAwait(false)).Versions!;
 
-    /// <summary>A command of the user's own state machine; returns its result.</summary>
-    /// <param name="body">In the state machine's own encoding, at least one byte.</param>
-    /// <param name="isReadOnly">It changes nothing, so that it may be answered outside the log.</param>
+    /// <summary>Sends a command to a custom state machine and returns its result.</summary>
+    /// <param name="body">The command in the state machine's own encoding. It must not be empty.</param>
+    /// <param name="isReadOnly">
+    /// Whether the command changes nothing, so that it may be answered outside the log.
+    /// </param>
     /// <inheritdoc cref="SetAsync(string, ReadOnlyMemory{byte}, CancellationToken)"/>
     public async Task<ReadOnlyMemory<byte>> InvokeAsync(
         ReadOnlyMemory<byte> body, bool isReadOnly = false, CancellationToken cancellation = default) =>
@@ -91,7 +94,7 @@ public sealed partial class PaxiClient
 
     private static ReadOnlyMemory<byte>? Optional(string? text)
     {
-        // Not a conditional: null would become an empty value by the conversion from arrays.
+        // A conditional expression would turn null into an empty value, through the implicit conversion from arrays.
         if (text is null)
         {
             return null;
@@ -111,7 +114,7 @@ public sealed partial class PaxiClient
             return reply;
         }
 
-        // A command of the user's own state machine only says of itself that it reads.
+        // The client cannot verify that a command of a custom state machine only reads.
         var changesNothing = reply.Outcome == Outcome.Failed
             || (command is not Invoke && KeyValueCodec.IsReadOnly(command));
         PaxiException fault = reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply)
@@ -123,7 +126,7 @@ public sealed partial class PaxiClient
     }
 }
 
-/// <summary>How a compare-and-set ended.</summary>
-/// <param name="Swapped">Whether it wrote.</param>
-/// <param name="Previous">What the key held before; null when it was absent.</param>
+/// <summary>The result of a compare-and-set.</summary>
+/// <param name="Swapped">Whether the value was written.</param>
+/// <param name="Previous">The previous value of the key, or null if it was absent.</param>
 public readonly record struct Swap<T>(bool Swapped, T Previous);

@@ -16,14 +16,14 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The typed client over the client actor. Thread-safe; one serves a whole process.
-/// <see cref="SendAsync(Command, CancellationToken)"/> returns how a command ended; the other methods return what it
-/// brought, and throw <see cref="PaxiFailedException"/> or <see cref="PaxiUnknownOutcomeException"/> when it is not
-/// done, or <see cref="OperationCanceledException"/> when it was cancelled and certainly changes nothing.
+/// The client of a Paxi cluster. It is thread-safe, and one instance can serve an entire process.
+/// <see cref="SendAsync(Command, CancellationToken)"/> returns the outcome of a command. The other methods return its
+/// result. They throw <see cref="PaxiFailedException"/> or <see cref="PaxiUnknownOutcomeException"/> if it did not
+/// succeed, or <see cref="OperationCanceledException"/> if it was cancelled and certainly changes nothing.
 /// </summary>
 public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposable
 {
-    /// <summary>What <c>Connect</c> calls its actor system.</summary>
+    /// <summary>The name of the actor system that <c>Connect</c> starts.</summary>
     public const string SystemName = ActorNames.ClientSystem;
 
     private const string ToLoggers = """
@@ -41,9 +41,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     private readonly ActorSystem? _ownSystem;
 
     /// <param name="client">
-    /// A <see cref="ClientActor"/> of this process, of whatever kind its actor system is: real or simulated.
+    /// A <see cref="ClientActor"/> in this process. Its actor system may be real or simulated.
     /// </param>
-    /// <exception cref="ArgumentException">The actor is of another process.</exception>
+    /// <exception cref="ArgumentException">The actor is in another process.</exception>
     public PaxiClient(IActorRef client)
         : this(client, isLive: false, null)
     {
@@ -51,9 +51,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
 
     /// <param name="client">The client actor.</param>
     /// <param name="isLive">
-    /// The system surely runs on the thread pool, so that wake-ups may go through its queue.
+    /// Whether the system is known to run on the thread pool, so that wake-ups may use the pool's queue.
     /// </param>
-    /// <param name="ownSystem">Ends with this client.</param>
+    /// <param name="ownSystem">An actor system to terminate together with this client.</param>
     private PaxiClient(IActorRef client, bool isLive, ActorSystem? ownSystem)
     {
         ArgumentNullException.ThrowIfNull(client);
@@ -81,30 +81,32 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
 
     private Func<ulong>? PinnedCluster { get; init; }
 
-    /// <summary>Starts a client actor in an actor system that exists and is no simulated one.</summary>
-    /// <param name="system">With the reference configuration behind its own, see <see cref="Reference"/>.</param>
-    /// <param name="settings">Whom to ask and how long.</param>
-    /// <param name="transport">To the replicas.</param>
-    /// <param name="name">Of the actor, unique in the system.</param>
+    /// <summary>Starts a client in an existing actor system, which must not be a simulated one.</summary>
+    /// <param name="system">The actor system. Its configuration must fall back to <see cref="Reference"/>.</param>
+    /// <param name="settings">The replicas to contact, and the timeouts.</param>
+    /// <param name="transport">The transport to the replicas.</param>
+    /// <param name="name">The name of the client actor. It must be unique in the system.</param>
     public static PaxiClient Start(
         ActorSystem system, ClientSettings settings, IClientTransport transport, string name = "paxi-client") =>
         new(StartActor(system, settings, transport, name), isLive: true, null);
 
     /// <summary>
-    /// For a process that holds no replica: starts an actor system with Akka.Remote and a client in it. Disposing of
-    /// the client ends the system. Nothing is connected until the first command.
+    /// Starts a client with its own actor system, for a process that hosts no replica. Disposing of the client
+    /// terminates the system. No connection is opened until the first command.
     /// </summary>
-    /// <param name="settings">Where the replicas are; from the same file as theirs.</param>
-    /// <param name="first">Whom to ask first; null for the first replica of the configuration.</param>
+    /// <param name="settings">The addresses of the replicas, usually from the replicas' own configuration file.</param>
+    /// <param name="first">The replica to contact first, or null for the first one in the configuration.</param>
     /// <param name="host">
-    /// An address of this machine that the replicas can reach; null finds the one that leads to the first replica.
+    /// An address of this machine that the replicas can reach, or null for the local address on the route to the first
+    /// replica.
     /// </param>
     /// <exception cref="ConfigurationException">An option is out of range, or there is no such replica.</exception>
     public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first = null, string? host = null) =>
         Connect(settings, first, host, loggers: null);
 
     /// <summary>
-    /// The same, with what the actor system logs going to <paramref name="loggers"/>; null for the console.
+    /// Starts a client with its own actor system, which logs to <paramref name="loggers"/>, or to the console if that
+    /// is null.
     /// </summary>
     /// <inheritdoc cref="Connect(PaxiSettings, ReplicaId?, string?)"/>
     public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers)
@@ -128,11 +130,12 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>
-    /// Sends the command; the reply tells done, failed and unknown apart. Never throws for an outcome.
+    /// Sends a command. The reply says whether it succeeded, failed or has an unknown outcome. No outcome throws an
+    /// exception.
     /// </summary>
     /// <remarks>
-    /// Cancelling stops the waiting. A command that was not sent yet is dropped and has failed; of any other the
-    /// outcome is unknown, and it may yet take effect.
+    /// Cancellation stops the wait. A command that was not sent yet is dropped and fails. A command that was sent has
+    /// an unknown outcome and may still take effect.
     /// </remarks>
     public Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
@@ -148,11 +151,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>
-    /// For a server that passes replies on: what awaits this one goes on in the turn of the client actor, which saves a
-    /// change of thread. It holds up all other commands meanwhile, and may be on the thread of the sockets, the journal
-    /// or the timers, so it must be short and must never block.
+    /// Sends a command and runs the continuation inline in the client actor, which saves a context switch. It is meant
+    /// for servers that forward replies. The continuation delays all other commands and may run on a socket, journal or
+    /// timer thread, so it must be short and must never block.
     /// </summary>
-    /// <returns>As <see cref="SendAsync(Command, CancellationToken)"/>.</returns>
+    /// <returns>The same as <see cref="SendAsync(Command, CancellationToken)"/>.</returns>
     public Task<Reply> SendInlineAsync(Command command)
     {
         ArgumentNullException.ThrowIfNull(command);
@@ -160,8 +163,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>
-    /// Ends its watches, loses its leases and locks, and ends the actor system that <c>Connect</c> started; a client
-    /// actor that somebody else started lives on.
+    /// Ends the client's watches, reports its leases and locks as lost, and terminates the actor system that
+    /// <c>Connect</c> started. A client actor in another actor system keeps running.
     /// </summary>
     public async ValueTask DisposeAsync()
     {
@@ -179,12 +182,12 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         _ownSystem?.Terminate().GetAwaiter().GetResult();
     }
 
-    /// <summary>With the client actor that <paramref name="actorOf"/> starts.</summary>
+    /// <summary>Starts the client actor through <paramref name="actorOf"/>.</summary>
     internal static PaxiClient Start(
         ClientSettings settings, IClientTransport transport, Func<Props, IActorRef> actorOf) =>
         new(actorOf(ActorProps(settings, transport)), isLive: true, null);
 
-    /// <summary>For a client that asks that replica first.</summary>
+    /// <summary>The settings of a client that contacts the given replica first.</summary>
     /// <exception cref="ConfigurationException">An option is out of range.</exception>
     internal static ClientSettings SettingsOf(PaxiSettings settings, ReplicaId first)
     {
@@ -198,7 +201,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         }
     }
 
-    /// <summary>A method of its own, or each command would pay for the closure.</summary>
+    /// <summary>This is a separate method so that unobserved commands do not allocate the closure.</summary>
     private Task<Reply> Observe(Command command, CancellationToken cancellation) =>
         ClientTelemetry.ObserveAsync(command, span => Send(command, cancellation, span));
 
@@ -258,10 +261,10 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         return await reply.ConfigureAwait(false);
     }
 
-    /// <summary>What the actor did not take before it stopped would wait for ever.</summary>
+    /// <summary>Closes the intake when the actor stops. Otherwise the commands in it would wait forever.</summary>
     private async Task CloseWithActorAsync(bool isLive)
     {
-        // Where the system has a replica, watches hear of a change as soon as that has executed it.
+        // If this actor system hosts a replica, watches learn of a change as soon as that replica has executed it.
         var local = isLive && Actor is ActorRefWithCell cell ? LocalStore.Of(cell.Underlying.System) : null;
         local?.Advanced += WakeWatches;
         await Actor.WatchAsync().ConfigureAwait(false);

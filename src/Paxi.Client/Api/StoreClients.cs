@@ -10,7 +10,7 @@ internal static class StoreClients
 
     extension(StoreClient)
     {
-        /// <param name="time">Used by the first call only; null for the system's.</param>
+        /// <param name="time">The clock, or null for the system's. Only the first call for a client uses it.</param>
         public static StoreClient Of(IPaxiClient client, TimeProvider? time = null) => client is PaxiClient own
             ? own.Store
             : OfClients.GetOrAdd(

@@ -11,35 +11,35 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// A client of replicas that run elsewhere, as <c>appsettings.json</c> says it. Either <see cref="File"/> or
-/// <see cref="Replicas"/> is needed.
+/// The options of a client of remote replicas, as in <c>appsettings.json</c>. Either <see cref="File"/> or
+/// <see cref="Replicas"/> is required.
 /// </summary>
 public sealed class PaxiConnectionOptions
 {
     private const string Source = "the options of AddPaxiClient";
 
-    /// <summary>The replicas' own configuration, as <c>cluster.hocon</c>.</summary>
+    /// <summary>The path of the replicas' configuration file, such as <c>cluster.hocon</c>.</summary>
     public string? File { get; set; }
 
     /// <summary>
-    /// Each replica's id, as <c>1.1</c> or <c>1_1</c>, and where its actor system listens: <c>HOST:PORT</c>, or
-    /// <c>akka.tcp://NAME@HOST:PORT</c> for a system that is not called <c>paxi</c>, with TLS
-    /// <c>akka.ssl.tcp://…</c>. An empty address drops a replica that an earlier source of configuration lists.
+    /// Maps each replica ID, such as <c>1.1</c> or <c>1_1</c>, to the address of its actor system. The address is
+    /// <c>HOST:PORT</c>, or <c>akka.tcp://NAME@HOST:PORT</c> (<c>akka.ssl.tcp://…</c> with TLS) if the system is not
+    /// named <c>paxi</c>. An empty address removes a replica that an earlier configuration source lists.
     /// </summary>
     public IDictionary<string, string> Replicas { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
-    /// <summary>The id of the replica that is asked first; null for the first one.</summary>
+    /// <summary>The ID of the replica to contact first, or null for the first one.</summary>
     public string? First { get; set; }
 
     /// <summary>
-    /// An address of this machine that the replicas can reach; null finds the one that leads to them.
+    /// An address of this machine that the replicas can reach, or null for the local address on the route to them.
     /// </summary>
     public string? Host { get; set; }
 
-    /// <summary>After this time the outcome of a command is unknown; null for <c>client.timeout</c>, 10 s.</summary>
+    /// <summary>The default timeout of a command. Null uses <c>client.timeout</c>, which is 10 s by default.</summary>
     public TimeSpan? Timeout { get; set; }
 
-    /// <summary>How a read is answered that does not say; null for <c>read</c>, by the log.</summary>
+    /// <summary>The default read mode. Null uses the setting <c>read</c>, which is <c>log</c> by default.</summary>
     public ReadMode? Read { get; set; }
 
     /// <summary>
@@ -48,12 +48,10 @@ public sealed class PaxiConnectionOptions
     /// </summary>
     public string? ClusterId { get; set; }
 
-    /// <summary>Turns TLS on, and goes in front of the file's <c>paxi.tls</c>.</summary>
+    /// <summary>Enables TLS. It overrides <c>paxi.tls</c> in the file.</summary>
     public PaxiTlsOptions? Tls { get; set; }
 
-    /// <summary>
-    /// What this client shows to replicas with rules of access; it goes in front of the file and <c>PAXI_TOKEN</c>.
-    /// </summary>
+    /// <summary>The token with which this client authenticates. It overrides the file and <c>PAXI_TOKEN</c>.</summary>
     public string? Token { get; set; }
 
     /// <summary>The file that holds the token, instead of <see cref="Token"/>.</summary>
@@ -63,18 +61,17 @@ public sealed class PaxiConnectionOptions
         Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
 
     /// <summary>
-    /// A client with an actor system of its own, where there are no services to take one from. The caller disposes of
-    /// it.
+    /// Creates a client with its own actor system, for use without dependency injection. The caller must dispose of it.
     /// </summary>
-    /// <param name="loggers">For what the actor system logs; null for the console.</param>
-    /// <exception cref="ConfigurationException">One line that names the option.</exception>
+    /// <param name="loggers">Where the actor system logs, or null for the console.</param>
+    /// <exception cref="ConfigurationException">An option is invalid. The message names it.</exception>
     public PaxiClient Connect(ILoggerFactory? loggers = null)
     {
         var (settings, first) = Resolve();
         return PaxiClient.Connect(settings, first, Host, loggers);
     }
 
-    /// <exception cref="ConfigurationException">One line that names the option.</exception>
+    /// <exception cref="ConfigurationException">An option is invalid. The message names it.</exception>
     internal (PaxiSettings Settings, ReplicaId First) Resolve()
     {
         if (Host is not null && !LocalHost.IsOwn(Host))
@@ -166,7 +163,7 @@ public sealed class PaxiConnectionOptions
         return text.ToString();
     }
 
-    /// <summary>A shell takes no dot in the name of a variable.</summary>
+    /// <summary>Accepts an underscore for the dot, because shells do not allow dots in variable names.</summary>
     private static ReplicaId Id(string option, string text) => ReplicaId.TryParse(text.Replace('_', '.'), out var id)
         ? id
         : throw Wrong($"{option}: '{text}' is no id of a replica; it may be ZONE.NODE, as 1.1");

@@ -7,22 +7,25 @@ using Paxi.Actors.Commands;
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// For readiness probes. A restart mends neither a partition nor a lost quorum, so they are none for liveness.
+/// Health checks for readiness probes. Do not use them for liveness probes, because a restart fixes neither a partition
+/// nor a lost quorum.
 /// </summary>
 public static class PaxiHealthChecks
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// Healthy while the deployment answers a read of the registered <see cref="IPaxiClient"/> within 3 s.
+    /// Adds a check that is healthy if the cluster answers a read of the registered <see cref="IPaxiClient"/> within 3
+    /// s.
     /// </summary>
-    /// <param name="checks">From <c>AddHealthChecks</c>.</param>
-    /// <param name="name">Of the check.</param>
+    /// <param name="checks">The builder from <c>AddHealthChecks</c>.</param>
+    /// <param name="name">The name of the check.</param>
     /// <param name="probe">
-    /// Null reads the key <c>paxi/health</c> by the log, which needs a quorum. A state machine of one's own needs one
-    /// of its own reads here. Its <see cref="Command.Timeout"/> holds where it has one.
+    /// The read to send. Null reads the key <c>paxi/health</c> in the mode <c>Log</c>, which needs a quorum. A custom
+    /// state machine needs one of its own reads here. If the command has a <see cref="Command.Timeout"/>, that replaces
+    /// the 3 s.
     /// </param>
-    /// <param name="tags">For choosing among checks.</param>
+    /// <param name="tags">Tags for filtering health checks.</param>
     public static IHealthChecksBuilder AddPaxi(
         this IHealthChecksBuilder checks, string name = "paxi", Command? probe = null, IEnumerable<string>? tags = null)
     {
@@ -38,12 +41,13 @@ public static class PaxiHealthChecks
     }
 
     /// <summary>
-    /// Healthy while the replica of this process is ready, as <c>PaxiExtension.WhyNotReadyAsync</c> says. Where its
-    /// state machine differs from that of another voter it is degraded, and fails where it differs from most of them.
+    /// Adds a check that is healthy while the replica in this process is ready, as reported by
+    /// <c>PaxiExtension.WhyNotReadyAsync</c>. It is degraded if the replica's state differs from that of another voter,
+    /// and fails if it differs from most voters.
     /// </summary>
-    /// <param name="checks">From <c>AddHealthChecks</c>.</param>
-    /// <param name="name">Of the check.</param>
-    /// <param name="tags">For choosing among checks.</param>
+    /// <param name="checks">The builder from <c>AddHealthChecks</c>.</param>
+    /// <param name="name">The name of the check.</param>
+    /// <param name="tags">Tags for filtering health checks.</param>
     public static IHealthChecksBuilder AddPaxiReplica(
         this IHealthChecksBuilder checks, string name = "paxi-replica", IEnumerable<string>? tags = null)
     {

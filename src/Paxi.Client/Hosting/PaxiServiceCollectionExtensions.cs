@@ -9,15 +9,18 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>One <see cref="IPaxiClient"/> for the whole application.</summary>
+/// <summary>Registers one <see cref="IPaxiClient"/> for the entire application.</summary>
 public static class PaxiServiceCollectionExtensions
 {
     /// <summary>
-    /// A client with an actor system of its own, which logs to the application's <see cref="ILogger"/> and ends with
-    /// the services. Wrong options stop the start of the host; nothing is connected until the first command.
+    /// Registers a client with its own actor system, which logs to the application's <see cref="ILogger"/> and is
+    /// disposed of with the services. Invalid options keep the host from starting. No connection is opened until the
+    /// first command.
     /// </summary>
-    /// <param name="services">The application's.</param>
-    /// <param name="section">The properties of <see cref="PaxiConnectionOptions"/>; any other key is refused.</param>
+    /// <param name="services">The application's services.</param>
+    /// <param name="section">
+    /// A section with the properties of <see cref="PaxiConnectionOptions"/>. Any other key is an error.
+    /// </param>
     public static IServiceCollection AddPaxiClient(this IServiceCollection services, IConfiguration section)
     {
         ArgumentNullException.ThrowIfNull(section);
@@ -41,7 +44,7 @@ public static class PaxiServiceCollectionExtensions
     }
 
     /// <summary>
-    /// The client of the application's own actor system, which <c>AddAkka</c> sets up with
+    /// Registers the client of the application's own actor system, which <c>AddAkka</c> sets up with
     /// <c>PaxiHostingExtensions.WithPaxi</c> or <c>PaxiHostingExtensions.WithPaxiClient</c>.
     /// </summary>
     public static IServiceCollection AddPaxiClient(this IServiceCollection services)
@@ -52,7 +55,9 @@ public static class PaxiServiceCollectionExtensions
         return services;
     }
 
-    /// <summary>The container's own error names the type, and not the call that adds it.</summary>
+    /// <summary>
+    /// Resolves a required service. Unlike the container's error, this one names the call that registers it.
+    /// </summary>
     internal static T Needed<T>(this IServiceProvider services, string user, string call)
         where T : class =>
         services.GetService<T>()

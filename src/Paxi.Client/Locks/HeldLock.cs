@@ -3,9 +3,7 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>
-/// A lock or leadership, with a lease of its own: whatever goes wrong, revoking that takes the key out for good.
-/// </summary>
+/// <summary>A held lock or leadership. It has its own lease, so revoking that lease always removes its key.</summary>
 internal sealed class HeldLock : ILeadership
 {
     private readonly StoreClient _store;
@@ -29,7 +27,9 @@ internal sealed class HeldLock : ILeadership
 
     public Condition IsHeld => Condition.CreatedAt(Key, Fence);
 
-    /// <summary>A waiter whose lease is lost, as in an outage, goes to the end of the line with a new one.</summary>
+    /// <summary>
+    /// Waits for the lock. A waiter that loses its lease, as in an outage, rejoins the queue with a new one.
+    /// </summary>
     public static async Task<T> AcquireAsync<T>(
         StoreClient store, string name, LockOptions? options, CancellationToken cancellation)
         where T : class, IHeldLock
@@ -67,7 +67,8 @@ internal sealed class HeldLock : ILeadership
         {
             while (true)
             {
-                // On the last write and not on the fence, so that a late copy cannot undo a later proclamation.
+                // The condition is on the last write and not on the fence, so that a late duplicate cannot undo a newer
+                // value.
                 var write = new Conditional(
                     [Condition.ModifiedAt(Key, Volatile.Read(ref _written))], [put], [new Scan(KeyRange.Of(Key))]);
                 var result = await _store
@@ -160,7 +161,7 @@ internal sealed class HeldLock : ILeadership
     private StoreRefusedException Deposed() =>
         StoreRefusedException.Of(StoreFault.NoSuchKey, $"'{Key}' does not lead '{Name}' any more");
 
-    /// <summary>Watches the key. However that ends, nobody vouches for the lock afterwards.</summary>
+    /// <summary>Watches the key, and reports the lock as lost when the watch ends for any reason.</summary>
     private async Task GuardAsync(LockKeys lockKeys, long revision)
     {
         var lost = Lost;

@@ -1,48 +1,53 @@
 namespace Paxi.Actors.Store;
 
-/// <summary>A lock that this client holds, by a lease of its own. Disposing of it releases it.</summary>
+/// <summary>A lock that this client holds through a dedicated lease. Disposing of it releases the lock.</summary>
 public interface IHeldLock : IAsyncDisposable
 {
-    /// <summary>What was asked for.</summary>
+    /// <summary>The name of the lock.</summary>
     string Name { get; }
 
     /// <summary>The holder's key: the name, a slash, and the id of the lease in hexadecimal.</summary>
     string Key { get; }
 
     /// <summary>
-    /// Greater than that of every earlier holder: the revision in which <see cref="Key"/> was created.
+    /// The fencing token, which is greater than that of every earlier holder. It is the revision in which
+    /// <see cref="Key"/> was created.
     /// </summary>
     long Fence { get; }
 
     /// <summary>
-    /// Cancelled before the lease can end (see <see cref="ILease.Lost"/>), soon after somebody deleted the key or
-    /// revoked the lease, and when the lock or the client is disposed of.
+    /// Cancelled before the lease can expire (see <see cref="ILease.Lost"/>), soon after another client deletes the key
+    /// or revokes the lease, and when the lock or the client is disposed of.
     /// </summary>
     CancellationToken Lost { get; }
 
-    /// <summary>For a transaction that is done only while the lock is held.</summary>
+    /// <summary>A condition for transactions that must take effect only while the lock is held.</summary>
     Condition IsHeld { get; }
 }
 
-/// <summary>The lock of an election, whose value others can read. Disposing of it resigns.</summary>
+/// <summary>The leadership of an election: a lock whose value others can read. Disposing of it resigns.</summary>
 public interface ILeadership : IHeldLock
 {
     /// <summary>
-    /// Changes the value without a new election. It tries until it knows the outcome or the leadership is lost.
+    /// Changes the value without a new election. It retries until the outcome is known or the leadership is lost.
     /// </summary>
-    /// <exception cref="StoreRefusedException">With <see cref="StoreFault.NoSuchKey"/>: it leads no more.</exception>
+    /// <exception cref="StoreRefusedException">
+    /// With <see cref="StoreFault.NoSuchKey"/>: this candidate is no longer the leader.
+    /// </exception>
     /// <exception cref="Clients.PaxiUnknownOutcomeException">
-    /// It was lost or cancelled before an answer came.
+    /// The leadership was lost, or the call was cancelled, before an answer arrived.
     /// </exception>
     Task ProclaimAsync(string value, CancellationToken cancellation = default);
 }
 
-/// <summary>How a lock is held.</summary>
+/// <summary>The options of a lock or an election.</summary>
 public sealed record LockOptions
 {
-    /// <summary>Of its lease: so long others wait for a holder that died.</summary>
+    /// <summary>
+    /// The time to live of the lock's lease, which is how long others wait for a holder that has died.
+    /// </summary>
     public TimeSpan TimeToLive { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The value of the holder's key, as who it is.</summary>
+    /// <summary>The value of the holder's key, such as the holder's name.</summary>
     public string Value { get; init; } = "";
 }

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// The keys of one lock or election, laid out as etcd's: <c>name/&lt;lease&gt;</c>, in the order of their creation; the
-/// first holds. Keys further down, as those of the lock <c>name/other</c>, do not count. Every command here may be done
-/// twice.
+/// The keys of one lock or election, with the same layout as in etcd: <c>name/&lt;lease&gt;</c>. The key that was
+/// created first holds the lock. Nested keys, such as those of the lock <c>name/other</c>, are ignored. Every command
+/// here is idempotent.
 /// </summary>
 internal sealed class LockKeys(StoreClient store, string name)
 {

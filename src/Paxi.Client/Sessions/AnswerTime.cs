@@ -1,26 +1,26 @@
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// How long answers take, so that nothing is sent again while its answer is on its way: over a long link, with values
-/// of a megabyte, or when the replicas are busy, and least wanted then. Estimated as TCP does (RFC 6298): the smoothed
-/// mean and four times the mean deviation.
+/// Estimates how long replies take, as TCP does (RFC 6298): the smoothed mean plus four times the mean deviation. It
+/// keeps the client from resending a command whose reply is only slow, because of a long link, large values or busy
+/// replicas.
 /// </summary>
-/// <param name="max">The longest time that it gives, in ticks: a replica that is gone must be noticed.</param>
+/// <param name="max">The upper bound of the estimate in ticks, so that a dead replica is still noticed.</param>
 internal sealed class AnswerTime(long max)
 {
     private long _mean;
     private long _deviation;
 
-    /// <summary>After this time an answer is late, in ticks; 0 while none has come.</summary>
+    /// <summary>The time in ticks after which a reply is late, or 0 before the first reply.</summary>
     public long Late => Math.Min(_mean + (4 * _deviation), max);
 
-    /// <summary>As if no answer had come yet.</summary>
+    /// <summary>Discards all samples.</summary>
     public void Forget() => (_mean, _deviation) = (0, 0);
 
     /// <summary>
-    /// An answer came. Of several copies nobody knows which it belongs to (Karn and Partridge, 1987), so it counts from
-    /// the first one: a time that is too long goes again with the next answers, but one that is too short would never
-    /// be told from silence.
+    /// Adds a sample. The reply to a resent command cannot be matched to one attempt (Karn and Partridge, 1987), so it
+    /// is measured from the first. Later samples correct an estimate that is too long, but one that is too short would
+    /// make every reply look lost.
     /// </summary>
     public void Add(long ticks)
     {

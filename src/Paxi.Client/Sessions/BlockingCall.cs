@@ -19,7 +19,7 @@ internal static class BlockingCall
     [ThreadStatic]
     private static Call? t_call;
 
-    /// <summary>Work that the thread does for others in a turn must never block, even inside a call.</summary>
+    /// <summary>Inline work that the thread does for other actors must never block, even inside a call.</summary>
     internal static bool IsActive => t_call is not null && !ThreadTurn.IsRunning;
 
     /// <summary>Blocks until the call has completed, and throws what it throws.</summary>

@@ -22,35 +22,35 @@ namespace Paxi.Actors.Clients;
 //     |          | <---------------------------------- 2, 3 are done  |
 //     | <- Reply |                                                    |
 //
-// Silence for the retry interval: the same commands go to the next replica under the same sequence numbers, so that the
-// session table lets them take effect once. How a command ends:
+// If no reply arrives within the retry interval, the client resends the commands to the next replica with the same
+// sequence numbers, so that the session table executes them only once. A command has one of three outcomes:
 //
 //   done      a replica answered with its result.
 //   failed    it was never sent; or the state machine cannot take it; or the only copy was refused as unsupported.
 //   unknown   it was sent, and its deadline passed, or its waiting was cancelled, or its session expired,
 //             or its result is not kept.
 //
-// A refusal is no proof that an earlier copy had no effect, so it never makes a command failed that was sent more than
-// once. A read that was sent and not answered is unknown too, although it changes nothing: that is how a history tells
-// that it returned nothing.
+// A refusal does not prove that an earlier attempt had no effect, so it never fails a command that was sent more than
+// once. A read that was sent and not answered is also unknown, although it changes nothing. That is how a history
+// records that it returned no value.
 
 /// <summary>
-/// The client: keeps the session, follows leader hints, retries with the same sequence numbers, coalesces, honours
-/// deadlines. Takes a <see cref="Command"/> and answers its sender with one <see cref="Reply"/>. A lone command leaves
-/// at once; what comes while the actor is busy goes together, and under load commands wait for others to go with, a few
-/// milliseconds at most.
+/// The actor behind a client. It keeps the session, follows leader hints, batches commands, retries them with the same
+/// sequence numbers and enforces deadlines. It receives a <see cref="Command"/> and answers the sender with one
+/// <see cref="Reply"/>. A single command is sent at once. Under load, commands wait a few milliseconds at most to be
+/// batched.
 /// </summary>
 public sealed class ClientActor : UntypedActor, IWithTimers
 {
     /// <summary>
-    /// Bodies of the commands that wait or are under way, in bytes; further commands fail as overloaded.
+    /// The maximum total size of queued and outstanding commands, in bytes. Further commands fail as overloaded.
     /// </summary>
     public const long MaxPendingBytes = 128 << 20;
 
     /// <summary>The same bound for the session of each other lane.</summary>
     private const long MaxLaneBytes = 16 << 20;
 
-    /// <summary>Deadlines and retries may be late by this.</summary>
+    /// <summary>Deadlines and retries may be late by this much.</summary>
     private static readonly TimeSpan Granularity = TimeSpan.FromMilliseconds(10);
 
     private readonly ClientSettings _settings;
@@ -74,10 +74,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    /// <param name="settings">Whom to ask and how long.</param>
+    /// <param name="settings">The replicas to contact, and the timeouts.</param>
     /// <param name="transport">Akka.Remote when live, the simulated network in a simulation.</param>
     /// <param name="random">
-    /// Session ids and retry jitter. Two clients must not draw the same numbers: their sessions would be one.
+    /// The source of session IDs and retry jitter. Two clients must not get the same random numbers, or they would
+    /// share a session.
     /// </param>
     public static Props Props(ClientSettings settings, IClientTransport transport, Random random) =>
         Akka.Actor.Props.Create(() => new ClientActor(settings, transport, random));
@@ -148,7 +149,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
         if (!_flushQueued)
         {
-            // Behind everything that is in the mailbox now, so all of it leaves together.
+            // The flush is queued behind everything in the mailbox, so those commands are sent together.
             _flushQueued = true;
             Self.Tell(Flush.Instance, ActorRefs.NoSender);
         }
@@ -191,7 +192,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         command.Accept(_settings, now);
         var session = SessionOf(ClientLane.Ordinary, command.Mode);
 
-        // What fills the client may be waiting for the beginning.
+        // The commands that fill the client may be waiting for this one to enable revisions.
         var isOverloaded = IsOverloaded(command) && command.Command is not BeginRevisions;
         if (isOverloaded)
         {
@@ -248,7 +249,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
         else
         {
-            // It still lies in the intake.
+            // The command is still in the intake.
             command.End(Replies.Failed(Replies.CancelledUnsent));
         }
     }
@@ -278,7 +279,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    /// <summary>Null for a session of before: its commands have ended.</summary>
+    /// <summary>Returns null for an earlier session, whose commands have all ended.</summary>
     private ClientSession? Find(ulong id)
     {
         foreach (var session in _sessions)
@@ -313,8 +314,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// One timer for all deadlines, retries and pauses. It mostly comes too early, once in a retry interval, and is set
-    /// anew; an idle client has none.
+    /// Sets the one timer for all deadlines, retries and pauses. It usually fires early, once per retry interval, and
+    /// is set again. An idle client has no timer.
     /// </summary>
     private void Arm(long now)
     {
@@ -351,7 +352,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Nobody waits any more for a command that came through a <see cref="ClientIntake"/>.</summary>
+    /// <summary>Cancels a command that came through a <see cref="ClientIntake"/>.</summary>
     internal sealed record CancelCommand(PendingCommand Command) : INoSerializationVerificationNeeded;
 
     private sealed record Flush : INoSerializationVerificationNeeded

@@ -7,22 +7,22 @@ using Paxi.Actors.Scheduling;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Where the threads of a process leave their commands for the client actor. The first one that comes while the queue
-/// is empty wakes the actor; whatever comes until it looks goes with it. So a command under load costs no message of
-/// its own.
+/// The queue through which threads hand commands to the client actor. A command that finds the queue empty wakes the
+/// actor, which then takes everything that has arrived. Under load, a command therefore needs no actor message of its
+/// own.
 /// </summary>
 /// <remarks>
-/// From a thread of the pool the wake-up goes through the pool's queue: one answer ends many commands, whose
-/// continuations lie in that queue and are about to send the next ones. Behind them it finds all of those; before them
-/// it would find one. With an empty queue it runs as soon as the thread returns. That wakes a second thread of the
-/// pool, so while commands come one at a time the caller's thread takes its command to the socket itself.
+/// On a pool thread, the wake-up goes through the pool's queue. One reply completes many commands, whose continuations
+/// are in that queue and are about to send the next commands, so a wake-up behind them finds a larger batch. But
+/// queuing wakes a second pool thread, so while commands come one at a time, the caller's thread writes its command to
+/// the socket itself.
 /// </remarks>
 /// <param name="client">The client actor.</param>
-/// <param name="yields">Whether to go through the pool's queue; a simulated world has no pool.</param>
+/// <param name="yields">Whether to use the thread pool's queue. A simulated world has no pool.</param>
 internal sealed class ClientIntake(IActorRef client, bool yields = false)
     : INoSerializationVerificationNeeded, IRunnable
 {
-    /// <summary>How many commands may lie here; further ordinary ones fail as overloaded.</summary>
+    /// <summary>How many commands the queue holds. Further ordinary commands fail as overloaded.</summary>
     public const int Capacity = 1 << 18;
 
     /// <summary>Further room for the commands of the other lanes.</summary>
@@ -31,7 +31,8 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     private readonly ConcurrentQueue<PendingCommand> _queue = new();
 
     /// <summary>
-    /// Added less taken. May be below zero for a moment, since a command may be taken before it is counted.
+    /// Commands added minus commands taken. It may be negative briefly, because a command can be taken before it is
+    /// counted.
     /// </summary>
     private int _count;
 
@@ -39,12 +40,12 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     private volatile bool _isLone;
 
     /// <summary>
-    /// The empty one of the pool: nothing of a caller's is to flow into the connections and timers that a command
-    /// causes.
+    /// The pool's empty execution context. A caller's context must not flow into the connections and timers that its
+    /// command creates.
     /// </summary>
     private ExecutionContext? _noContext;
 
-    /// <summary>From any thread.</summary>
+    /// <summary>Adds a command. Thread-safe.</summary>
     public void Add(PendingCommand command)
     {
         if (Volatile.Read(ref _count) >= (command.Lane == ClientLane.Ordinary ? Capacity : Capacity + Reserve))
@@ -73,13 +74,14 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
 
     void IRunnable.Run() => client.Tell(this, ActorRefs.NoSender);
 
-    /// <summary>The client actor's part: the next command, if there is one.</summary>
+    /// <summary>Takes the next command, if there is one. Only the client actor calls it.</summary>
     public bool TryTake([NotNullWhen(true)] out PendingCommand? command) => _queue.TryDequeue(out command);
 
     /// <summary>
-    /// The client actor's part: accounts for what it took. True when there is more, of which nobody will tell it.
+    /// Records how many commands the client actor took. Returns true if more are queued, for which it will get no
+    /// wake-up.
     /// </summary>
-    /// <param name="count">How many.</param>
+    /// <param name="count">The number of commands taken.</param>
     /// <param name="isLone">Whether the client has no more than one command now.</param>
     public bool Took(int count, bool isLone = false)
     {
@@ -87,7 +89,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
         return Interlocked.Add(ref _count, -count) > 0;
     }
 
-    /// <summary>The client actor is gone: what lies here and what comes from now on was never sent.</summary>
+    /// <summary>Fails all queued and future commands as never sent, because the client actor has stopped.</summary>
     public void Close()
     {
         _isClosed = true;
@@ -99,8 +101,8 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
 
     private void Wake()
     {
-        // A caller within a turn, as an action of the scheduler is, may wait for its reply: the actor must not lie
-        // behind it.
+        // A caller that runs inline, as a scheduler's action does, may block on its reply. The actor must not be queued
+        // behind it on the same thread.
         if (!yields || !(Thread.CurrentThread.IsThreadPoolThread || ThreadTurn.IsRunning))
         {
             client.Tell(this, ActorRefs.NoSender);

@@ -1,19 +1,21 @@
 namespace Paxi.Actors.Clients;
 
 /// <content>
-/// A client with own replicas: those of its zone, where objects have owners. It follows nobody away from them, or it
-/// would leave its zone with the first object that another zone owns. When all of them are silent it asks the others,
-/// and sends a block to one of its own now and then, so that it comes back when they do. </content>
+/// Zone affinity, for protocols in which objects have owners. The client prefers its local replicas and ignores leader
+/// hints that point elsewhere, because it would otherwise leave its zone at the first object that another zone owns. If
+/// no local replica answers, it uses the others, and occasionally sends a block to a local one as a probe so that it
+/// returns when they recover.
+/// </content>
 internal sealed partial class ClientSession
 {
-    /// <summary>Retry intervals between two trials.</summary>
+    /// <summary>Retry intervals between two probes.</summary>
     private const int IntervalsBetweenProbes = 10;
 
     private const long NoRequest = -1;
 
     private long _probeAt;
 
-    /// <summary>The block that is on trial, and to which of its own it went.</summary>
+    /// <summary>The request number of the current probe, and the local replica that it went to.</summary>
     private long _probe = NoRequest;
     private int _probeTarget;
 
@@ -29,7 +31,7 @@ internal sealed partial class ClientSession
         _target = target;
     }
 
-    /// <summary>The own replica that the next block is to try; null when it is not the time.</summary>
+    /// <summary>The local replica that the next block should probe, or null if no probe is due.</summary>
     private int? NextProbeTarget(long now)
     {
         if (_settings.Own is not { } own || IsLocal(_target) || now < _probeAt)
@@ -43,7 +45,7 @@ internal sealed partial class ClientSession
         return _probeTarget;
     }
 
-    /// <summary>A command was answered: when it was on trial, so is the replica that has it.</summary>
+    /// <summary>If the answered command was part of the probe, returns to the probed replica.</summary>
     private void EndProbe(PendingCommand answered)
     {
         if (answered.Request != _probe || IsLocal(_target))

@@ -7,19 +7,22 @@ using Paxi.Actors.StoreGates;
 namespace Paxi.Actors.Clients;
 
 /// <content>
-/// The first use of a <see cref="StoreCommand"/>. One that a gateway keeps out, because not every voter has answered,
-/// goes again. One that finds revisions not begun waits until the client has begun them, and goes again. Both certainly
-/// had no effect. </content>
+/// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has reported
+/// its release, the command is retried. If revisions are not enabled yet, the command waits until the client has
+/// enabled them, and is then retried. In both cases the first attempt certainly had no effect.
+/// </content>
 internal sealed partial class ClientSession
 {
     /// <summary>
-    /// A gateway waits for the voters for a while at each, so together they give a voter some seconds.
+    /// A gateway waits briefly for the voters at each attempt, so all attempts together give a voter several seconds.
     /// </summary>
     private const int MaxAttempts = 8;
 
     private readonly List<PendingCommand> _parked = [];
 
-    /// <summary>How the beginning of revisions ended: what waited for it goes again, or fails with it.</summary>
+    /// <summary>
+    /// Takes the reply to enabling revisions. The commands that waited for it are retried, or fail with it.
+    /// </summary>
     public void TakeBeginning(Reply begun, long now)
     {
         foreach (var command in _parked.Where(static command => !command.IsOver))
@@ -49,7 +52,7 @@ internal sealed partial class ClientSession
         || (command.Command is GetRetention or SetRetention or BumpRevision
             && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)));
 
-    /// <summary>A command that has left the window.</summary>
+    /// <summary>Completes or retries a store command that has left the window.</summary>
     private void FinishStore(
         PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
@@ -66,7 +69,7 @@ internal sealed partial class ClientSession
         var reply = Replies.Of(command, status, body, from);
         var isKeptOut = status == CommandStatus.Refused;
 
-        // A write that is sent again too late would end as unknown.
+        // A write that is resent too close to its deadline would end with an unknown outcome.
         if (reply is not { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.NotBegun } }
             || (isKeptOut ? command.Deadline - now < _settings.RetryInterval.Ticks : command.Command is BeginRevisions)
             || ++command.Attempts == MaxAttempts)
@@ -88,7 +91,7 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>Ends those whose deadline is at or before that time.</summary>
+    /// <summary>Ends the parked commands whose deadline is at or before the given time.</summary>
     private void EndParked(long time, string reason)
     {
         foreach (var command in _parked)

@@ -3,24 +3,25 @@ using Paxi.Actors.Telemetry;
 
 namespace Paxi.Actors.Clients;
 
-/// <content>Whom to ask and when: blocks, hints, pauses, retries, deadlines.</content>
+/// <content>
+/// Decides which replica to contact and when: batching, leader hints, backoff, retries and deadlines.
+/// </content>
 internal sealed partial class ClientSession
 {
     /// <summary>
-    /// With so few under way, each command goes alone: waiting for others would cost more time than it saves work.
+    /// With this few commands in flight, each is sent at once. Batching would cost more latency than it saves work.
     /// </summary>
     private const int FewCommands = 8;
 
-    /// <summary>So many commands make a message worth while, whatever is under way.</summary>
+    /// <summary>This many commands are sent at once, regardless of how many are in flight.</summary>
     private const int EnoughCommands = 256;
 
-    /// <summary>No command waits longer than this for others to go with: an answer may be lost.</summary>
+    /// <summary>
+    /// The longest time that a command waits to be batched. The reply that would release it may be lost.
+    /// </summary>
     private static readonly long LongestHold = TimeSpan.FromMilliseconds(10).Ticks;
 
-    /// <summary>
-    /// In retry intervals: no longer is an answer waited for before the next replica is asked, however long answers
-    /// take.
-    /// </summary>
+    /// <summary>The upper bound of the reply timeout, in retry intervals.</summary>
     private const int MaxTimeoutIntervals = 2;
 
     private const long NotHeld = long.MaxValue;
@@ -28,7 +29,7 @@ internal sealed partial class ClientSession
 
     private static readonly long FirstBackOff = TimeSpan.FromMilliseconds(10).Ticks;
 
-    /// <summary>Positions in the list of replicas: the one that is asked, and the one that is asked again.</summary>
+    /// <summary>Indexes into the list of replicas: the target of new commands, and the target of retries.</summary>
     private int _target;
     private int _retryTarget;
 
@@ -41,12 +42,12 @@ internal sealed partial class ClientSession
     private long _heldSince = NotHeld;
 
 
-    /// <summary>How many commands waited or were under way lately.</summary>
+    /// <summary>How many commands were recently queued or in flight.</summary>
     private int _usual;
 
     /// <summary>
-    /// The request was not taken, or a part of it: where objects or groups are led by different replicas, some of its
-    /// commands may be on their way. It proves nothing about copies that other requests carried.
+    /// Handles a refusal. It may apply to only part of the request, because different replicas may lead different
+    /// objects or groups. It proves nothing about attempts in other requests.
     /// </summary>
     public void Take(ClientRefusal refusal, long now)
     {
@@ -79,8 +80,7 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// What is under way may be lost, but the replica that is asked is there: all of it goes again, at once and to the
-    /// same one.
+    /// The commands in flight may be lost, but the replica is alive, so they are all resent to it at once.
     /// </summary>
     public void TakeInterrupted(long now)
     {
@@ -100,7 +100,7 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Ends what is past its deadline, sends again what was not answered, and goes on where it paused.
+    /// Ends commands that are past their deadline, resends unanswered ones, and resumes after a backoff.
     /// </summary>
     public void Sweep(long now)
     {
@@ -113,7 +113,7 @@ internal sealed partial class ClientSession
                 if (command.Copies == 1 && _heardAt < now - (2 * ReplyTimeout)
                     && command.SentAt + _answers.Late >= command.Deadline)
                 {
-                    // While commands end before their answers are late, no other replica is ever asked.
+                    // If commands time out before their replies count as late, the client never tries another replica.
                     _answers.Forget();
                 }
 
@@ -135,7 +135,7 @@ internal sealed partial class ClientSession
         Due = NextDue(now);
     }
 
-    /// <summary>How long a replica may be silent, in ticks.</summary>
+    /// <summary>How long to wait for a replica before trying the next one, in ticks.</summary>
     private long ReplyTimeout => Math.Max(_settings.RetryInterval.Ticks, _answers.Late);
 
     private void WakeAt(long time) => Due = Math.Min(Due, time);
@@ -151,7 +151,7 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>Once for all refusals of what was sent before the pause.</summary>
+    /// <summary>Backs off, once for all refusals of requests that were sent before the pause.</summary>
     private void Pause(ClientRefusal refusal, long now)
     {
         if (now < _pausedUntil)
@@ -199,9 +199,9 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Whether what waits should wait for more to go with. A message costs both sides as much as dozens of commands, so
-    /// under load there are about two of them under way, each with half of the commands; the answer to one releases the
-    /// other. With nothing under way nothing is held.
+    /// Whether the queued commands should wait to be batched with more. A message costs both sides as much as dozens of
+    /// commands, so under load about two messages are in flight, each with half of the commands, and the reply to one
+    /// releases the next. If nothing is in flight, nothing is held back.
     /// </summary>
     private bool Holds(long now)
     {
@@ -220,7 +220,9 @@ internal sealed partial class ClientSession
         return now - _heldSince < LongestHold;
     }
 
-    /// <summary>Callers that went away stop counting after some tens of answers.</summary>
+    /// <summary>
+    /// Decays the estimate of the load, so that callers that have gone stop counting after a few dozen replies.
+    /// </summary>
     private void Forget() => _usual -= Math.Max(1, _usual / 32);
 
     private void SendWaiting(long now)
@@ -231,7 +233,7 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>The next block of what waits; false if there is none.</summary>
+    /// <summary>Fills the next block from the queue. Returns false if nothing can be sent.</summary>
     private bool TakeBlock()
     {
         var bytes = 0L;
@@ -296,7 +298,7 @@ internal sealed partial class ClientSession
         _sink.Send(_settings.Replicas[target], new ClientRequests(Id, _request, Mode, block) { Traces = traced });
     }
 
-    /// <summary>To the replica that answered, which is the one that is asked.</summary>
+    /// <summary>Sends continued commands to the current target, which is the replica that answered.</summary>
     private void SendOn(List<PendingCommand> continued, long now)
     {
         var bytes = 0L;
@@ -316,7 +318,7 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// What was refused goes to whom the refusal named; what was met with silence goes to the next replica.
+    /// Resends refused commands to the replica that the refusal named, and unanswered ones to the next replica.
     /// </summary>
     private void Retry(long now)
     {
@@ -336,7 +338,7 @@ internal sealed partial class ClientSession
 
         if (silent)
         {
-            // A replica that said nothing for so long will not answer what it was sent last either.
+            // A replica that has been silent for this long will not answer its latest requests either.
             Resend(Rotate(now) ? NeverAgain - 1 : now, refused: false, _retryTarget, now);
         }
 
@@ -344,8 +346,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// At most once in an interval, however many blocks went unanswered. True if the replica that is asked has not been
-    /// heard of for that long.
+    /// Moves retries to the next replica, at most once per reply timeout. Returns true if the current target has been
+    /// silent for that long and was replaced too.
     /// </summary>
     private bool Rotate(long now)
     {
@@ -371,11 +373,11 @@ internal sealed partial class ClientSession
         return true;
     }
 
-    /// <param name="due">What was to be sent again by then.</param>
-    /// <param name="refused">What was refused, or what was met with silence.</param>
-    /// <param name="target">Where to.</param>
-    /// <param name="now">In ticks.</param>
-    /// <param name="onlyProbe">Only what went to an own replica on trial.</param>
+    /// <param name="due">Only commands whose retry time is at or before this are resent.</param>
+    /// <param name="refused">True to resend refused commands, and false to resend unanswered ones.</param>
+    /// <param name="target">The index of the replica to send to.</param>
+    /// <param name="now">The current time in ticks.</param>
+    /// <param name="onlyProbe">Whether to resend only the commands of the probe.</param>
     private void Resend(long due, bool refused, int target, long now, bool onlyProbe = false)
     {
         var bytes = 0L;
@@ -443,6 +445,6 @@ internal sealed partial class ClientSession
 
     private int After(int target) => (target + 1) % _settings.Replicas.Length;
 
-    /// <summary>Up to a quarter more, so that clients that were cut off together do not come back together.</summary>
+    /// <summary>Adds up to 25 % of jitter, so that clients that were cut off together do not retry together.</summary>
     private long Jittered(long time) => time + _random.NextInt64((time / 4) + 1);
 }

@@ -5,14 +5,14 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The commands of a client that are answered in one way, with their sequence numbers. What goes through the log
-/// belongs to a session proper: opened first, and the replicas keep its table, so that a retried command takes effect
-/// once. Reads outside the log need no such table; each mode has a session of its own that is never opened, so that
-/// they neither wait for the log nor hold its numbers up.
+/// The commands of a client that have one read mode, with their sequence numbers. Commands that go through the log need
+/// a real session: it is opened first, and the replicas track it so that a retried command takes effect once. Reads
+/// outside the log need no tracking. Each read mode has its own session that is never opened, so that those reads
+/// neither wait for the log nor hold up its sequence numbers.
 /// </summary>
 internal sealed partial class ClientSession
 {
-    /// <summary>A block is cut when it would grow past this; a longer command goes alone.</summary>
+    /// <summary>The maximum size of a block. A larger command is sent in a block by itself.</summary>
     public const int MaxBlockBytes = 512 << 10;
 
     private readonly ClientSettings _settings;
@@ -24,22 +24,22 @@ internal sealed partial class ClientSession
     private readonly List<(long Sequence, ReadOnlyMemory<byte> Body)> _bodies = [];
     private Queue<PendingCommand> _waiting = new();
 
-    /// <summary>How many in the queue ended already: they were cancelled.</summary>
+    /// <summary>How many commands in the queue were already cancelled.</summary>
     private int _dead;
 
     private PendingCommand? _opening;
     private bool _isOpen;
 
     /// <summary>
-    /// Replicas have forgotten the session: the smallest id that a new one may have. What is under way is waited for;
-    /// nothing else is sent in it.
+    /// Set when the replicas have expired the session: the smallest ID that a new session may have. Until the commands
+    /// in flight have ended, no new ones are sent.
     /// </summary>
     private ulong? _floor;
 
-    /// <param name="mode">How its commands are answered.</param>
-    /// <param name="settings">Bounds and times.</param>
-    /// <param name="sink">Sends for it.</param>
-    /// <param name="random">Ids and jitter.</param>
+    /// <param name="mode">The read mode of its commands.</param>
+    /// <param name="settings">The limits and timeouts.</param>
+    /// <param name="sink">Sends the requests.</param>
+    /// <param name="random">The source of jitter.</param>
     /// <param name="first">The position of the replica to ask first.</param>
     public ClientSession(ReadMode mode, ClientSettings settings, IRequestSink sink, Random random, int first)
     {
@@ -59,19 +59,19 @@ internal sealed partial class ClientSession
     /// <summary>Commands that have no sequence number yet.</summary>
     public int Waiting => _waiting.Count - _dead;
 
-    /// <summary>Commands that wait for revisions to begin.</summary>
+    /// <summary>Commands that wait for revisions to be enabled.</summary>
     public int Parked => _parked.Count;
 
     /// <summary>Commands that were sent and are not answered.</summary>
     public int Outstanding => _window.Count;
 
-    /// <summary>Bodies of all of them, in bytes.</summary>
+    /// <summary>The total size of the session's commands, in bytes.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Whether one more command would wait for the window, or follow at least a full block.</summary>
     public bool HasBacklog => Waiting >= _window.Room || Bytes >= MaxBlockBytes;
 
-    /// <summary>The replica that it asks now.</summary>
+    /// <summary>The replica that new commands are sent to.</summary>
     public ReplicaId Target => _settings.Replicas[_target];
 
     /// <summary>
@@ -79,7 +79,7 @@ internal sealed partial class ClientSession
     /// </summary>
     public long Due { get; private set; } = long.MaxValue;
 
-    /// <summary>Takes a command in; <see cref="Flush"/> sends it.</summary>
+    /// <summary>Queues a command. <see cref="Flush"/> sends it.</summary>
     public void Add(PendingCommand command)
     {
         command.Session = this;
@@ -89,8 +89,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Sends what waits, as far as the window allows, unless it should wait for more: all together, in as few blocks as
-    /// the bounds allow.
+    /// Sends the queued commands in as few blocks as possible, as far as the window allows, unless they should wait to
+    /// be batched.
     /// </summary>
     public void Flush(long now)
     {
@@ -118,9 +118,9 @@ internal sealed partial class ClientSession
         _heldSince = NotHeld;
     }
 
-    /// <summary>Results: each ends the command that it belongs to. Late and repeated ones find none.</summary>
+    /// <summary>Completes the command of each result. Late and duplicate results are ignored.</summary>
     /// <exception cref="Wire.WireFormatException">
-    /// The message is malformed; what stood before the fault counts.
+    /// The message is malformed. The results before the error have been applied.
     /// </exception>
     public void Take(ClientReplies replies, long now)
     {
@@ -166,7 +166,7 @@ internal sealed partial class ClientSession
                 }
                 else if (!command.IsContinued && !command.IsOpening)
                 {
-                    // A copy may have reached another replica, which chose otherwise: the first answer holds.
+                    // A retry may have reached another replica that chose differently. The first answer wins.
                     EndProbe(command);
                     Bytes += command.Continue(reader.Body);
                     (continued ??= []).Add(command);
@@ -192,9 +192,7 @@ internal sealed partial class ClientSession
         Flush(now);
     }
 
-    /// <summary>
-    /// Whoever waits need wait no longer: what was never sent is dropped, of the rest nothing is known.
-    /// </summary>
+    /// <summary>Cancels a command. It fails if it was never sent, and otherwise has an unknown outcome.</summary>
     public void Cancel(PendingCommand command)
     {
         if (command.IsOver)
@@ -225,7 +223,7 @@ internal sealed partial class ClientSession
         }
     }
 
-    /// <summary>Ends all of them.</summary>
+    /// <summary>Ends all commands.</summary>
     public void Stop(string reason)
     {
         ForEachOutstanding(command =>
@@ -240,7 +238,9 @@ internal sealed partial class ClientSession
         EndParked(long.MaxValue, reason);
     }
 
-    /// <summary>Never sent: certainly without effect. Sent: nobody knows, unless it is answered.</summary>
+    /// <summary>
+    /// The reply for a command that ends unanswered: failed if it was never sent, and otherwise unknown.
+    /// </summary>
     private Reply Ending(PendingCommand command, string reason)
     {
         var why = (command.Denial ?? _sink.Obstacle) is { } obstacle ? $"; {obstacle}" : "";
@@ -251,13 +251,13 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// One copy lacked a right. Each replica has rules of its own, so a write has failed when all its copies have; none
-    /// is added.
+    /// Handles an attempt that lacked a permission. Each replica has its own access rules, so a write has failed only
+    /// when all its attempts were denied. No further attempt is made.
     /// </summary>
     private void Deny(PendingCommand command, string reason)
     {
         var error = $"denied: {reason}";
-        // The copies of one that was continued are counted anew, and this may be an earlier one.
+        // The attempts of a continued command are counted from zero again, and this may be an earlier one.
         if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.Copies > 0))
         {
             (command.Denial, command.RetryAt) = ($"one copy was {error}", NeverAgain);
@@ -323,8 +323,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Their session is forgotten. Reads, and what certainly had no effect, go again in a new one; of the others an
-    /// earlier copy may have taken effect.
+    /// Handles commands whose session has expired. Reads, and writes that certainly had no effect, are retried in a new
+    /// session. The others have an unknown outcome.
     /// </summary>
     private void SendInNewSession(List<PendingCommand> expired)
     {
@@ -354,7 +354,7 @@ internal sealed partial class ClientSession
         (_waiting, _dead) = (waiting, 0);
     }
 
-    /// <summary>A new session, for all that waits.</summary>
+    /// <summary>Starts a new session for the queued commands.</summary>
     private void Renew(ulong floor)
     {
         _window.Reset();
@@ -370,8 +370,8 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>
-    /// Gives up a command that is under way. Its number stays below every later lowest one, so a late copy has no
-    /// effect.
+    /// Gives up on a command in flight. The session's lowest outstanding number moves past it, so that a late duplicate
+    /// has no effect.
     /// </summary>
     private void GiveUp(PendingCommand command, string reason)
     {
@@ -380,7 +380,9 @@ internal sealed partial class ClientSession
     }
 
     /// <param name="reason">Why they end.</param>
-    /// <param name="isFullMessage">Whether it says all for those that were never sent.</param>
+    /// <param name="isFullMessage">
+    /// Whether the reason is the complete error message for commands that were never sent.
+    /// </param>
     private void EndWaiting(string reason, bool isFullMessage = false)
     {
         foreach (var command in _waiting)
@@ -414,10 +416,10 @@ internal sealed partial class ClientSession
     }
 }
 
-/// <summary>What the sessions of a client need of it.</summary>
+/// <summary>What a session needs from the client actor.</summary>
 internal interface IRequestSink
 {
-    /// <summary>Why no replica may answer, as far as the transport knows.</summary>
+    /// <summary>Why replicas may not be answering, as far as the transport knows.</summary>
     string? Obstacle => null;
 
     /// <summary>Whether most of the client's addresses lead to another cluster than its own.</summary>
@@ -430,7 +432,8 @@ internal interface IRequestSink
     ulong ChooseSession(ulong floor);
 
     /// <summary>
-    /// Sees to it that all sessions are told of an attempt, by <see cref="ClientSession.TakeBeginning"/>.
+    /// Tries to enable revisions, and reports the reply to all sessions through
+    /// <see cref="ClientSession.TakeBeginning"/>.
     /// </summary>
     void BeginRevisions()
     {

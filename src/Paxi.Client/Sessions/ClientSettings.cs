@@ -4,30 +4,33 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Clients;
 
-/// <param name="Replicas">Whom it may ask; the first is asked first.</param>
-/// <param name="Timeout">When a command's outcome becomes unknown.</param>
+/// <param name="Replicas">The replicas that the client may contact, starting with the first.</param>
+/// <param name="Timeout">The default timeout of a command.</param>
 /// <param name="RetryInterval">
-/// How long to wait for a replica before the next one is asked with the same sequence numbers; up to twice as long
-/// where answers take long.
+/// How long to wait for a replica before resending to the next one with the same sequence numbers. The wait grows to
+/// twice this if replies are slow.
 /// </param>
-/// <param name="ReadMode">For reads that say nothing else.</param>
+/// <param name="ReadMode">The default read mode.</param>
 /// <param name="MaxOutstanding">
-/// How many commands may be under way, counted from the oldest of them; further ones wait. No more than a session's
-/// bound at the replicas.
+/// How many commands may be in flight, counted from the oldest. Further commands are queued. It must not exceed the
+/// replicas' limit for a session.
 /// </param>
-/// <param name="MaxWaiting">How many may wait; further ones fail as overloaded, without effect.</param>
+/// <param name="MaxWaiting">
+/// How many commands may be queued. Further commands fail as overloaded, without effect.
+/// </param>
 public sealed record ClientSettings(
     ImmutableArray<ReplicaId> Replicas, TimeSpan Timeout, TimeSpan RetryInterval, ReadMode ReadMode, int MaxOutstanding,
     int MaxWaiting)
 {
     /// <summary>
-    /// How many of <see cref="Replicas"/>, from the first one on, are the client's own, 1 or more; null for all. It
-    /// asks the others only while its own are silent, whoever an answer names, and tries its own again now and then.
+    /// How many of the first <see cref="Replicas"/> are local to the client (at least 1), or null for all. The client
+    /// ignores leader hints to the others and uses them only while no local replica answers. It then probes the local
+    /// ones periodically.
     /// </summary>
     public int? Own { get; init; }
 
-    /// <summary>From the section <c>paxi</c>.</summary>
-    /// <exception cref="ArgumentException">A value is out of range; one line that names the key.</exception>
+    /// <summary>Reads the settings from the section <c>paxi</c>.</summary>
+    /// <exception cref="ArgumentException">A value is out of range. The message names the key.</exception>
     public static ClientSettings Create(Config paxi, ImmutableArray<ReplicaId> replicas)
     {
         ArgumentNullException.ThrowIfNull(paxi);

@@ -5,15 +5,15 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// A span and a duration for each command of a <see cref="PaxiClient"/>, named as OpenTelemetry names those of database
-/// clients. Keys and values are in neither. While nobody listens they cost two comparisons.
+/// Records a span and a duration for each command of a <see cref="PaxiClient"/>, following OpenTelemetry's conventions
+/// for database clients. Keys and values are never recorded. Without a listener the cost is two comparisons.
 /// </summary>
 public static class ClientTelemetry
 {
-    /// <summary>Of the activity source and of the meter: for <c>AddSource</c> and <c>AddMeter</c>.</summary>
+    /// <summary>The name of the activity source and the meter, for <c>AddSource</c> and <c>AddMeter</c>.</summary>
     public const string Name = "Paxi.Client";
 
-    /// <summary>Of durations, in seconds.</summary>
+    /// <summary>The histogram buckets of durations, in seconds.</summary>
     internal static readonly double[] Buckets = [0.0005, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10];
 
     private static readonly ActivitySource Source = new(Name);
@@ -38,7 +38,7 @@ public static class ClientTelemetry
         }
         else
         {
-            // Without the reason, in which a state machine may quote the command.
+            // The error message is left out, because a state machine may quote the command in it.
             var error = reply.Outcome == Outcome.Failed ? "failed" : "unknown";
             tags.Add("error.type", error);
             span?.SetTag("error.type", error).SetStatus(ActivityStatusCode.Error);

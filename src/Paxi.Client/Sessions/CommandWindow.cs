@@ -1,11 +1,11 @@
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The commands of a session that are under way, in a ring by their sequence numbers. It spans from the lowest
-/// outstanding number to the next one to give, so one command that takes long holds the others up once the span is
-/// used; the session table at the replicas is bounded in the same way.
+/// The commands of a session that are in flight, in a ring indexed by sequence number. The window spans from the lowest
+/// outstanding number to the next unused one, so one slow command blocks new ones once the window is full. The
+/// replicas' session table has the same limit.
 /// </summary>
-/// <param name="limit">The largest span.</param>
+/// <param name="limit">The maximum span of sequence numbers.</param>
 internal sealed class CommandWindow(int limit)
 {
     /// <summary>
@@ -50,11 +50,11 @@ internal sealed class CommandWindow(int limit)
         _bytes += command.WindowBytes = command.Body.Length;
     }
 
-    /// <summary>The command of that number if it is under way.</summary>
+    /// <summary>The command in flight with that number, or null.</summary>
     public PendingCommand? Find(long sequence) =>
         sequence >= Lowest && sequence < Next ? _slots[Index(sequence)] : null;
 
-    /// <summary>Takes the command out; the lowest number moves past what is no longer under way.</summary>
+    /// <summary>Removes a command, and advances the lowest number to the oldest command still in flight.</summary>
     public void Remove(PendingCommand command)
     {
         if (!ReferenceEquals(Find(command.Sequence), command))
@@ -71,7 +71,7 @@ internal sealed class CommandWindow(int limit)
         }
     }
 
-    /// <summary>Empty, numbers from 1 on again.</summary>
+    /// <summary>Empties the window and restarts the numbers at 1.</summary>
     public void Reset()
     {
         Array.Clear(_slots);

@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Clients;
 
-/// <summary>A command is not done.</summary>
+/// <summary>A command failed or has an unknown outcome.</summary>
 public abstract class PaxiException : Exception
 {
     private protected PaxiException(string message, Reply reply)
@@ -9,14 +9,14 @@ public abstract class PaxiException : Exception
         Reply = reply;
     }
 
-    /// <summary>The whole reply: its outcome and the reason.</summary>
+    /// <summary>The reply, with the outcome and the error message.</summary>
     public Reply Reply { get; }
 }
 
-/// <summary>The command certainly had no effect and will have none: it can be sent anew.</summary>
+/// <summary>The command had no effect and never will. It is safe to send it again.</summary>
 public class PaxiFailedException : PaxiException
 {
-    /// <summary>Of a reply that has failed; a stand-in for <see cref="IPaxiClient"/> throws it too.</summary>
+    /// <summary>Creates the exception from a failed reply, for example in a fake <see cref="IPaxiClient"/>.</summary>
     public PaxiFailedException(Reply reply)
         : base($"not done, without effect: {reply.Error}", reply)
     {
@@ -24,11 +24,13 @@ public class PaxiFailedException : PaxiException
 }
 
 /// <summary>
-/// The command may have taken effect, may yet, or may never. Whoever sends it anew may have it done twice.
+/// The command may or may not have taken effect, or may take effect later. Sending it again may execute it twice.
 /// </summary>
 public sealed class PaxiUnknownOutcomeException : PaxiException
 {
-    /// <summary>Of a reply whose outcome is unknown; a stand-in for <see cref="IPaxiClient"/> throws it too.</summary>
+    /// <summary>
+    /// Creates the exception from a reply with an unknown outcome, for example in a fake <see cref="IPaxiClient"/>.
+    /// </summary>
     public PaxiUnknownOutcomeException(Reply reply)
         : base($"unknown whether it took effect or will: {reply.Error}", reply)
     {
@@ -39,6 +41,6 @@ public sealed class PaxiUnknownOutcomeException : PaxiException
     {
     }
 
-    /// <summary>A read has no effect to be unsure of.</summary>
+    /// <summary>The exception for an unanswered read, whose message does not mention effects.</summary>
     internal static PaxiUnknownOutcomeException OfRead(Reply reply) => new($"not answered: {reply.Error}", reply);
 }

@@ -9,8 +9,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// A command from its acceptance to its end, with whoever waits for it. It ends once. Only the client actor touches it
-/// after it was handed over.
+/// A command that the client has accepted, together with its waiting caller. It completes once. After it is handed to
+/// the client actor, only that actor uses it.
 /// </summary>
 internal sealed class PendingCommand
 {
@@ -38,16 +38,16 @@ internal sealed class PendingCommand
     /// <summary>In the encoding of the state machine.</summary>
     public ReadOnlyMemory<byte> Body { get; private set; }
 
-    /// <summary>A replica has chosen something for it, which stands in front of it.</summary>
+    /// <summary>Whether the body has the prefix of a <see cref="Continuation"/>.</summary>
     public bool IsContinued { get; private set; }
 
     /// <summary>
-    /// It certainly changes nothing, so it may be executed twice. A command of the user's own state machine only says
-    /// so of itself: outside the log the replica checks that, in the log nobody does.
+    /// Whether the command certainly changes nothing, so that it may be executed twice. The read-only flag of a custom
+    /// command is trusted only outside the log, where the replica checks it.
     /// </summary>
     public bool IsRead { get; private set; }
 
-    /// <summary>How it is answered; <see cref="ReadMode.Log"/> for all that writes.</summary>
+    /// <summary>The read mode. It is <see cref="ReadMode.Log"/> for every write.</summary>
     public ReadMode Mode { get; private set; }
 
     public ClientLane Lane => Command switch
@@ -64,7 +64,7 @@ internal sealed class PendingCommand
     /// <summary>In ticks of the scheduler's monotonic clock.</summary>
     public long Deadline { get; set; } = long.MaxValue;
 
-    /// <summary>0 while it has none.</summary>
+    /// <summary>The sequence number, or 0 before one is assigned.</summary>
     public long Sequence { get; set; }
 
     /// <summary>What it counts in the <see cref="CommandWindow"/>. Its body may grow while it is there.</summary>
@@ -73,7 +73,7 @@ internal sealed class PendingCommand
     /// <summary>The number of the message in which it was last sent.</summary>
     public long Request { get; set; }
 
-    /// <summary>How many copies were sent that may take effect, under whatever sequence number.</summary>
+    /// <summary>How many attempts were sent that may take effect, under any sequence number.</summary>
     public int Copies { get; set; }
 
     /// <summary>When it was first sent in its session, in ticks of the scheduler's monotonic clock.</summary>
@@ -89,20 +89,21 @@ internal sealed class PendingCommand
     public long FirstLowest { get; set; }
 
     /// <summary>
-    /// It was sent with different lowest outstanding numbers, so its copies are not all alike to the session table.
+    /// Whether its attempts carried different lowest outstanding numbers, so that the session table may treat them
+    /// differently.
     /// </summary>
     public bool WasSentUnlike { get; set; }
 
     /// <summary>The client's span for it, if that is sampled.</summary>
     public Activity? Span { get; set; }
 
-    /// <summary>What a replica said that denied one of several copies.</summary>
+    /// <summary>The message of a replica that denied one of several attempts.</summary>
     public string? Denial { get; set; }
 
-    /// <summary>How often it was refused because revisions had not begun.</summary>
+    /// <summary>How often it was refused because revisions were not enabled.</summary>
     public byte Attempts { get; set; }
 
-    /// <summary>It waits for revisions to begin.</summary>
+    /// <summary>Whether it waits for revisions to be enabled.</summary>
     public bool IsParked { get; set; }
 
     public bool IsOver { get; private set; }
@@ -117,7 +118,7 @@ internal sealed class PendingCommand
     public static PendingCommand Of(Command command, TaskCompletionSource<Reply> completion) =>
         new(command, Encode(command), null, completion);
 
-    /// <summary>Settles how it is answered and until when.</summary>
+    /// <summary>Determines the read mode and the deadline.</summary>
     public void Accept(ClientSettings settings, long now)
     {
         var isReadOnly = KeyValueCodec.IsReadOnly(Command!);
@@ -126,7 +127,7 @@ internal sealed class PendingCommand
         Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks;
     }
 
-    /// <summary>Nothing that was sent before has an effect; what is sent from now on has this in front.</summary>
+    /// <summary>Prefixes the body with the replica's continuation. Earlier attempts had no effect.</summary>
     /// <returns>By how many bytes it grew.</returns>
     public int Continue(ReadOnlyMemory<byte> given)
     {
@@ -135,7 +136,7 @@ internal sealed class PendingCommand
         return Body.Length - before;
     }
 
-    /// <summary>Hands the reply to whoever waits, unless it ended before.</summary>
+    /// <summary>Passes the reply to the caller, unless the command has already ended.</summary>
     public void End(Reply reply)
     {
         if (IsOver)

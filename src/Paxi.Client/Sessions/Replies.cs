@@ -7,7 +7,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
 
-/// <summary>The ends that a client gives to a command.</summary>
+/// <summary>Builds the replies with which a client completes commands.</summary>
 internal static class Replies
 {
     public const string Overloaded = SiblingsCodec.NoRoom;
@@ -16,20 +16,20 @@ internal static class Replies
 
     public static Reply Failed(string error) => new() { Outcome = Outcome.Failed, Error = error };
 
-    /// <summary>Of a command that was refused; null when the reason names no <see cref="StoreFault"/>.</summary>
+    /// <summary>The reply for a refused command, or null if the reason names no <see cref="StoreFault"/>.</summary>
     public static Reply? Refused(Command? command, string reason) =>
         command is StoreCommand && StoreRefusals.Read(reason, out var line) is { } refusal
             ? Failed(line) with { Store = refusal }
             : null;
 
-    /// <summary>Of a command that the codec has refused.</summary>
+    /// <summary>The reply for a command that cannot be encoded.</summary>
     public static Reply Unsendable(Command command, InvalidCommandException fault) =>
         Refused(command, fault.Message) ?? Failed(fault.Message);
 
     public static Reply Unknown(string error) => new() { Outcome = Outcome.Unknown, Error = error };
 
     /// <summary>
-    /// What a status that ends a command means for it; <see cref="CommandStatus.SessionExpired"/> is not among them.
+    /// The reply for a final status. <see cref="CommandStatus.SessionExpired"/> is handled elsewhere.
     /// </summary>
     public static Reply Of(PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from)
     {
@@ -42,8 +42,8 @@ internal static class Replies
                 return Refused(command.Command, reason)
                     ?? Failed(command.Command is SiblingCommand ? SiblingsCodec.Explain(reason) : $"invalid: {reason}");
             case CommandStatus.Invalid:
-                // The table refuses a number that is too far above the lowest one; another copy, with a higher lowest
-                // one, may have passed.
+                // The session table rejects a number that is too far above the lowest one. Another attempt, with a
+                // higher lowest number, may have been accepted.
                 return Unknown($"one copy was invalid: {Encoding.UTF8.GetString(body.Span)}");
             case CommandStatus.Refused when command.IsRead || command.Copies == 1:
                 var refusal = Encoding.UTF8.GetString(body.Span);

@@ -5,10 +5,10 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Renews all leases of a client, many in a command, and tells when one is lost. Each lease is due once: to be renewed,
-/// or, while its renewal is under way, to be lost. The loop waits for no answer, calls no user's code, and has a thread
-/// of its own while there are leases: a starved thread pool stops renewals, and must not also keep the holder from
-/// hearing of the loss.
+/// Renews all leases of a client in batches, and reports lost ones. Each lease has one due time: for its next renewal
+/// or, while a renewal is in flight, for its loss. The loop waits for no reply, calls no user code and has its own
+/// thread while there are leases. A starved thread pool stops renewals, and must not also keep the holder from learning
+/// of the loss.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "An event whose handle nobody asks for holds nothing to release.")]
 internal sealed class LeaseRenewer(StoreClient store)

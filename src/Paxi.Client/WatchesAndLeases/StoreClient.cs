@@ -46,8 +46,7 @@ internal sealed class StoreClient
         ThreadPool.UnsafeQueueUserWorkItem(static loop => _ = loop(), loop, preferLocal: false);
 
     /// <summary>
-    /// Whether the same command may fare better later: nobody answered, there was no room for it, or the replica is
-    /// behind.
+    /// Whether a retry may succeed: the command was not answered, a queue was full, or the replica is behind.
     /// </summary>
     public bool IsTransient(Reply reply) => reply switch
     {
@@ -116,11 +115,9 @@ internal sealed class StoreClient
         return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw Ending(command, reply, cancellation);
     }
 
-    /// <summary>
-    /// Sends a command that may be done twice, with priority, until it is done or refused, however long that takes.
-    /// </summary>
+    /// <summary>Sends an idempotent command with priority, and retries until it succeeds or is refused.</summary>
     /// <param name="onUnknownOutcome">
-    /// Is told of each attempt whose outcome is unknown: a refusal says nothing of those.
+    /// Called for each attempt whose outcome is unknown. A later refusal says nothing about those.
     /// </param>
     public async Task<T> DoWithRetriesAsync<T>(
         StoreCommand command, CancellationToken cancellation, Action<Reply>? onUnknownOutcome = null)
@@ -158,7 +155,10 @@ internal sealed class StoreClient
         }
     }
 
-    /// <summary>Tries for a few seconds what the end of a lease does anyway; never throws for an outcome.</summary>
+    /// <summary>
+    /// Retries a cleanup for a few seconds, and then leaves it to the expiry of the lease. No outcome throws an
+    /// exception.
+    /// </summary>
     public async Task CleanUpAsync(StoreCommand command)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5), Time);

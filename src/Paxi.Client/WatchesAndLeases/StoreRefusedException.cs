@@ -2,11 +2,13 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>The store refused a command, without effect, for a reason that a program can tell apart.</summary>
+/// <summary>The store refused a command, which had no effect. <see cref="Fault"/> gives the reason.</summary>
 public sealed class StoreRefusedException : PaxiFailedException
 {
-    /// <summary>Of a reply that has failed.</summary>
-    /// <exception cref="ArgumentException">Its <see cref="Reply.Store"/> is no <see cref="StoreRefusal"/>.</exception>
+    /// <summary>Creates the exception from a failed reply.</summary>
+    /// <exception cref="ArgumentException">
+    /// The reply's <see cref="Reply.Store"/> is not a <see cref="StoreRefusal"/>.
+    /// </exception>
     public StoreRefusedException(Reply reply)
         : base(reply)
     {
@@ -14,11 +16,11 @@ public sealed class StoreRefusedException : PaxiFailedException
             ?? throw new ArgumentException("it has no refusal", nameof(reply));
     }
 
-    /// <summary>Why.</summary>
+    /// <summary>The reason for the refusal.</summary>
     public StoreFault Fault { get; }
 
     /// <summary>
-    /// With <see cref="StoreFault.Compacted"/>: the first revision that can still be read and watched from.
+    /// With <see cref="StoreFault.Compacted"/>: the oldest revision that can still be read or watched from.
     /// </summary>
     public long OldestRevision { get; }
 

@@ -1,22 +1,23 @@
 namespace Paxi.Actors.Store;
 
-/// <summary>Where a watch begins, and what it tells.</summary>
+/// <summary>Where a watch starts and what it reports.</summary>
 public sealed record WatchOptions
 {
-    /// <summary>The first revision whose changes are told; 0 for the next one.</summary>
+    /// <summary>The first revision to report, or 0 for the next one.</summary>
     public long FromRevision { get; init; }
 
-    /// <summary>Whether each change has the entry that it replaced.</summary>
+    /// <summary>Whether each change includes the entry that it replaced.</summary>
     public bool WantsPrevious { get; init; }
 
     /// <summary>
-    /// After so long without a change an empty batch tells how far the watch has come; null for never.
+    /// After this long without a change, the watch reports its progress in an empty batch. Null disables these batches.
     /// </summary>
     public TimeSpan? ProgressInterval { get; init; }
 }
 
 /// <summary>
-/// Changes in their order: whole revisions, unless one is larger than a page. The last part of such a one may be empty.
+/// Changes in order. A batch holds complete revisions, unless one revision is larger than a page. The last part of such
+/// a revision may be empty.
 /// </summary>
-/// <param name="Revision">Everything up to this revision has now been told.</param>
+/// <param name="Revision">All changes up to this revision have now been reported.</param>
 public sealed record WatchBatch(IReadOnlyList<KeyChange> Changes, long Revision);

@@ -2,10 +2,10 @@ using System.Text;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>A part of a <see cref="StoreEntry"/>, to sort by or to compare.</summary>
+/// <summary>A field of a <see cref="StoreEntry"/> that a scan can sort by or a condition can compare.</summary>
 public enum EntryField : byte
 {
-    /// <summary>For sorting alone.</summary>
+    /// <summary>The key. It can be used only for sorting.</summary>
     Key,
 
     /// <inheritdoc cref="StoreEntry" path="/param[@name='Version']"/>
@@ -17,45 +17,45 @@ public enum EntryField : byte
     /// <inheritdoc cref="StoreEntry" path="/param[@name='ModRevision']"/>
     ModRevision,
 
-    /// <summary>By its bytes.</summary>
+    /// <summary>The value, compared byte by byte.</summary>
     Value,
 
-    /// <summary>For conditions alone.</summary>
+    /// <summary>The lease ID. It can be used only in conditions.</summary>
     Lease,
 }
 
-/// <summary>How what the store holds must stand to what a <see cref="Condition"/> names.</summary>
+/// <summary>How a <see cref="Condition"/> compares the stored field with its operand.</summary>
 public enum Relation : byte
 {
-    /// <summary>The same.</summary>
+    /// <summary>The stored field equals the operand.</summary>
     Equal,
 
-    /// <summary>What the store holds is greater.</summary>
+    /// <summary>The stored field is greater than the operand.</summary>
     Greater,
 
-    /// <summary>What the store holds is less.</summary>
+    /// <summary>The stored field is less than the operand.</summary>
     Less,
 
-    /// <summary>Not the same.</summary>
+    /// <summary>The stored field differs from the operand.</summary>
     NotEqual,
 }
 
 /// <summary>
-/// Holds when it does for every key of the range. Where the range has none, all numbers count as 0, and no condition on
-/// the value holds.
+/// A comparison in a transaction. It holds if it is true for every key in the range. If the range has no keys, all
+/// numeric fields count as 0, and every comparison of the value is false.
 /// </summary>
 public sealed record Condition(KeyRange Range, EntryField Field, Relation Relation)
 {
-    /// <summary>What a field that is a number is compared with.</summary>
+    /// <summary>The operand for a numeric field.</summary>
     public long Number { get; init; }
 
-    /// <summary>What <see cref="EntryField.Value"/> is compared with.</summary>
+    /// <summary>The operand for <see cref="EntryField.Value"/>.</summary>
     public ReadOnlyMemory<byte> Value { get; init; }
 
     /// <summary>The key is absent.</summary>
     public static Condition Absent(string key) => new(KeyRange.Of(key), EntryField.Version, Relation.Equal);
 
-    /// <summary>The key is there.</summary>
+    /// <summary>The key exists.</summary>
     public static Condition Present(string key) => new(KeyRange.Of(key), EntryField.Version, Relation.Greater);
 
     /// <summary>The key has this value.</summary>
@@ -69,7 +69,7 @@ public sealed record Condition(KeyRange Range, EntryField Field, Relation Relati
     public static Condition ModifiedAt(string key, long revision) =>
         new(KeyRange.Of(key), EntryField.ModRevision, Relation.Equal) { Number = revision };
 
-    /// <summary>The key was created in that revision, and is still there.</summary>
+    /// <summary>The key was created in that revision and still exists.</summary>
     public static Condition CreatedAt(string key, long revision) =>
         new(KeyRange.Of(key), EntryField.CreateRevision, Relation.Equal) { Number = revision };
 }

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal enum FeatureLevel : byte
 {
-    /// <summary>The plain commands of release 0.1.0.</summary>
+    /// <summary>The basic commands of release 0.1.0.</summary>
     Plain = 0,
 
     /// <summary>Revisions, ranges, conditions and leases, since release 0.2.0.</summary>

@@ -3,11 +3,12 @@ using System.Text;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Keys that follow each other in the order of their UTF-8 bytes. The bounds are bytes, and need not be keys.
+/// A range of keys, in the order of their UTF-8 bytes. The bounds are arbitrary bytes and need not be valid keys.
 /// </summary>
-/// <param name="Start">The first that belongs to it.</param>
+/// <param name="Start">The inclusive lower bound.</param>
 /// <param name="End">
-/// The first that does not. As in etcd: empty for <paramref name="Start"/> alone, one byte 0 for no end.
+/// The exclusive upper bound. As in etcd, an empty end selects only the key <paramref name="Start"/>, and a single zero
+/// byte means that there is no upper bound.
 /// </param>
 public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemory<byte> End)
 {
@@ -16,16 +17,16 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     /// <summary>Every key.</summary>
     public static KeyRange All { get; } = new(NoEnd, NoEnd);
 
-    /// <summary>Whether it names one key.</summary>
+    /// <summary>Whether the range selects a single key.</summary>
     public bool IsSingle => End.IsEmpty;
 
-    /// <summary>Whether every key from <see cref="Start"/> on belongs to it.</summary>
+    /// <summary>Whether the range has no upper bound.</summary>
     public bool IsEndless => End.Span is [0];
 
-    /// <summary>That key alone.</summary>
+    /// <summary>The range that contains only this key.</summary>
     public static KeyRange Of(string key) => new(Encoding.UTF8.GetBytes(key), default);
 
-    /// <summary>The keys that begin so; all for an empty prefix.</summary>
+    /// <summary>The keys that start with the prefix. An empty prefix selects all keys.</summary>
     public static KeyRange Prefix(string prefix)
     {
         if (prefix.Length == 0)
@@ -39,10 +40,10 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
         return new KeyRange(Encoding.UTF8.GetBytes(prefix), end);
     }
 
-    /// <summary>That key and all behind it.</summary>
+    /// <summary>This key and all greater keys.</summary>
     public static KeyRange From(string key) => key.Length == 0 ? All : new(Encoding.UTF8.GetBytes(key), NoEnd);
 
-    /// <summary>From <paramref name="start"/> up to <paramref name="end"/>, without that.</summary>
+    /// <summary>The keys from <paramref name="start"/> (inclusive) to <paramref name="end"/> (exclusive).</summary>
     /// <exception cref="ArgumentException">The end is empty.</exception>
     public static KeyRange Between(string start, string end)
     {
@@ -50,19 +51,19 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
         return From(start) with { End = Encoding.UTF8.GetBytes(end) };
     }
 
-    /// <summary>Whether the key, in UTF-8, belongs to it.</summary>
+    /// <summary>Whether the range contains the key, which is given in UTF-8.</summary>
     public bool Contains(ReadOnlySpan<byte> key) => IsSingle
         ? key.SequenceEqual(Start.Span)
         : key.SequenceCompareTo(Start.Span) >= 0 && (IsEndless || key.SequenceCompareTo(End.Span) < 0);
 
-    /// <summary>What is left behind one of its keys: the range of the next page.</summary>
+    /// <summary>The rest of the range after the given key. Use it to read the next page.</summary>
     public KeyRange After(string key)
     {
         var next = Encoding.UTF8.GetBytes(key + '\0');
         return new KeyRange(next, IsSingle ? next : End);
     }
 
-    /// <summary>By the bytes of the bounds.</summary>
+    /// <summary>Compares the bytes of both bounds.</summary>
     public bool Equals(KeyRange other) =>
         Start.Span.SequenceEqual(other.Start.Span) && End.Span.SequenceEqual(other.End.Span);
 

@@ -8,19 +8,17 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>
-/// The key-value store's commands and results as bytes; what a client writes and <c>KeyValueStore</c> reads, and back.
-/// </summary>
+/// <summary>Encodes the commands of the key-value store and decodes their results.</summary>
 public static class KeyValueCodec
 {
-    /// <summary>In the place of what a write found, where nobody knows.</summary>
+    /// <summary>Stands for the previous value in the result of a write when the protocol does not know it.</summary>
     internal const byte NotKnown = 2;
 
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <summary>The command's body.</summary>
+    /// <summary>Writes the encoded command.</summary>
     /// <exception cref="InvalidCommandException">
-    /// A key, a value or a command over its limit; the message says which. Nothing was written.
+    /// A key, a value or the command exceeds its limit. The message says which. Nothing was written.
     /// </exception>
     public static void Write(Command command, WireWriter writer)
     {
@@ -66,10 +64,10 @@ public static class KeyValueCodec
     };
 
     /// <summary>
-    /// The reply (<see cref="Outcome.Done"/>, without slot and ballot) that a result stands for. Its values are slices
-    /// of the result.
+    /// Decodes a result into a reply with <see cref="Outcome.Done"/> and without slot and ballot. The values in the
+    /// reply are slices of the result.
     /// </summary>
-    /// <exception cref="WireFormatException">The bytes are no result of this command.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a result of this command.</exception>
     public static Reply ReadResult(Command command, ReadOnlyMemory<byte> result)
     {
         if (command is Invoke)
@@ -195,7 +193,7 @@ public static class KeyValueCodec
             _ => default,
         };
 
-    /// <summary>At least as many bytes as it will take: each length takes at most three.</summary>
+    /// <summary>An upper bound of the encoded size. Each length takes at most three bytes.</summary>
     private static long Size(KeyCommand command)
     {
         var (value, expected) = Operands(command);
@@ -248,7 +246,7 @@ public static class KeyValueCodec
         var kind = reader.Byte(max);
         isKnown = kind != NotKnown;
 
-        // Not a conditional: null would become an empty value by the conversion from arrays.
+        // A conditional expression would turn null into an empty value, through the implicit conversion from arrays.
         if (kind != 1)
         {
             return null;

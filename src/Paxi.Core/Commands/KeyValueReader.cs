@@ -15,7 +15,7 @@ internal enum KeyValueOperation : byte
 }
 
 /// <summary>
-/// Walks a command of the key-value store and checks every limit.
+/// Parses a basic command of the key-value store and checks every limit.
 /// <code>
 /// command     := single | transaction
 /// single      := get | set | delete | cas | history
@@ -35,9 +35,9 @@ internal ref struct KeyValueReader
     private int _position;
     private int _left;
 
-    /// <summary>Reads the head of the command; the parts follow by <see cref="Next"/>.</summary>
+    /// <summary>Reads the header of the command. Call <see cref="Next"/> to read its parts.</summary>
     /// <exception cref="InvalidCommandException">
-    /// As all methods here: the bytes are no command, or over a limit.
+    /// The bytes are not a command, or exceed a limit. The methods throw it for the same reasons.
     /// </exception>
     public KeyValueReader(ReadOnlySpan<byte> input)
     {
@@ -104,7 +104,7 @@ internal ref struct KeyValueReader
         return true;
     }
 
-    /// <summary>Reads all the rest, for the checks alone.</summary>
+    /// <summary>Reads the rest of the command only to validate it.</summary>
     public void Validate()
     {
         while (Next())

@@ -3,12 +3,12 @@ using System.Text;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Encoded commands of the key-value store as people read them: <c>set k "v"</c>.</summary>
+/// <summary>Formats encoded commands of the key-value store for people, for example <c>set k "v"</c>.</summary>
 public static class KeyValueText
 {
     private const int LongestShown = 40;
 
-    /// <summary>The command; bytes that are none of the store's show as their number.</summary>
+    /// <summary>Describes the command. Bytes that are not a command of the store are shown as their length.</summary>
     public static string Describe(ReadOnlySpan<byte> body)
     {
         if (body.IsEmpty)

@@ -1,20 +1,20 @@
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// Reads how much of the past the store keeps: a <see cref="RetentionResult"/>. Unless its mode is <c>Any</c>, its
-/// first use needs every voter to run release 0.3.0 or later, and fails with <see cref="StoreFault.NotBegun"/> until
-/// then.
+/// Reads how much history the store keeps. The result is a <see cref="RetentionResult"/>. Unless its mode is
+/// <c>Any</c>, its first use needs every voter to run release 0.3.0 or later, and fails with
+/// <see cref="StoreFault.NotBegun"/> until then.
 /// </summary>
 public sealed record GetRetention : StoreCommand;
 
 /// <summary>
-/// Changes how much of the past the store keeps: a <see cref="RetentionResult"/>. A value that is null stays as it is.
-/// It needs the permission <c>members</c>, and fails with <see cref="StoreFault.NotBegun"/> until every voter supports
-/// it.
+/// Changes how much history the store keeps. The result is a <see cref="RetentionResult"/>. A property that is null
+/// leaves its limit unchanged. The command needs the permission <c>members</c>, and fails with
+/// <see cref="StoreFault.NotBegun"/> until every voter supports it.
 /// </summary>
 public sealed record SetRetention : StoreCommand
 {
-    /// <summary>The size of the history of revisions, from 0 bytes to 1 TiB. Setting it begins revisions.</summary>
+    /// <summary>The size of the history of revisions, from 0 bytes to 1 TiB. Setting it enables revisions.</summary>
     public long? HistoryBytes { get; init; }
 
     /// <summary>The versions that are kept of each key, the current one included, from 1 to 10,000.</summary>
@@ -25,10 +25,10 @@ public sealed record SetRetention : StoreCommand
 }
 
 /// <summary>The result of <see cref="GetRetention"/> and <see cref="SetRetention"/>.</summary>
-/// <param name="HistoryBytes">The limit of the history of revisions; null until revisions begin.</param>
+/// <param name="HistoryBytes">The size limit of the history of revisions, or null until revisions are enabled.</param>
 /// <param name="MaxVersions">The versions that are kept of each key, the current one included.</param>
 /// <param name="MaxOldVersionBytes">The limit of the old versions of all keys; null while none is set.</param>
-/// <param name="OldVersionBytes">What the old versions of all keys take now.</param>
+/// <param name="OldVersionBytes">The current size of the old versions of all keys.</param>
 /// <param name="IsTrimming">Whether the replicas are still dropping versions after a limit was lowered.</param>
 public sealed record RetentionResult(
     long? HistoryBytes, int MaxVersions, long? MaxOldVersionBytes, long OldVersionBytes, bool IsTrimming) : StoreResult;
@@ -47,7 +47,7 @@ public sealed record BumpRevision(long Revision) : StoreCommand
 }
 
 /// <summary>
-/// A gateway's own command. It lowers the limit of the old versions to at most this size, and drops the next part of
-/// the versions that are over the limits. Its result is a <see cref="RetentionResult"/>.
+/// A command that only gateways send. It lowers the limit of the old versions to at most this size, and drops the next
+/// part of the versions that are over the limits. Its result is a <see cref="RetentionResult"/>.
 /// </summary>
 internal sealed record TrimVersions(long MaxOldVersionBytes) : StoreCommand;

@@ -8,23 +8,31 @@ namespace Paxi.Actors.Clients;
 /// </summary>
 public abstract record SiblingCommand(string Key) : KeyCommand(Key);
 
-/// <summary>Reads all versions of a key that no write has replaced: <see cref="Reply.Siblings"/>.</summary>
+/// <summary>
+/// Reads all versions of a key that no write has replaced. They are returned in <see cref="Reply.Siblings"/>.
+/// </summary>
 public sealed record GetSiblings : SiblingCommand
 {
-    /// <summary>In mode <see cref="ReadMode.Log"/>, whatever the client's default.</summary>
+    /// <summary>Creates the command with <see cref="ReadMode.Log"/>, regardless of the client's default.</summary>
     public GetSiblings(string key)
         : base(key) => Mode = ReadMode.Log;
 }
 
-/// <summary>Writes a value in the place of the siblings that were read; others stay beside it.</summary>
-/// <param name="Context"><see cref="Siblings.Context"/> of that read; empty to replace nothing.</param>
+/// <summary>Writes a value that replaces the siblings which an earlier read returned. Other siblings remain.</summary>
+/// <param name="Context">
+/// The <see cref="Siblings.Context"/> of that read, or an empty string to replace nothing.
+/// </param>
 public sealed record SetAfter(string Key, ReadOnlyMemory<byte> Value, string Context) : SiblingCommand(Key);
 
-/// <summary>Puts a deletion in the place of the siblings that were read; others stay beside it.</summary>
-/// <param name="Context"><see cref="Siblings.Context"/> of that read.</param>
+/// <summary>
+/// Writes a tombstone that replaces the siblings which an earlier read returned. Other siblings remain.
+/// </summary>
+/// <param name="Context">The <see cref="Siblings.Context"/> of that read.</param>
 public sealed record DeleteAfter(string Key, string Context) : SiblingCommand(Key);
 
-/// <summary>The versions of a key whose writers did not know of each other.</summary>
-/// <param name="Values">The latest first; null for a deletion. None when the key was never written.</param>
-/// <param name="Context">Says what was read, for the next write of this key. Opaque; fit for a header or a URL.</param>
+/// <summary>The concurrent versions of a key: those whose writers had not seen each other's writes.</summary>
+/// <param name="Values">The values, latest first, with null for a deletion. Empty if the key was never written.</param>
+/// <param name="Context">
+/// An opaque causal context to pass to the next write of this key. It is safe to use in an HTTP header or a URL.
+/// </param>
 public sealed record Siblings(IReadOnlyList<ReadOnlyMemory<byte>?> Values, string Context);

@@ -5,8 +5,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// A <see cref="SiblingCommand"/> as bytes: a plain command in a wrapper, which the protocol takes off. Where it does
-/// not, the store finds a command that it does not know, in every release alike.
+/// Encodes a <see cref="SiblingCommand"/> as a basic command in a wrapper. A protocol with siblings removes the
+/// wrapper. With any other protocol the store rejects it as an unknown command, in the same way in every release.
 /// <code>
 /// read   := mark 0 command
 /// write  := mark 1 context command
@@ -15,17 +15,17 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 public static class SiblingsCodec
 {
-    /// <summary>Characters of a context, at most.</summary>
+    /// <summary>The maximum length of a context, in characters.</summary>
     public const int MaxContextLength = 8_000;
 
-    /// <summary>The refusal of a write that is right, and may be sent anew later.</summary>
+    /// <summary>The error for a valid write that there is no room for now. It may be retried later.</summary>
     public const string NoRoom = "overloaded, retry";
 
     private static ReadOnlySpan<byte> Mark => [0xD1, 0x7A, 0x0C, 0xE5, 0x93, 0x48, 0xB6, 0x2F];
 
-    /// <summary>Takes the wrapper off.</summary>
-    /// <param name="context">Of a write, as its client gave it; else null.</param>
-    /// <returns>False when there is none, or a damaged one: then the command is the whole body.</returns>
+    /// <summary>Removes the wrapper.</summary>
+    /// <param name="context">The context that the client gave for a write. Otherwise null.</param>
+    /// <returns>False if the wrapper is missing or damaged. The command is then the complete body.</returns>
     public static bool TrySplit(ReadOnlyMemory<byte> body, out string? context, out ReadOnlyMemory<byte> command)
     {
         (context, command) = (null, body);
@@ -48,7 +48,7 @@ public static class SiblingsCodec
 
     internal static bool IsRead(ReadOnlySpan<byte> body) => body.StartsWith(Mark) && body[Mark.Length..] is [0, ..];
 
-    /// <summary>The command inside.</summary>
+    /// <summary>The basic command that goes inside the wrapper.</summary>
     internal static KeyCommand Plain(SiblingCommand command) => command switch
     {
         GetSiblings => new Get(command.Key),
@@ -75,7 +75,7 @@ public static class SiblingsCodec
         }
     }
 
-    /// <exception cref="WireFormatException">The bytes are no such result.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid result.</exception>
     internal static Reply ReadResult(GetSiblings command, ReadOnlyMemory<byte> result)
     {
         var reader = new WireReader(result);
@@ -88,7 +88,7 @@ public static class SiblingsCodec
         return new Reply { Outcome = Outcome.Done, Value = values.FirstOrDefault(), Siblings = new(values, context) };
     }
 
-    /// <summary>What a replica's refusal means for the user.</summary>
+    /// <summary>Turns a replica's rejection into an error message for the user.</summary>
     internal static string Explain(string reason) => reason == NoRoom ? reason
         : reason.StartsWith($"{Mark[0]} is not a command", StringComparison.Ordinal)
             ? "invalid: this protocol keeps no siblings and takes no context; use plain reads and writes"

@@ -5,22 +5,25 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>The keys of a transaction that needs neither revisions nor an order of all commands.</summary>
+/// <summary>Finds the keys of a transaction that needs neither revisions nor a total order of commands.</summary>
 internal static class SingleKeys
 {
     public const string Rule =
         "without revisions a transaction names single keys, at least one; it compares their values or "
             + "whether they are there, and uses no lease or revision";
 
-    /// <summary>Each key, ascending, with whether it may be written; null when it is no such transaction.</summary>
+    /// <summary>
+    /// Maps each key, in ascending order, to whether it may be written. Returns null if the transaction needs revisions
+    /// or a total order.
+    /// </summary>
     public static SortedDictionary<ObjectKey, bool>? Of(Conditional conditional)
     {
         var keys = new SortedDictionary<ObjectKey, bool>();
         return Add(conditional, keys) && keys.Count > 0 ? keys : null;
     }
 
-    /// <summary>The same of a command of a store without revisions.</summary>
-    /// <exception cref="InvalidCommandException">The bytes are no such command.</exception>
+    /// <summary>Does the same for an encoded command of a store without revisions.</summary>
+    /// <exception cref="InvalidCommandException">The bytes are not such a command.</exception>
     public static SortedDictionary<ObjectKey, bool> Of(ReadOnlySpan<byte> command)
     {
         if (StoreBodies.CodeOf(command) == StoreCode.MarkedConditional)

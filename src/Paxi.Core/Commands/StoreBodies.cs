@@ -4,7 +4,9 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>The first byte of a <see cref="StoreCommand"/>; those below are <see cref="KeyValueOperation"/>.</summary>
+/// <summary>
+/// The first byte of an encoded <see cref="StoreCommand"/>. Lower values are a <see cref="KeyValueOperation"/>.
+/// </summary>
 internal enum StoreCode : byte
 {
     /// <summary>No such command.</summary>
@@ -34,7 +36,8 @@ internal enum StoreCode : byte
 }
 
 /// <summary>
-/// What a gateway does with the body of a <see cref="StoreCommand"/>. Its mark says that every voter knows the command.
+/// Inspects and marks encoded <see cref="StoreCommand"/>s for a gateway. The mark says that every voter supports the
+/// command.
 /// </summary>
 internal static class StoreBodies
 {
@@ -44,7 +47,7 @@ internal static class StoreBodies
     /// </summary>
     public static ReadOnlySpan<byte> Signature => [0xE3, 0x1B, 0x76, 0xA9, 0x40, 0xCD, 0x58];
 
-    /// <summary>By the first bytes alone.</summary>
+    /// <summary>Finds the code from the first bytes, without validating the rest.</summary>
     public static StoreCode CodeOf(ReadOnlySpan<byte> body) => (StoreCode)(body.IsEmpty ? 0 : body[0]) switch
     {
         < StoreCode.Begin => StoreCode.None,
@@ -78,7 +81,8 @@ internal static class StoreBodies
     }
 
     /// <summary>
-    /// A marked copy, as long as the body, which is of <see cref="BeginRevisions"/> or a <see cref="Conditional"/>.
+    /// Returns a marked copy of an encoded <see cref="BeginRevisions"/> or <see cref="Conditional"/>. The length does
+    /// not change.
     /// </summary>
     public static byte[] Mark(ReadOnlySpan<byte> body)
     {
@@ -99,7 +103,7 @@ internal static class StoreBodies
     public static bool IsOnSingleKeys(ReadOnlySpan<byte> body) =>
         TryConditional(body) is { } conditional && SingleKeys.Of(conditional) is not null;
 
-    /// <summary>Never throws.</summary>
+    /// <summary>Whether the encoded command changes nothing. Never throws.</summary>
     public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch
     {
         StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status =>

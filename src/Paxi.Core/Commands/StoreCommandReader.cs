@@ -12,9 +12,9 @@ internal ref struct StoreCommandReader
     private WireReader _reader;
     private int _parts;
 
-    /// <summary>The command; its values and ranges are slices of the body.</summary>
+    /// <summary>Decodes a command. Its values and ranges are slices of the body.</summary>
     /// <exception cref="InvalidCommandException">
-    /// The bytes are no command, or it is against a rule or over a limit.
+    /// The bytes are not a command, or the command breaks a rule or exceeds a limit.
     /// </exception>
     public static StoreCommand Read(ReadOnlyMemory<byte> body)
     {
@@ -114,7 +114,7 @@ internal ref struct StoreCommandReader
         MaxCreateRevision = Number(),
     };
 
-    /// <summary>The flag spares those who look for reads the reading of every transaction that writes.</summary>
+    /// <summary>The flag lets a replica recognize a writing transaction without parsing it.</summary>
     private Conditional Outermost(bool onlyReads)
     {
         var conditional = Branches(1);

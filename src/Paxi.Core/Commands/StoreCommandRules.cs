@@ -6,13 +6,14 @@ using static System.FormattableString;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// What a <see cref="StoreCommand"/> must be, whatever the store holds; the same on the client's side and in the store.
+/// Validates a <see cref="StoreCommand"/> independently of the store's content. The client and the store apply the same
+/// rules.
 /// </summary>
 internal static class StoreCommandRules
 {
     private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    /// <exception cref="InvalidCommandException">It is not.</exception>
+    /// <exception cref="InvalidCommandException">The command is invalid.</exception>
     public static void Check(StoreCommand command)
     {
         switch (command)
@@ -62,7 +63,7 @@ internal static class StoreCommandRules
         }
     }
 
-    /// <exception cref="InvalidCommandException">There are more.</exception>
+    /// <exception cref="InvalidCommandException">The count exceeds the maximum.</exception>
     public static void AtMost(long count, long max, string what)
     {
         if (count > max)
@@ -179,13 +180,16 @@ internal static class StoreCommandRules
         }
     }
 
-    /// <summary>Of a transaction, with all that is nested in it.</summary>
+    /// <summary>The counters of a transaction, including its nested transactions.</summary>
     private struct Tally
     {
         public int Parts;
         public int PastScans;
 
-        /// <summary>The first scans of single keys read all the history once at most, taken together.</summary>
+        /// <summary>
+        /// The single keys that were scanned at a past revision. The first scan of each is not counted, because
+        /// together they read the history at most once.
+        /// </summary>
         public HashSet<KeyRange>? PastKeys;
     }
 }

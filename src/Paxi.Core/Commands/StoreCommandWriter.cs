@@ -30,7 +30,9 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal static class StoreCommandWriter
 {
-    /// <exception cref="InvalidCommandException">It is against a rule or over a limit; nothing was written.</exception>
+    /// <exception cref="InvalidCommandException">
+    /// The command breaks a rule or exceeds a limit. Nothing was written.
+    /// </exception>
     public static void Write(StoreCommand command, WireWriter writer)
     {
         StoreCommandRules.Check(command);
@@ -40,7 +42,7 @@ internal static class StoreCommandWriter
             return;
         }
 
-        // These alone can be too long as a whole.
+        // Only these two commands can exceed the size limit when each of their parts is valid.
         var body = new WireWriter();
         if (command is Conditional conditional)
         {

@@ -2,7 +2,7 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>A command that knows of revisions or leases. Its result is <see cref="Reply.Store"/>.</summary>
+/// <summary>A command that uses revisions (MVCC) or leases. Its result is in <see cref="Reply.Store"/>.</summary>
 public abstract record StoreCommand : Command
 {
     /// <summary>
@@ -12,143 +12,159 @@ public abstract record StoreCommand : Command
     public bool HasPriority { get; init; }
 }
 
-/// <summary>A command that may stand by itself or in a <see cref="Conditional"/>.</summary>
+/// <summary>A command that can be sent by itself or as part of a <see cref="Conditional"/>.</summary>
 public abstract record StoreOperation : StoreCommand;
 
-/// <summary>Reads one page of a range: a <see cref="ScanResult"/>.</summary>
+/// <summary>Reads one page of a range of keys. The result is a <see cref="ScanResult"/>.</summary>
 public sealed record Scan(KeyRange Range) : StoreOperation
 {
-    /// <summary>The store as it was then; 0 for now.</summary>
+    /// <summary>The revision to read at, or 0 for the current one.</summary>
     public long Revision { get; init; }
 
-    /// <summary>The most entries; 0 for as many as a page holds.</summary>
+    /// <summary>The maximum number of entries, or 0 for as many as fit in a page.</summary>
     public long Limit { get; init; }
 
-    /// <summary>Entries without their values.</summary>
+    /// <summary>Whether to return the entries without their values.</summary>
     public bool KeysOnly { get; init; }
 
-    /// <summary>No entries, only <see cref="ScanResult.Count"/>.</summary>
+    /// <summary>Whether to return only <see cref="ScanResult.Count"/> and no entries.</summary>
     public bool CountOnly { get; init; }
 
-    /// <summary>What the entries are sorted by, before the limit; equal ones by key.</summary>
+    /// <summary>The field to sort by before the limit is applied. Ties are sorted by key.</summary>
     public EntryField SortBy { get; init; }
 
-    /// <summary>The greatest first.</summary>
+    /// <summary>Whether to sort in descending order.</summary>
     public bool Descending { get; init; }
 
-    /// <summary>Only entries that were last written then or later; 0 for no bound, as with the three others.</summary>
+    /// <summary>Returns only entries last written in this revision or later. 0 means no bound.</summary>
     public long MinModRevision { get; init; }
 
-    /// <summary>Only entries that were last written then or earlier.</summary>
+    /// <summary>Returns only entries last written in this revision or earlier. 0 means no bound.</summary>
     public long MaxModRevision { get; init; }
 
-    /// <summary>Only entries that were created then or later.</summary>
+    /// <summary>Returns only entries created in this revision or later. 0 means no bound.</summary>
     public long MinCreateRevision { get; init; }
 
-    /// <summary>Only entries that were created then or earlier.</summary>
+    /// <summary>Returns only entries created in this revision or earlier. 0 means no bound.</summary>
     public long MaxCreateRevision { get; init; }
 }
 
-/// <summary>Writes a value: a <see cref="PutResult"/>.</summary>
+/// <summary>Writes a value. The result is a <see cref="PutResult"/>.</summary>
 public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperation
 {
-    /// <summary>The key ends with this lease; 0 for none.</summary>
+    /// <summary>
+    /// The ID of the lease to attach the key to, or 0 for none. The key is deleted when the lease expires or is
+    /// revoked.
+    /// </summary>
     public long Lease { get; init; }
 
-    /// <summary>Whether the result has the entry that was replaced.</summary>
+    /// <summary>Whether the result includes the entry that was replaced.</summary>
     public bool WantsPrevious { get; init; }
 
-    /// <summary>The key, which must be there, keeps its value.</summary>
+    /// <summary>Whether the key keeps its current value. The key must exist.</summary>
     public bool KeepsValue { get; init; }
 
-    /// <summary>The key, which must be there, keeps its lease.</summary>
+    /// <summary>Whether the key keeps its current lease. The key must exist.</summary>
     public bool KeepsLease { get; init; }
 }
 
-/// <summary>Makes all keys of a range absent, in one revision: a <see cref="DeleteResult"/>.</summary>
+/// <summary>Deletes all keys in a range, in one revision. The result is a <see cref="DeleteResult"/>.</summary>
 public sealed record DeleteRange(KeyRange Range) : StoreOperation
 {
-    /// <summary>Whether the result has the entries that were deleted.</summary>
+    /// <summary>Whether the result includes the entries that were deleted.</summary>
     public bool WantsPrevious { get; init; }
 }
 
 /// <summary>
-/// A transaction: <paramref name="Then"/> if all conditions hold, else <paramref name="Else"/>; all of it in one
-/// revision, or nothing. Each operation sees what those before it wrote, and no key is written twice. A
-/// <see cref="ConditionalResult"/>.
+/// A transaction that executes <paramref name="Then"/> if all conditions hold, and <paramref name="Else"/> otherwise.
+/// It is atomic, and all its writes get one revision. Each operation sees the writes of the earlier ones, and no key
+/// may be written twice. The result is a <see cref="ConditionalResult"/>.
 /// </summary>
 public sealed record Conditional(
     IReadOnlyList<Condition> When, IReadOnlyList<StoreOperation> Then, IReadOnlyList<StoreOperation> Else)
     : StoreOperation;
 
-/// <summary>Forgets the history before that revision: a plain <see cref="StoreResult"/>.</summary>
+/// <summary>Discards the history before the given revision. The result is a plain <see cref="StoreResult"/>.</summary>
 public sealed record Compact(long Revision) : StoreCommand
 {
     /// <summary>
-    /// Watches poll, so they read the newest revision a moment after its writer has heard of it. Wait so long before
-    /// sending this, as <c>CompactAsync</c> does, and it ends none that keeps up.
+    /// How long to wait before compacting at the newest revision, as <c>CompactAsync</c> does. A watch reads a revision
+    /// slightly after its writer got the reply, and this delay keeps the compaction from ending a watch that is up to
+    /// date.
     /// </summary>
     public static TimeSpan Grace { get; } = TimeSpan.FromMilliseconds(500);
 }
 
 /// <summary>
-/// Reads what changed in any of the ranges, from that revision on and in order: a <see cref="ChangesResult"/>. Watches
-/// are made of this.
+/// Reads the changes in the given ranges, in order, starting at a revision. The result is a
+/// <see cref="ChangesResult"/>. Watches are built on this command.
 /// </summary>
-/// <param name="FromRevision">0 for the next one: no changes then, and the result tells where to go on.</param>
+/// <param name="FromRevision">
+/// The first revision to read. With 0 the result has no changes and only reports the next revision.
+/// </param>
 public sealed record ReadChanges(IReadOnlyList<KeyRange> Ranges, long FromRevision) : StoreCommand
 {
     /// <summary>
-    /// How many changes of that revision, in any key, were read already: <see cref="ChangesResult.NextIndex"/>.
+    /// How many changes of that revision, in any key, to skip. Pass <see cref="ChangesResult.NextIndex"/> of the
+    /// previous result.
     /// </summary>
     public int FromIndex { get; init; }
 
-    /// <summary>Whether each change has the entry that it replaced.</summary>
+    /// <summary>Whether each change includes the entry that it replaced.</summary>
     public bool WantsPrevious { get; init; }
 }
 
-/// <summary>Begins a lease: a <see cref="LeaseResult"/>.</summary>
-/// <param name="TimeToLive">It lasts at least so long from when this, or a renewal that is done, was sent.</param>
+/// <summary>Creates a lease. The result is a <see cref="LeaseResult"/>.</summary>
+/// <param name="TimeToLive">
+/// The lease lasts at least this long from the moment when this command, or a successful renewal, was sent.
+/// </param>
 public sealed record GrantLease(TimeSpan TimeToLive) : StoreCommand
 {
-    /// <summary>0 to let the store choose one, which it has never chosen before.</summary>
+    /// <summary>The lease ID, or 0 to let the store choose one that it has never chosen before.</summary>
     public long Id { get; init; }
 }
 
-/// <summary>The times to live of these leases begin anew: a <see cref="RenewResult"/>.</summary>
+/// <summary>
+/// Restarts the time to live of these leases (a keep-alive). The result is a <see cref="RenewResult"/>.
+/// </summary>
 public sealed record RenewLeases(IReadOnlyList<long> Ids) : StoreCommand
 {
-    /// <summary>The most of one command.</summary>
+    /// <summary>The maximum number of leases in one command.</summary>
     public const int MaxIds = 1024;
 }
 
-/// <summary>Ends a lease, and its keys in one revision: a plain <see cref="StoreResult"/>.</summary>
+/// <summary>
+/// Revokes a lease and deletes its keys in one revision. The result is a plain <see cref="StoreResult"/>.
+/// </summary>
 public sealed record RevokeLease(long Id) : StoreCommand;
 
-/// <summary>Reads a lease: a <see cref="LeaseResult"/>.</summary>
+/// <summary>Reads a lease. The result is a <see cref="LeaseResult"/>.</summary>
 public sealed record GetLease(long Id) : StoreCommand
 {
-    /// <summary>Whether the result lists its keys.</summary>
+    /// <summary>Whether the result lists the keys that are attached to the lease.</summary>
     public bool WantsKeys { get; init; }
 }
 
-/// <summary>Reads one page of the ids of all leases, ascending: a <see cref="LeasesResult"/>.</summary>
-/// <param name="From">The least id.</param>
+/// <summary>Reads one page of lease IDs in ascending order. The result is a <see cref="LeasesResult"/>.</summary>
+/// <param name="From">The smallest ID to return.</param>
 public sealed record ListLeases(long From = long.MinValue) : StoreCommand;
 
-/// <summary>Reads how large the store is: a <see cref="StoreStatus"/>. It does not make revisions begin.</summary>
+/// <summary>
+/// Reads the size of the store. The result is a <see cref="StoreStatus"/>. This command does not enable revisions.
+/// </summary>
 public sealed record GetStoreStatus : StoreCommand;
 
 /// <summary>
-/// Revisions are counted from here on; nothing if they are already. A plain <see cref="StoreResult"/>.
+/// Enables revisions (MVCC), or does nothing if they are enabled. The result is a plain <see cref="StoreResult"/>.
 /// </summary>
 internal sealed record BeginRevisions : StoreCommand
 {
-    /// <summary>The most bytes of the history, from now on.</summary>
+    /// <summary>The size limit of the history, in bytes.</summary>
     public long HistoryBytes { get; init; } = Revisions.StoreLimits.DefaultHistoryBytes;
 
     /// <summary>
-    /// Where the ids of leases begin: a holder from another deployment must not find its id in use here.
+    /// The start of the sequence of lease IDs. It keeps a lease holder from another cluster from finding its ID in use
+    /// here.
     /// </summary>
     public long LeaseSeed { get; init; }
 }

@@ -1,7 +1,8 @@
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// What bounds a command's size and work. Replicas refuse by these, so they are the same in every version.
+/// Limits on the size and the work of a command. Replicas reject commands by these limits, so they must be the same in
+/// every release.
 /// </summary>
 internal static class StoreLimits
 {
@@ -18,51 +19,54 @@ internal static class StoreLimits
     /// <summary>Keys that one command visits to drop their old versions.</summary>
     public const int TrimmedKeys = 25_000;
 
-    /// <summary>Of a command, and of the entries of its result.</summary>
+    /// <summary>The maximum size of a command, and of the entries in its result.</summary>
     public const int PageBytes = 2 << 20;
 
-    /// <summary>Of the start or end of a range.</summary>
+    /// <summary>The maximum size of the start or end of a range.</summary>
     public const int BoundBytes = 4096;
 
-    /// <summary>Conditions and operations of a transaction, with all that is nested in it.</summary>
+    /// <summary>The maximum number of conditions and operations in a transaction, including nested ones.</summary>
     public const int Parts = 1024;
     public const int Depth = 16;
 
     /// <summary>
-    /// Scans at a given revision in one transaction, of ranges or of a key once more: each may read all the history.
+    /// How many scans at a past revision one transaction may contain, because each may read the entire history. The
+    /// first scan of each single key is not counted.
     /// </summary>
     public const int PastScans = 16;
 
     /// <summary>
-    /// Keys that one command compares, sorts or leaves out by their revisions: about 0.1 s of work, far from an
-    /// election.
+    /// How many keys one command may compare, sort or filter by revision. This is about 0.1 s of work, well below the
+    /// election timeout.
     /// </summary>
     public const int VisitedKeys = 100_000;
 
-    /// <summary>A key that is deleted, or sorted by its value, counts as so many visited ones.</summary>
+    /// <summary>A key that is deleted, or sorted by its value, counts as this many visited keys.</summary>
     public const int HeavyVisit = 4;
     public const int DeletedKeys = VisitedKeys / HeavyVisit;
 
-    /// <summary>What a transaction may overwrite and delete: it is kept until the end, to be put back.</summary>
+    /// <summary>
+    /// How many bytes a transaction may overwrite and delete. They are kept until it ends, for a rollback.
+    /// </summary>
     public const long UndoBytes = 128 << 20;
 
     public const int WatchedRanges = 1024;
 
-    /// <summary>After so many, a read of changes ends with the revision that it is in.</summary>
+    /// <summary>After this many changes, a read of changes stops at the end of the current revision.</summary>
     public const int VisitedChanges = 65_536;
 
-    /// <summary>They end in one turn.</summary>
+    /// <summary>The maximum number of keys of a lease. They are all deleted in one step.</summary>
     public const int LeaseKeys = DeletedKeys;
     public const int ListedLeases = 65_536;
 
-    /// <summary>What a lease counts towards the store's bound.</summary>
+    /// <summary>How many bytes a lease counts towards the size limit of the store.</summary>
     public const int LeaseBytes = 128;
 
-    /// <summary>Leases whose time one tick begins to count, and leases that it ends.</summary>
+    /// <summary>How many leases one tick may start the countdown of, and how many it may expire.</summary>
     public const int StartsPerTick = 8192;
     public const int EndsPerTick = 2048;
 
-    /// <summary>A tick that has ended so many keys, or bytes, ends no further lease.</summary>
+    /// <summary>A tick that has deleted this many keys, or this many bytes, expires no more leases.</summary>
     public const int KeysPerTick = 4096;
     public const int BytesPerTick = 16 << 20;
 

@@ -7,8 +7,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// A <see cref="StoreRefusal"/> travels as the reason of a command that is invalid or refused: one line, and behind it
-/// <c>[fault 3, oldest 12, revision 40]</c>.
+/// Encodes a <see cref="StoreRefusal"/> in the error text of an invalid or refused command: one line, followed by
+/// <c>[fault 3, oldest 12, revision 40]</c>. This text is part of the wire format.
 /// </summary>
 internal static partial class StoreRefusals
 {
@@ -18,22 +18,23 @@ internal static partial class StoreRefusals
     /// <summary>The start of the line of a refusal with <see cref="StoreRefusal.IsReset"/>.</summary>
     public const string Reset = "the store was reset";
 
-    /// <summary>To be thrown by the store.</summary>
+    /// <summary>Creates the exception that the store throws.</summary>
     public static InvalidCommandException Of(StoreFault fault, string line, long oldest = 0, long revision = 0) =>
         new(Reason(fault, line, oldest, revision));
 
-    /// <summary>To be answered by a gateway, with the status for invalid or for refused.</summary>
+    /// <summary>Creates the body of a gateway's reply with the status invalid or refused.</summary>
     public static byte[] Body(StoreFault fault, string line) => Encoding.UTF8.GetBytes(Reason(fault, line, 0, 0));
 
     /// <summary>
-    /// What a store without revisions says. These are the words of a version that knows no such command: sessions keep
-    /// them, and must be equal on replicas of both versions.
+    /// The error of a store without revisions. It has the same text as in a release that does not know the command,
+    /// because sessions store the text and must be equal on replicas of both releases.
     /// </summary>
     public static InvalidCommandException Unknown(StoreCode code) =>
         new(string.Create(CultureInfo.InvariantCulture, $"{(byte)code} is not a command of the key-value store"));
 
     /// <summary>
-    /// The refusal that the reason of a <see cref="StoreCommand"/> stands for, and its line; else null and the reason.
+    /// Parses the error text of a <see cref="StoreCommand"/> into a refusal and its message. If the text is not a
+    /// refusal, returns null and the unchanged text.
     /// </summary>
     public static StoreRefusal? Read(string reason, out string line)
     {

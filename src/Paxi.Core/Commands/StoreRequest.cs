@@ -1,22 +1,23 @@
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// What a client puts before a <see cref="Store.StoreCommand"/>, and only <c>StoreGate</c> takes off. Where a replica
-/// of an earlier version lets it into the log as it is, all versions refuse it alike, down to what their sessions keep.
-/// It also tells such a command from one of a user's state machine.
+/// The prefix that a client puts before a <see cref="Store.StoreCommand"/>, and that only <c>StoreGate</c> removes. If
+/// a replica of an earlier release lets the prefixed command into the log, all releases reject it identically,
+/// including what their sessions store. The prefix also distinguishes these commands from those of a custom state
+/// machine.
 /// <code>
 /// request := mark{12}, command
 /// </code>
 /// </summary>
 internal static class StoreRequest
 {
-    /// <summary>No command of anybody's begins with these bytes, but by intent.</summary>
+    /// <summary>Arbitrary bytes that no other command starts with by accident.</summary>
     public static ReadOnlySpan<byte> Mark => [First, 0x52, 0xB7, 0x0E, 0x84, 0xF1, 0x3D, 0x6A, 0xD0, 0x29, 0x95, 0x4C];
 
-    /// <summary>What the key-value store says of one that no gate has seen.</summary>
+    /// <summary>The error of the key-value store for a request whose prefix no gate has removed.</summary>
     public static ReadOnlySpan<byte> Unknown => "201 is not a command of the key-value store"u8;
 
-    /// <summary>What a gate says of one where there is no store.</summary>
+    /// <summary>The error of a gate whose replica runs a custom state machine.</summary>
     public static ReadOnlySpan<byte> NoStore =>
         "the replicas run a state machine of their own, and this is a command of the key-value store"u8;
 

@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Reads the result of a <see cref="StoreCommand"/>: the store's revision, and then as below. Numbers are as in
-/// commands.
+/// Decodes the result of a <see cref="StoreCommand"/>: the store's revision, followed by the fields below. Numbers are
+/// encoded as in commands.
 /// <code>
 /// put         := 0 | 1 entry
 /// delete      := deleted, (1 entry)*, 0
@@ -27,8 +27,10 @@ internal ref struct StoreResultReader
     private WireReader _reader;
     private long _revision;
 
-    /// <summary>The result; its values are slices of the bytes, but for those of changes.</summary>
-    /// <exception cref="WireFormatException">The bytes are no result of this command.</exception>
+    /// <summary>
+    /// Decodes a result. Its values are slices of the bytes, except that the values of changes are copied.
+    /// </summary>
+    /// <exception cref="WireFormatException">The bytes are not a result of this command.</exception>
     public static StoreResult Read(StoreCommand command, ReadOnlyMemory<byte> bytes)
     {
         var reader = new StoreResultReader { _reader = new WireReader(bytes) };
@@ -96,7 +98,8 @@ internal ref struct StoreResultReader
     }
 
     /// <summary>
-    /// Watches share a page, and each buffers by the size of its own changes: a slice would keep all of the page.
+    /// Copies the value. Watches share a page, and each accounts only for the size of its own changes, so a slice would
+    /// keep the entire page alive unnoticed.
     /// </summary>
     private StoreEntry? Copied(string key) => _reader.Bool() ? State(key, isCopied: true) : null;
 

@@ -3,12 +3,13 @@ using System.Text;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// A key as it is, or was, in the store. One that is older than revisions has 1 for all three numbers.
+/// A key with its value and metadata, now or at a past revision. A key that was written before revisions were enabled
+/// has 1 as its version and both revisions.
 /// </summary>
-/// <param name="CreateRevision">In which it was written when it was last absent.</param>
-/// <param name="ModRevision">In which it was last written.</param>
-/// <param name="Version">How often it was written since it was last absent.</param>
-/// <param name="Lease">With which it ends; 0 for none.</param>
+/// <param name="CreateRevision">The revision in which the key was created.</param>
+/// <param name="ModRevision">The revision in which the key was last written.</param>
+/// <param name="Version">How many times the key was written since it was created, starting at 1.</param>
+/// <param name="Lease">The ID of the lease that the key is attached to, or 0 for none.</param>
 public sealed record StoreEntry(
     string Key, ReadOnlyMemory<byte> Value, long CreateRevision, long ModRevision, long Version, long Lease)
 {
@@ -16,61 +17,70 @@ public sealed record StoreEntry(
     public string Text => Encoding.UTF8.GetString(Value.Span);
 }
 
-/// <summary>What happened to one key in one revision.</summary>
-/// <param name="Entry">The key afterwards; null when it was deleted, or ended with its lease.</param>
-/// <param name="Previous">The key before, where that was asked for; null when it was absent.</param>
+/// <summary>A change of one key in one revision: a watch event.</summary>
+/// <param name="Entry">The entry after the change, or null if the key was deleted or its lease expired.</param>
+/// <param name="Previous">The entry before the change, if it was requested. Null if the key was absent.</param>
 public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, StoreEntry? Previous);
 
-/// <summary>What a <see cref="StoreCommand"/> brought.</summary>
+/// <summary>The result of a <see cref="StoreCommand"/>.</summary>
 public record StoreResult
 {
-    /// <summary>Of the whole store, when the command had been executed; 0 where there are no revisions.</summary>
+    /// <summary>The revision of the store after the command was executed, or 0 if the store has no revisions.</summary>
     public long Revision { get; init; }
 }
 
-/// <summary>Of a <see cref="Scan"/>.</summary>
-/// <param name="Count">The keys of the whole range, whatever the limit and the bounds on revisions.</param>
-/// <param name="HasMore">Whether the limit, or the size of a page, left entries out.</param>
+/// <summary>The result of a <see cref="Scan"/>.</summary>
+/// <param name="Count">
+/// The number of keys in the entire range, regardless of the limit and the revision filters.
+/// </param>
+/// <param name="HasMore">Whether entries were left out because of the limit or the page size.</param>
 public sealed record ScanResult(IReadOnlyList<StoreEntry> Entries, long Count, bool HasMore) : StoreResult;
 
-/// <summary>Of a <see cref="Put"/>.</summary>
+/// <summary>The result of a <see cref="Put"/>.</summary>
 public sealed record PutResult(StoreEntry? Previous) : StoreResult;
 
-/// <summary>Of a <see cref="DeleteRange"/>.</summary>
+/// <summary>The result of a <see cref="DeleteRange"/>.</summary>
 public sealed record DeleteResult(long Deleted, IReadOnlyList<StoreEntry> Previous) : StoreResult;
 
-/// <summary>Of a <see cref="Conditional"/>.</summary>
+/// <summary>The result of a <see cref="Conditional"/>.</summary>
 /// <param name="Succeeded">Whether all conditions held.</param>
-/// <param name="Results">One for each operation that was done.</param>
+/// <param name="Results">One result for each operation that was executed.</param>
 public sealed record ConditionalResult(bool Succeeded, IReadOnlyList<StoreResult> Results) : StoreResult;
 
 /// <summary>
-/// Of <see cref="ReadChanges"/>. All was read when <paramref name="NextRevision"/> is past the store's.
+/// The result of <see cref="ReadChanges"/>. The reader is up to date when <paramref name="NextRevision"/> is greater
+/// than the store's revision.
 /// </summary>
-/// <param name="NextRevision">Where to go on.</param>
-/// <param name="NextIndex">0, unless one revision alone has more than a page holds.</param>
+/// <param name="NextRevision">The revision from which to continue reading.</param>
+/// <param name="NextIndex">
+/// Where to continue within that revision. It is 0 unless one revision has more changes than fit in a page.
+/// </param>
 public sealed record ChangesResult(IReadOnlyList<KeyChange> Changes, long NextRevision, int NextIndex) : StoreResult;
 
-/// <summary>Of <see cref="GrantLease"/> and <see cref="GetLease"/>.</summary>
-/// <param name="TimeToLive">As it was granted.</param>
-/// <param name="Remaining">By the clock of the log; never more than was granted.</param>
+/// <summary>The result of <see cref="GrantLease"/> and <see cref="GetLease"/>.</summary>
+/// <param name="TimeToLive">The time to live that was granted.</param>
+/// <param name="Remaining">The time left on the replicated lease clock. It never exceeds the time to live.</param>
 public sealed record LeaseResult(long Id, TimeSpan TimeToLive, TimeSpan Remaining, IReadOnlyList<string> Keys)
     : StoreResult;
 
-/// <summary>Of <see cref="RenewLeases"/>.</summary>
-/// <param name="TimesToLive">One for each id; zero for a lease that has ended, or never was.</param>
+/// <summary>The result of <see cref="RenewLeases"/>.</summary>
+/// <param name="TimesToLive">
+/// The time to live of each lease, or zero for a lease that has expired or never existed.
+/// </param>
 public sealed record RenewResult(IReadOnlyList<TimeSpan> TimesToLive) : StoreResult;
 
-/// <summary>Of <see cref="ListLeases"/>.</summary>
+/// <summary>The result of <see cref="ListLeases"/>.</summary>
 public sealed record LeasesResult(IReadOnlyList<long> Ids, bool HasMore) : StoreResult;
 
-/// <summary>Of <see cref="GetStoreStatus"/>.</summary>
-/// <param name="OldestRevision">The first that can still be read and watched from.</param>
-/// <param name="Bytes">Of keys, values and history.</param>
+/// <summary>The result of <see cref="GetStoreStatus"/>.</summary>
+/// <param name="OldestRevision">The oldest revision that can still be read or watched from.</param>
+/// <param name="Bytes">The size of the keys, the values and the history.</param>
 public sealed record StoreStatus(long OldestRevision, long Keys, long Leases, long Bytes) : StoreResult;
 
-/// <summary>Why a <see cref="StoreCommand"/> failed, without effect; the reply's error says it in words.</summary>
-/// <param name="OldestRevision">The first that can still be read and watched from.</param>
+/// <summary>
+/// Why a <see cref="StoreCommand"/> failed without effect. <see cref="Reply.Error"/> has the message.
+/// </summary>
+/// <param name="OldestRevision">The oldest revision that can still be read or watched from.</param>
 public sealed record StoreRefusal(StoreFault Fault, long OldestRevision) : StoreResult
 {
     /// <summary>
@@ -80,27 +90,27 @@ public sealed record StoreRefusal(StoreFault Fault, long OldestRevision) : Store
     public bool IsReset { get; init; }
 }
 
-/// <summary>The refusals that a program may want to tell apart.</summary>
+/// <summary>The reasons for a refusal that a program may want to handle separately.</summary>
 public enum StoreFault : byte
 {
-    /// <summary>The protocol has no order of all commands, which the command needs.</summary>
+    /// <summary>The command needs a total order of commands, which the protocol does not provide.</summary>
     NoOrder = 1,
 
     /// <summary>
-    /// Revisions have not begun, and cannot while a voter is of an earlier version or has not told its own.
+    /// The command is not enabled yet, because a voter runs an earlier release or has not reported its release.
     /// </summary>
     NotBegun,
 
-    /// <summary>The history does not reach back so far.</summary>
+    /// <summary>The requested revision has been compacted.</summary>
     Compacted,
 
-    /// <summary>The store has not come to that revision.</summary>
+    /// <summary>The store has not reached the requested revision yet.</summary>
     FutureRevision,
 
-    /// <summary>The lease has ended, or never was.</summary>
+    /// <summary>The lease has expired, was revoked, or never existed.</summary>
     NoSuchLease,
 
-    /// <summary>A lease has that id already.</summary>
+    /// <summary>A lease with that ID already exists.</summary>
     LeaseExists,
 
     /// <summary>The key is absent, so it has no value or lease to keep.</summary>
@@ -109,9 +119,9 @@ public enum StoreFault : byte
     /// <summary>A transaction would write one key twice.</summary>
     DuplicateKey,
 
-    /// <summary>The command, its work or its result is past a limit.</summary>
+    /// <summary>The command, its work or its result exceeds a limit.</summary>
     TooLarge,
 
-    /// <summary>The store has no room.</summary>
+    /// <summary>The store has reached its size limit.</summary>
     Full,
 }

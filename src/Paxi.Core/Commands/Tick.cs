@@ -2,23 +2,27 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Advances the clock of the leases and ends those that are due: a <see cref="TickResult"/>.</summary>
-/// <param name="After">It has no effect unless this is the last tick's number; that is 0 before the first.</param>
+/// <summary>
+/// Advances the lease clock and expires the leases that are due. The result is a <see cref="TickResult"/>.
+/// </summary>
+/// <param name="After">
+/// The number of the previous tick, or 0 for the first. With any other number the tick has no effect.
+/// </param>
 /// <param name="Elapsed">
-/// At least so long ago its sender saw that tick executed. At most one second of it counts.
+/// A lower bound of the time since the sender saw the previous tick executed. At most one second of it counts.
 /// </param>
 internal sealed record Tick(long After, TimeSpan Elapsed) : StoreCommand
 {
     /// <summary>
-    /// What the leases whose time begins with this tick get on top, one second at most. So much of the time in which
-    /// this one was under way may be in the <see cref="Elapsed"/> of the next.
+    /// Extra time, at most one second, for the leases whose countdown starts with this tick. It makes up for the part
+    /// of this tick's latency that the next tick may include in its <see cref="Elapsed"/>.
     /// </summary>
     public TimeSpan Allowance { get; init; }
 }
 
-/// <summary>Of a <see cref="Tick"/>, with or without effect.</summary>
+/// <summary>The result of a <see cref="Tick"/>, whether or not it had an effect.</summary>
 /// <param name="IsBehind">
-/// Whether leases are due, or wait for a tick to begin their time: the next one need not wait.
+/// Whether leases are due or wait for their countdown to start, so that the next tick should be sent at once.
 /// </param>
 internal sealed record TickResult(long LastTick, long Leases, bool IsBehind) : StoreResult
 {
@@ -26,8 +30,8 @@ internal sealed record TickResult(long LastTick, long Leases, bool IsBehind) : S
     public bool Counted { get; init; }
 }
 
-/// <summary>What a replica needs to know of its store.</summary>
-/// <param name="Revision">0 until revisions have begun.</param>
+/// <summary>The state that the store reports to its replica whenever it changes.</summary>
+/// <param name="Revision">The current revision, or 0 until revisions are enabled.</param>
 /// <param name="IsBehind">
 /// Whether the last tick has left work undone. False after a restore, until the next tick.
 /// </param>

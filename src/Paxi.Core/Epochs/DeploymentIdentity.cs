@@ -5,17 +5,18 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// What tells a deployment from others, and a voter from one that has its id and another disk: agreed with the first
-/// epoch and carried on by all that follow. Immutable, compared by content.
+/// The cluster ID, and the journal ID of each voter. They distinguish this cluster from others, and a voter from a
+/// replica with the same replica ID and another disk. The first epoch establishes the identity, and all later epochs
+/// carry it on. Immutable and compared by content.
 /// </summary>
 public sealed record DeploymentIdentity
 {
     private const int MinJournalBytes = 12;
 
-    /// <param name="id">Drawn by whoever founds the deployment; not 0.</param>
-    /// <param name="since">The first epoch that has it.</param>
-    /// <param name="journals">With which journal each member votes.</param>
-    /// <exception cref="ArgumentException">An id of 0, an epoch below 1, or a member twice.</exception>
+    /// <param name="id">The cluster ID, chosen at random when the cluster is bootstrapped. Not 0.</param>
+    /// <param name="since">The first epoch that has this identity.</param>
+    /// <param name="journals">The ID of the journal with which each member votes.</param>
+    /// <exception cref="ArgumentException">The ID is 0, the epoch is below 1, or a member is listed twice.</exception>
     public DeploymentIdentity(ulong id, long since, IEnumerable<KeyValuePair<ReplicaId, ulong>> journals)
     {
         ArgumentOutOfRangeException.ThrowIfZero(id);
@@ -23,31 +24,32 @@ public sealed record DeploymentIdentity
         (Id, Since, Journals) = (id, since, journals.ToImmutableSortedDictionary());
     }
 
-    /// <summary>The deployment's id.</summary>
+    /// <summary>The cluster ID.</summary>
     public ulong Id { get; }
 
     /// <summary>
-    /// The epoch in which it was agreed: 1, or a later one of a deployment that is older than the ids.
+    /// The epoch in which the identity was agreed. It is 1, unless the cluster was created by a release without cluster
+    /// IDs.
     /// </summary>
     public long Since { get; }
 
-    /// <summary>The id of the journal with which a member votes. One that is not listed has never taken part.</summary>
+    /// <summary>
+    /// The ID of the journal with which each member votes. A member that is not listed has never taken part.
+    /// </summary>
     public ImmutableSortedDictionary<ReplicaId, ulong> Journals { get; }
 
-    /// <summary>With which journal that member votes; 0 when it has never taken part.</summary>
+    /// <summary>The ID of the journal with which the member votes, or 0 if it has never taken part.</summary>
     public ulong JournalOf(ReplicaId member) => Journals.GetValueOrDefault(member);
 
-    /// <summary>That member votes with that journal.</summary>
+    /// <summary>Returns a copy in which the member votes with the given journal.</summary>
     public DeploymentIdentity With(ReplicaId member, ulong journal) =>
         new(Id, Since, Journals.SetItem(member, journal));
 
-    /// <summary>
-    /// Without those that are no members any more: what they had voted with says nothing when they come back.
-    /// </summary>
+    /// <summary>Returns a copy with only the given members. A removed member may come back with any journal.</summary>
     public DeploymentIdentity For(ImmutableArray<ReplicaId> members) =>
         new(Id, Since, Journals.Where(journal => members.BinarySearch(journal.Key) >= 0));
 
-    /// <summary>As people see it.</summary>
+    /// <summary>Formats an ID as 16 hexadecimal digits.</summary>
     public static string Show(ulong id) => id.ToString("x16", CultureInfo.InvariantCulture);
 
     public bool Equals(DeploymentIdentity? other) =>
@@ -69,7 +71,7 @@ public sealed record DeploymentIdentity
         }
     }
 
-    /// <exception cref="WireFormatException">The bytes are no identity.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid identity.</exception>
     internal static DeploymentIdentity Read(ref WireReader reader)
     {
         var (id, since) = (reader.UInt64(), reader.VarInt());

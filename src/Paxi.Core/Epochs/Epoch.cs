@@ -6,15 +6,17 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// The members at a time, by number. Epoch 1 has those of the configuration file. A change of the members takes two
-/// epochs: a joint one, in which quorums must be quorums of the old and of the new voters, and the new one. Immutable,
-/// compared by content.
+/// A numbered membership configuration. Epoch 1 has the members of the configuration file. A membership change takes
+/// two epochs: a joint one, in which a quorum must be a quorum of both the old and the new voters, and then the new
+/// one. Immutable and compared by content.
 /// </summary>
 public sealed record Epoch
 {
     private const int MinVoterBytes = 4;
 
-    /// <exception cref="ArgumentException">No voters, a voter twice, or a number below 1.</exception>
+    /// <exception cref="ArgumentException">
+    /// There are no voters, a voter is listed twice, or the number is below 1.
+    /// </exception>
     public Epoch(long number, ImmutableArray<ReplicaId> voters, ImmutableArray<ReplicaId> before = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(number, 1);
@@ -25,85 +27,95 @@ public sealed record Epoch
         }
     }
 
-    /// <summary>From 1, without gaps.</summary>
+    /// <summary>The epoch number. Epochs are numbered from 1, without gaps.</summary>
     public long Number { get; }
 
-    /// <summary>Who votes; in a joint epoch who will. In the order of their ids.</summary>
+    /// <summary>The voters, sorted by ID. In a joint epoch these are the new voters.</summary>
     public ImmutableArray<ReplicaId> Voters { get; }
 
-    /// <summary>In a joint epoch: who has voted up to now; else empty.</summary>
+    /// <summary>The old voters in a joint epoch. Otherwise empty.</summary>
     public ImmutableArray<ReplicaId> Before { get; }
 
     /// <summary>
-    /// Which deployment it is, and with which journals its members vote; null for as long as a replica votes whose
-    /// version knows no such ids.
+    /// The cluster ID and the journal IDs of the members. Null while a voter runs a release without these IDs.
     /// </summary>
     public DeploymentIdentity? Identity { get; init; }
 
-    /// <summary>Which voters take part in the protocol; null: all. Only where there is an identity.</summary>
+    /// <summary>
+    /// The in-sync replica set, or null if all voters take part in the protocol. Only an epoch with an identity has
+    /// one.
+    /// </summary>
     public Lineup? Lineup { get; init; }
 
-    /// <summary>Whether a change is under way: quorums are those of the old and of the new voters.</summary>
+    /// <summary>
+    /// Whether a membership change is in progress, so that a quorum needs both the old and the new voters.
+    /// </summary>
     public bool IsJoint => !Before.IsEmpty;
 
-    /// <summary>Everyone who has a vote: in a joint epoch the old and the new voters.</summary>
+    /// <summary>All replicas that have a vote. In a joint epoch these are the old and the new voters.</summary>
     public ImmutableArray<ReplicaId> Members => IsJoint ? [.. Voters.Union(Before).Order()] : Voters;
 
-    /// <summary>The first step of a change: old and new together.</summary>
-    /// <exception cref="InvalidOperationException">This one is joint itself: one change at a time.</exception>
+    /// <summary>The first step of a membership change: the joint epoch of the old and the new voters.</summary>
+    /// <exception cref="InvalidOperationException">
+    /// This epoch is already joint. Only one change can be in progress.
+    /// </exception>
     public Epoch ToJoint(ImmutableArray<ReplicaId> voters) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
             : new Epoch(Number + 1, voters, Voters) { Identity = Identity, Lineup = Lineup };
 
-    /// <summary>The second step: the new voters alone.</summary>
-    /// <exception cref="InvalidOperationException">This one is not joint.</exception>
+    /// <summary>The second step of a membership change: the epoch of only the new voters.</summary>
+    /// <exception cref="InvalidOperationException">This epoch is not joint.</exception>
     public Epoch ToFinal() =>
         IsJoint ? To(Voters) : throw new InvalidOperationException($"epoch {Number} is not joint");
 
     /// <summary>
-    /// Back to the voters before: always safe, because what was decided in the joint epoch has a phase-2 quorum of
-    /// them, and what was won in it a phase-1 quorum.
+    /// Aborts a membership change and returns to the old voters. This is always safe, because every phase-1 and phase-2
+    /// quorum of the joint epoch contains a quorum of the old voters.
     /// </summary>
-    /// <exception cref="InvalidOperationException">This one is not joint.</exception>
+    /// <exception cref="InvalidOperationException">This epoch is not joint.</exception>
     public Epoch ToAborted() =>
         IsJoint ? To(Before) : throw new InvalidOperationException($"epoch {Number} is not joint");
 
-    /// <summary>The same voters, with what has become known of the deployment or of their journals.</summary>
-    /// <exception cref="InvalidOperationException">This one is joint.</exception>
+    /// <summary>The next epoch, with the same voters and a new cluster ID or new journal IDs.</summary>
+    /// <exception cref="InvalidOperationException">This epoch is joint.</exception>
     public Epoch ToIdentified(DeploymentIdentity identity) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
             : new Epoch(Number + 1, Voters) { Identity = identity, Lineup = Lineup };
 
     /// <summary>
-    /// The same voters, of whom others take part. One step: what was decided before needed all of the old ones, so
-    /// whoever of them is whole has it, and refuses the old epoch's messages.
+    /// The next epoch, with the same voters and another in-sync replica set. One step is enough: every earlier decision
+    /// needed all members of the old set, so each caught-up member has it and rejects messages of the old epoch.
     /// </summary>
-    /// <exception cref="InvalidOperationException">This one is joint.</exception>
+    /// <exception cref="InvalidOperationException">This epoch is joint.</exception>
     public Epoch ToLineup(Lineup lineup) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
             : new Epoch(Number + 1, Voters) { Identity = Identity, Lineup = lineup };
 
     /// <summary>
-    /// Whether that member votes here with that journal; a member whose journal is not known is taken at its word where
-    /// nobody has an id.
+    /// Whether the given journal is the one with which the member votes in this epoch. Always true if the epoch has no
+    /// identity.
     /// </summary>
     public bool Seats(ReplicaId member, ulong journal) => Identity is null || Identity.JournalOf(member) == journal;
 
     /// <summary>Whether that replica takes part in the protocol.</summary>
     public bool Involves(ReplicaId replica) => Lineup?.Has(replica) ?? Members.Contains(replica);
 
-    /// <summary>By which the next epoch is decided, whoever takes part in the protocol.</summary>
+    /// <summary>
+    /// The quorums that decide the next epoch: majorities of all voters, whether or not they are in sync.
+    /// </summary>
     public QuorumSystem Majority() =>
         IsJoint
             ? QuorumSystem.Joint(QuorumSystem.Majority(Before), QuorumSystem.Majority(Voters))
             : QuorumSystem.Majority(Voters);
 
     /// <summary>The quorums that the protocol's rules give for these members.</summary>
-    /// <param name="of">The protocol's rules for a set of voters.</param>
-    /// <exception cref="QuorumException">The rules cannot be met by these voters: the one line to show.</exception>
+    /// <param name="of">Creates the protocol's quorum system for a set of voters.</param>
+    /// <exception cref="QuorumException">
+    /// These voters cannot satisfy the rules. The message is one line for the user.
+    /// </exception>
     public QuorumSystem Quorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>
         Lineup is not null ? of([.. Lineup.Members.Order()])
         : IsJoint ? QuorumSystem.Joint(of(Before), of(Voters))
@@ -133,10 +145,10 @@ public sealed record Epoch
     }
 
     /// <summary>
-    /// It is the last thing in whatever holds it: the identity is there when something follows, and versions without
-    /// ids write none; behind it, in the same way, who takes part.
+    /// Reads an epoch, which must be the last field of its message. The identity and then the in-sync set are present
+    /// only if more bytes follow, because earlier releases do not write them.
     /// </summary>
-    /// <exception cref="WireFormatException">The bytes are no epoch.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid epoch.</exception>
     internal static Epoch Read(ref WireReader reader)
     {
         var number = reader.VarInt();
@@ -176,7 +188,9 @@ public sealed record Epoch
             : throw new WireFormatException($"an epoch of {ids.Count} voters");
     }
 
-    /// <summary>A voter that goes may take a part of the second copy with it.</summary>
+    /// <summary>
+    /// Removing a voter clears <see cref="Lineup.HasSecondCopy"/>, because it may hold part of that copy.
+    /// </summary>
     private Epoch To(ImmutableArray<ReplicaId> voters) => new(Number + 1, voters)
     {
         Identity = Identity?.For(voters),

@@ -5,14 +5,15 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Which voters take part in the protocol, in their order, where a protocol decides only with all of them
-/// (<c>IProtocol.LeavesOutAfter</c>): the others vote on epochs alone. Immutable, compared by content.
+/// The in-sync replica set: the ordered list of voters that take part in a protocol which needs all its participants
+/// for a decision (<c>IProtocol.LeavesOutAfter</c>). The other voters vote only on epochs. Immutable and compared by
+/// content.
 /// </summary>
 public sealed record Lineup
 {
-    /// <param name="members">In their order.</param>
-    /// <param name="whole">See <see cref="Whole"/>.</param>
-    /// <exception cref="ArgumentException">Nobody is whole, or somebody is named twice.</exception>
+    /// <param name="members">The members, in order.</param>
+    /// <param name="whole">How many of them are caught up. See <see cref="Whole"/>.</param>
+    /// <exception cref="ArgumentException">No member is caught up, or a member is listed twice.</exception>
     public Lineup(ImmutableArray<ReplicaId> members, int whole)
         : this(members, whole, minCaughtUp: 1)
     {
@@ -28,29 +29,31 @@ public sealed record Lineup
         }
     }
 
-    /// <summary>In their order.</summary>
+    /// <summary>The members, in order.</summary>
     public ImmutableArray<ReplicaId> Members { get; }
 
     /// <summary>
-    /// The first so many hold, durably, all that was decided before the epoch; the others have joined and may lack the
-    /// last of it. As many as are known: one may be whole that is not counted. With 0 the members have all of it only
-    /// together, and the protocol must gather it from each of them before it decides anything.
+    /// How many members, counted from the first, are known to be caught up: they durably hold everything that was
+    /// decided before the epoch. The others joined later and may lack the latest decisions. With 0, the members hold
+    /// all decisions only together, and the protocol must collect them from each member before it decides anything.
     /// </summary>
     public int Whole { get; }
 
     /// <summary>
-    /// Where only one member is whole: the journals of the other voters together hold all that is decided, so they can
-    /// go on when it loses its own.
+    /// True if only one member is caught up, but the journals of the other voters together also hold every decision.
+    /// They can then continue if that member loses its journal.
     /// </summary>
     public bool HasSecondCopy { get; private init; }
 
-    /// <summary>Whether that replica takes part.</summary>
+    /// <summary>Whether the replica is in the set.</summary>
     public bool Has(ReplicaId replica) => Members.Contains(replica);
 
-    /// <summary>Whether that replica takes part and is known to hold all that was decided before.</summary>
+    /// <summary>Whether the replica is in the set and is known to be caught up.</summary>
     public bool IsWhole(ReplicaId replica) => Members.IndexOf(replica) is >= 0 and var place && place < Whole;
 
-    /// <summary>These members in their order, but those that are whole first; null when none is.</summary>
+    /// <summary>
+    /// Creates a set of these members in their order, with the caught-up ones first. Returns null if none is caught up.
+    /// </summary>
     public static Lineup? Of(IEnumerable<ReplicaId> members, Func<ReplicaId, bool> isWhole)
     {
         var all = members.ToArray();
@@ -58,7 +61,7 @@ public sealed record Lineup
         return whole.Length == 0 ? null : new Lineup([.. whole, .. all.Except(whole)], whole.Length);
     }
 
-    /// <summary>Those that are among these voters; null when none of them is known to be whole.</summary>
+    /// <summary>The members that are among these voters, or null if none of them is known to be caught up.</summary>
     public Lineup? For(ImmutableArray<ReplicaId> voters) =>
         Of(Members.Where(member => voters.Contains(member)), IsWhole);
 
@@ -70,12 +73,14 @@ public sealed record Lineup
 
     public override string ToString() => string.Join(" > ", Members);
 
-    /// <summary>Of whom nobody is known to be whole, and who hold all that was decided together.</summary>
+    /// <summary>
+    /// Creates a set in which no member is known to be caught up, but all together hold every decision.
+    /// </summary>
     internal static Lineup Gathering(ImmutableArray<ReplicaId> members) => new(members, 0, minCaughtUp: 0);
 
     /// <summary>
-    /// For a lineup that follows one in which the others had a second copy. A single member would decide alone, and so
-    /// end that.
+    /// Carries <see cref="HasSecondCopy"/> over from the previous set. A set of one member cannot have it, because that
+    /// member decides alone.
     /// </summary>
     internal Lineup WithSecondCopy() => this with { HasSecondCopy = Whole == 1 && Members.Length > 1 };
 
@@ -89,7 +94,7 @@ public sealed record Lineup
         }
     }
 
-    /// <exception cref="WireFormatException">The bytes are no such list.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid in-sync set.</exception>
     internal static Lineup Read(ref WireReader reader)
     {
         var members = Epoch.ReadIds(ref reader);

@@ -2,19 +2,19 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>Asks the epochs to change the voters; answered to the sender with <see cref="ChangeEnded"/>.</summary>
-/// <param name="Add">Who shall vote.</param>
-/// <param name="Remove">Who shall not vote any more.</param>
+/// <summary>Requests a membership change. The sender gets a <see cref="ChangeEnded"/>.</summary>
+/// <param name="Add">The replicas to add as voters.</param>
+/// <param name="Remove">The voters to remove.</param>
 public sealed record ChangeMembers(IReadOnlyList<ReplicaId> Add, IReadOnlyList<ReplicaId> Remove) : IColdMessage;
 
 /// <summary>How a <see cref="ChangeMembers"/> ended.</summary>
-/// <param name="Epoch">The newest one that this replica knows.</param>
-/// <param name="Error">Null when the change is in force; else one line that says why not.</param>
+/// <param name="Epoch">The newest epoch that this replica knows.</param>
+/// <param name="Error">Null if the change has taken effect. Otherwise a one-line error message.</param>
 public sealed record ChangeEnded(EpochView Epoch, string? Error) : IColdMessage;
 
 /// <summary>
-/// Asks a replica for the newest epoch that it knows; answered with <see cref="EpochView"/>. So a node that joins
-/// learns who votes.
+/// Asks a replica for the newest epoch that it knows. The answer is an <see cref="EpochView"/>. A joining node uses it
+/// to learn who the voters are.
 /// </summary>
 public sealed record EpochRequest : IColdMessage
 {
@@ -32,7 +32,9 @@ public sealed record EpochView(long Number, IReadOnlyList<ReplicaId> Voters, IRe
         return new EpochView(epoch.Number, epoch.Voters.ToArray(), epoch.Before.ToArray());
     }
 
-    /// <summary>The epoch that it tells of.</summary>
-    /// <exception cref="ArgumentException">No voters, a voter twice, or a number below 1.</exception>
+    /// <summary>Converts the view back to an epoch.</summary>
+    /// <exception cref="ArgumentException">
+    /// There are no voters, a voter is listed twice, or the number is below 1.
+    /// </exception>
     public Epoch ToEpoch() => new(Number, [.. Voters], [.. Before]);
 }

@@ -4,15 +4,16 @@ using System.Globalization;
 namespace Paxi.Actors;
 
 /// <summary>
-/// A ballot number: a counter made unique by the replica that owns it. Ordered by counter, then owner.
-/// The text form is Paxi's: <c>counter.zone.node</c>. <see cref="Zero"/> is below every ballot that a replica may lead.
+/// A ballot number: a counter, made unique by the ID of the replica that owns it. Ballots are ordered by counter, then
+/// by owner. The text form is <c>counter.zone.node</c>. <see cref="Zero"/> is below every ballot that a replica may
+/// lead.
 /// </summary>
 public readonly record struct Ballot(uint Counter, ReplicaId Owner) : IComparable<Ballot>, ISpanParsable<Ballot>
 {
     /// <summary>
-    /// Every ballot that a protocol takes, sees or makes has a lower counter. Each election adds one, so no replica
-    /// comes near, and of a forged ballot above there would soon be none higher. It is one limit for all roles: an
-    /// acceptor that took a ballot in which proposers do not believe would shut them out.
+    /// The exclusive upper limit of the counter in any ballot that a protocol accepts or creates. Each election adds
+    /// one, so only a forged ballot comes near it, and such a ballot would soon leave no higher one. All roles use the
+    /// same limit, because an acceptor that promised a ballot which proposers reject would lock them out.
     /// </summary>
     public const uint LargestCounter = 0xF000_0000;
 
@@ -50,7 +51,7 @@ public readonly record struct Ballot(uint Counter, ReplicaId Owner) : IComparabl
     public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out Ballot result) =>
         TryParse(s.AsSpan(), provider, out result);
 
-    /// <summary>Three numbers of digits only, with dots between; no sign, no blank.</summary>
+    /// <summary>Parses three numbers separated by dots. Signs and spaces are not allowed.</summary>
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out Ballot result)
     {
         result = default;

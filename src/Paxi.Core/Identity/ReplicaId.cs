@@ -4,7 +4,7 @@ using System.Globalization;
 namespace Paxi.Actors;
 
 /// <summary>
-/// The name of a replica: <c>zone.node</c>, ordered by zone, then node. The text form is Paxi's: <c>1.1</c>.
+/// The ID of a replica, written <c>zone.node</c>, as in <c>1.1</c>. IDs are ordered by zone, then by node.
 /// </summary>
 public readonly record struct ReplicaId(ushort Zone, ushort Node) : IComparable<ReplicaId>, ISpanParsable<ReplicaId>
 {
@@ -31,7 +31,7 @@ public readonly record struct ReplicaId(ushort Zone, ushort Node) : IComparable<
     public static bool TryParse([NotNullWhen(true)] string? s, IFormatProvider? provider, out ReplicaId result) =>
         TryParse(s.AsSpan(), provider, out result);
 
-    /// <summary>Two numbers of digits only, from 0 to 65535, with a dot between; no sign, no blank.</summary>
+    /// <summary>Parses two numbers from 0 to 65535 separated by a dot. Signs and spaces are not allowed.</summary>
     public static bool TryParse(ReadOnlySpan<char> s, IFormatProvider? provider, out ReplicaId result)
     {
         result = default;

@@ -3,10 +3,11 @@ using System.Numerics;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// The quorums while the members change: a set of votes is a quorum when it is one of the old system and one of the new
-/// (Ongaro and Ousterhout: In Search of an Understandable Consensus Algorithm, ATC 2014, section 6, for flexible
-/// quorums by phase). Each phase-1 quorum meets the phase-2 quorums of both systems, so replicas that use the old
-/// system, or the new one, and those that use this one never decide apart. Old and new alone need not intersect.
+/// The quorums during a membership change: a set of votes is a quorum if it is a quorum of both the old and the new
+/// system (Ongaro and Ousterhout: In Search of an Understandable Consensus Algorithm, ATC 2014, section 6, applied to
+/// each phase of flexible quorums). Each phase-1 quorum intersects the phase-2 quorums of both systems, so replicas
+/// that use the old or the new system never decide differently from those that use this one. The old and the new
+/// quorums need not intersect each other.
 /// </summary>
 internal sealed class JointQuorumSystem : QuorumSystem
 {
@@ -37,7 +38,9 @@ internal sealed class JointQuorumSystem : QuorumSystem
     public override VoteSet SmallestPhase2(int self) =>
         Out(_old, _old.SmallestPhase2(Near(_old, self))).Union(Out(_new, _new.SmallestPhase2(Near(_new, self))));
 
-    /// <summary>The member itself, else one of its zone, else the first.</summary>
+    /// <summary>
+    /// The index in the given system of the member itself, or else of a member of its zone, or else 0.
+    /// </summary>
     private int Near(QuorumSystem system, int self)
     {
         var id = Members[self];

@@ -48,8 +48,8 @@ internal sealed class MemberGrid
     }
 
     /// <summary>
-    /// <paramref name="count"/> set bits of <paramref name="mask"/>, starting at <paramref name="from"/> and going
-    /// around, so that the replicas of a zone do not all lean on the same neighbour.
+    /// Takes <paramref name="count"/> set bits of <paramref name="mask"/>, starting at <paramref name="from"/> and
+    /// wrapping around, so that the replicas of a zone do not all depend on the same neighbour.
     /// </summary>
     public static ulong Around(ulong mask, int from, int count)
     {

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// A quorum system that cannot be: a size out of range, or two quorums of different phases that miss each other. The
-/// message is one line and prints both.
+/// A quorum system is invalid: a size is out of range, or a phase-1 and a phase-2 quorum do not intersect. The message
+/// is one line and shows both quorums.
 /// </summary>
 public sealed class QuorumException(string message) : ArgumentException(message);

@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// Decides whether some quorum of one rule misses some quorum of another, and shows them. Exact: within a zone replicas
-/// are interchangeable, so only how many votes each zone gives matters, and the fewest votes miss best.
+/// Finds a quorum of one rule that is disjoint from a quorum of another. The check is exact: replicas within a zone are
+/// interchangeable, so only the number of votes per zone matters, and it is enough to try the smallest quorums.
 /// </summary>
 internal static class QuorumIntersection
 {
@@ -41,8 +41,8 @@ internal static class QuorumIntersection
     }
 
     /// <summary>
-    /// A zone is roomy when it can meet both rules with different members. Disjoint quorums share roomy zones only, so
-    /// they exist exactly when, after sharing as many of those as either needs, zones enough are left for each.
+    /// Disjoint quorums can share a zone only if it is large enough to satisfy both rules with different members. So
+    /// they exist exactly when, after sharing as many such zones as possible, enough other zones are left for both.
     /// </summary>
     private static (ulong First, ulong Second)? FindDisjointZones(MemberGrid grid, Threshold first, Threshold second)
     {

@@ -4,9 +4,8 @@ using System.Numerics;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// What makes a set of votes a quorum of one phase: so many replicas overall, or so many replicas in each of so many
-/// zones. Every quorum predicate of Paxi is one of the two. A rule becomes an answer inside a
-/// <see cref="QuorumSystem"/>, which knows the members.
+/// Defines the quorums of one phase: either a number of replicas overall, or a number of replicas in each of a number
+/// of zones. A <see cref="QuorumSystem"/> applies the rule to its members.
 /// </summary>
 public sealed class QuorumRule
 {
@@ -18,7 +17,7 @@ public sealed class QuorumRule
         _bind = bind;
     }
 
-    /// <summary>What errors call the rule, as <c>q1=2</c> or <c>a majority</c>.</summary>
+    /// <summary>The name of the rule in error messages, such as <c>q1=2</c> or <c>a majority</c>.</summary>
     public string Name { get; }
 
     /// <summary>More than half of all replicas.</summary>
@@ -53,7 +52,7 @@ public sealed class QuorumRule
 
     /// <summary>Any <paramref name="count"/> replicas.</summary>
     /// <param name="count">From 1 to the number of members.</param>
-    /// <param name="name">What errors call the number, as <c>q1</c>.</param>
+    /// <param name="name">The name of the number in error messages, such as <c>q1</c>.</param>
     public static QuorumRule Count(int count, string name = "count") => new(
         string.Create(CultureInfo.InvariantCulture, $"{name}={count}"),
         grid => count >= 1 && count <= grid.Members.Length

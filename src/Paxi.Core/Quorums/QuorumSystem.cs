@@ -3,9 +3,9 @@ using System.Collections.Immutable;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// Which sets of members are enough for phase 1 and for phase 2. A value that knows its members (at most 64, in the
-/// order of their ids) and answers without allocating. Every phase-1 quorum intersects every phase-2 quorum;
-/// construction fails otherwise. (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS 2016, section 4.)
+/// Defines which sets of members are quorums for phase 1 and for phase 2. It has at most 64 members, sorted by ID, and
+/// checks votes without allocating. Every phase-1 quorum must intersect every phase-2 quorum, or construction fails
+/// (Howard, Malkhi, Spiegelman: Flexible Paxos, OPODIS 2016, section 4).
 /// </summary>
 public abstract class QuorumSystem
 {
@@ -37,21 +37,21 @@ public abstract class QuorumSystem
     /// <summary>The member's bit in a <see cref="VoteSet"/>, or -1 when the replica is not a member.</summary>
     public int IndexOf(ReplicaId id) => Math.Max(-1, Members.BinarySearch(id));
 
-    /// <summary>Whether these votes finish phase 1. Bits of no member do not count.</summary>
+    /// <summary>Whether these votes are a phase-1 quorum. Bits that belong to no member are ignored.</summary>
     public abstract bool IsPhase1Quorum(VoteSet votes);
 
-    /// <summary>Whether these votes finish phase 2. Bits of no member do not count.</summary>
+    /// <summary>Whether these votes are a phase-2 quorum. Bits that belong to no member are ignored.</summary>
     public abstract bool IsPhase2Quorum(VoteSet votes);
 
     /// <summary>
-    /// A phase-1 quorum of the fewest votes that begins at <paramref name="self"/> (a member index) and its own zone:
-    /// whom a quorum read asks.
+    /// A smallest phase-1 quorum that starts with the member at index <paramref name="self"/> and its zone. A quorum
+    /// read asks these members.
     /// </summary>
     public abstract VoteSet SmallestPhase1(int self);
 
     /// <summary>
-    /// A phase-2 quorum of the fewest votes that begins at <paramref name="self"/> (a member index) and its own zone:
-    /// whom a thrifty leader asks.
+    /// A smallest phase-2 quorum that starts with the member at index <paramref name="self"/> and its zone. A thrifty
+    /// leader asks these members.
     /// </summary>
     public abstract VoteSet SmallestPhase2(int self);
 
@@ -60,7 +60,7 @@ public abstract class QuorumSystem
 
     /// <summary>A system of any two rules.</summary>
     /// <exception cref="QuorumException">
-    /// A number is out of range, or two quorums miss each other; both are printed.
+    /// A number is out of range, or two quorums do not intersect. The message shows both.
     /// </exception>
     public static QuorumSystem Of(IEnumerable<ReplicaId> members, QuorumRule phase1, QuorumRule phase2) =>
         new RuleQuorumSystem(members, phase1, phase2);
@@ -72,7 +72,7 @@ public abstract class QuorumSystem
     /// <summary>
     /// Any q1 replicas in phase 1, any q2 in phase 2; q1 + q2 must exceed their number (Flexible Paxos).
     /// </summary>
-    /// <exception cref="QuorumException">A size is out of range or the quorums miss each other.</exception>
+    /// <exception cref="QuorumException">A size is out of range, or the quorums do not intersect.</exception>
     public static QuorumSystem Flexible(IEnumerable<ReplicaId> members, int q1, int q2) =>
         Of(members, QuorumRule.Count(q1, "q1"), QuorumRule.Count(q2, "q2"));
 
@@ -108,13 +108,13 @@ public abstract class QuorumSystem
     public static QuorumSystem FlexibleGrid(IEnumerable<ReplicaId> members, int fz, int? fn = null) =>
         Of(members, QuorumRule.FlexibleGridPhase1(fz, fn), QuorumRule.FlexibleGridPhase2(fz, fn));
 
-    /// <summary>While the members change from one system to another: quorums of both.</summary>
+    /// <summary>The joint quorums of a membership change: each is a quorum of both systems.</summary>
     /// <exception cref="QuorumException">Together there are more than 64 members.</exception>
     public static QuorumSystem Joint(QuorumSystem old, QuorumSystem @new) => new JointQuorumSystem(old, @new);
 
     /// <summary>
-    /// Whether every phase-1 and every phase-2 quorum has a member among these: without them nothing can be decided or
-    /// taken over.
+    /// Whether every phase-1 and every phase-2 quorum includes one of these members, so that nothing can be decided and
+    /// no leader can be elected without them.
     /// </summary>
     public bool Blocks(VoteSet members)
     {

@@ -2,7 +2,7 @@ using System.Numerics;
 
 namespace Paxi.Actors.Quorums;
 
-/// <summary>A rule for each phase, checked to intersect when it is made.</summary>
+/// <summary>A quorum system with one rule for each phase. The constructor checks that the quorums intersect.</summary>
 internal sealed class RuleQuorumSystem : QuorumSystem
 {
     private readonly MemberGrid _grid;

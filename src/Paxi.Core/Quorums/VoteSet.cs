@@ -3,8 +3,8 @@ using System.Numerics;
 namespace Paxi.Actors.Quorums;
 
 /// <summary>
-/// Who has voted: one bit a member, by the member's index in <see cref="QuorumSystem.Members"/>. A value: adding the
-/// same member twice changes nothing, so no acceptor is ever counted twice.
+/// An immutable set of voters, with one bit for each index in <see cref="QuorumSystem.Members"/>. Adding a member twice
+/// changes nothing, so no acceptor is counted twice.
 /// </summary>
 public readonly record struct VoteSet(ulong Bits)
 {
@@ -14,20 +14,21 @@ public readonly record struct VoteSet(ulong Bits)
     /// <summary>Nobody has voted.</summary>
     public static readonly VoteSet Empty;
 
-    /// <summary>How many members.</summary>
+    /// <summary>The number of members in the set.</summary>
     public int Count => BitOperations.PopCount(Bits);
 
     /// <summary>Whether nobody has voted.</summary>
     public bool IsEmpty => Bits == 0;
 
-    /// <summary>All members of a system of that many, 0 to <see cref="MaxMembers"/>.</summary>
+    /// <summary>All members of a system of the given size, from 0 to <see cref="MaxMembers"/>.</summary>
     public static VoteSet All(int members) => new(members == MaxMembers ? ulong.MaxValue : (1UL << members) - 1);
 
     /// <summary>Whether the member has voted; false for an index that no member has.</summary>
     public bool Contains(int member) => (uint)member < MaxMembers && (Bits & (1UL << member)) != 0;
 
     /// <exception cref="ArgumentOutOfRangeException">
-    /// No member has this index: the vote of a stranger (<see cref="QuorumSystem.IndexOf"/> gave -1) must not count.
+    /// The index is out of range. This keeps the vote of a non-member, for which <see cref="QuorumSystem.IndexOf"/>
+    /// returns -1, from being counted.
     /// </exception>
     public VoteSet With(int member) => new(Bits | Bit(member));
 

@@ -26,8 +26,8 @@ public sealed class SeededRandom : Random
     }
 
     /// <summary>
-    /// A generator of its own for <paramref name="name"/>: depends on this one's seed and the name, not on what was
-    /// drawn.
+    /// Creates an independent generator for <paramref name="name"/>. It depends only on this generator's seed and the
+    /// name, not on the numbers generated so far.
     /// </summary>
     public SeededRandom Fork(string name)
     {

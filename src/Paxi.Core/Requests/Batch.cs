@@ -1,8 +1,7 @@
 namespace Paxi.Actors.Commands;
 
 /// <summary>
-/// Commands that travel, are voted on and are executed together, in their encoded form: leaders, acceptors and journals
-/// never look inside.
+/// Encoded commands that are sent, voted on and executed together. Leaders, acceptors and journals never decode them.
 /// <code>
 /// batch   := block*
 /// block   := session u64, lowest varint, count varint, command{count}
@@ -14,15 +13,15 @@ namespace Paxi.Actors.Commands;
 public class Batch(int count, ReadOnlyMemory<byte> payload)
 {
     /// <summary>
-    /// The session of commands that a protocol puts into its log for itself; no client has it. None of them is a read.
-    /// Each begins with what transcripts show of it: a verb and an object as texts, and a number.
+    /// The reserved session of commands that a protocol writes to its log for its own use. None of them is a read. Each
+    /// starts with what transcripts show of it: an action and an object as strings, and a number.
     /// </summary>
     public const ulong OwnSession = ulong.MaxValue;
 
     /// <summary>Fills a slot in which nothing is to be executed.</summary>
     public static readonly Batch NoOp = new(0, default);
 
-    /// <summary>How many commands, over all blocks.</summary>
+    /// <summary>The number of commands in all blocks.</summary>
     public int Count { get; } = count;
 
     /// <summary>The blocks, one after another.</summary>
@@ -32,10 +31,10 @@ public class Batch(int count, ReadOnlyMemory<byte> payload)
     public bool IsNoOp => Count == 0;
 
     /// <summary>
-    /// Some of its commands as a batch of their own. The part of a client's request is one still: the gateway can
-    /// refuse it or pass it on.
+    /// Wraps some of this batch's commands as a batch of the same kind. A part of a client's request is still a
+    /// client's request, which the gateway can refuse or forward.
     /// </summary>
-    /// <param name="block">One block, of the session whose block this batch is.</param>
+    /// <param name="block">One block, of the same session as this batch.</param>
     public virtual Batch Part(Batch block) => block;
 
     /// <summary>Whether the other has the same commands, byte for byte.</summary>

@@ -4,8 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Commands;
 
 /// <summary>
-/// Walks a batch: <see cref="NextBlock"/>, then <see cref="NextCommand"/> until it is false, and so on. The batch must
-/// be well formed; what comes from outside is checked once, by <c>TryValidate</c>.
+/// Reads a batch. Call <see cref="NextBlock"/>, then <see cref="NextCommand"/> until it returns false, and repeat. The
+/// batch must be well formed, so check a batch from the network once with <c>TryValidate</c>.
 /// </summary>
 public ref struct BatchReader(Batch batch)
 {
@@ -13,20 +13,19 @@ public ref struct BatchReader(Batch batch)
     public const int MaxCommandsPerBlock = 65_536;
 
     /// <summary>
-    /// The most bytes of one command; with whatever travels together with it, it fits a frame of the network.
+    /// The maximum size of one command. It leaves room in a network frame for the headers around the command.
     /// </summary>
     public const int MaxCommandBytes = 3 << 20;
 
     /// <summary>
-    /// The most bytes of a block from a client: one command of that size, or many smaller ones, with the numbers in
-    /// front of them.
+    /// The maximum size of a block from a client, including its headers. It fits one command of the maximum size.
     /// </summary>
     public const int MaxBlockBytes = MaxCommandBytes + 64;
 
     private WireReader _reader = new(batch.Payload);
     private int _commandsLeft;
 
-    /// <summary>Whose commands the block holds.</summary>
+    /// <summary>The session that the block's commands belong to.</summary>
     public ulong Session { get; private set; }
 
     /// <summary>The session's lowest outstanding sequence number: everything below it was answered.</summary>
@@ -39,11 +38,11 @@ public ref struct BatchReader(Batch batch)
     public long Sequence { get; private set; }
 
     /// <summary>
-    /// The command in the encoding of the state machine; a slice of the batch. Empty: it opens the session.
+    /// The command in the encoding of the state machine, as a slice of the batch. An empty body opens the session.
     /// </summary>
     public ReadOnlyMemory<byte> Body { get; private set; }
 
-    /// <summary>Moves to the next block, passing over what is left of this one; false at the end.</summary>
+    /// <summary>Moves to the next block and skips the rest of the current one. Returns false at the end.</summary>
     public bool NextBlock()
     {
         while (NextCommand())
@@ -77,13 +76,15 @@ public ref struct BatchReader(Batch batch)
     }
 
     /// <summary>
-    /// Whether this is exactly one block, with as many commands as the batch says and ascending sequence numbers, from
-    /// the lowest on, which is 1 or more, and not longer than <see cref="MaxBlockBytes"/>.
+    /// Checks that the batch is exactly one block of at most <see cref="MaxBlockBytes"/>, with the declared number of
+    /// commands. Their sequence numbers must ascend from the block's lowest number, which is at least 1.
     /// </summary>
     public static bool TryValidate(Batch block, [NotNullWhen(false)] out string? error) =>
         TryValidate(block, isOne: true, out error);
 
-    /// <summary>Whether this is one such block or several, with as many commands together as the batch says.</summary>
+    /// <summary>
+    /// Checks that the batch is one or more such blocks, which together have the declared number of commands.
+    /// </summary>
     public static bool TryValidateBlocks(Batch batch, [NotNullWhen(false)] out string? error) =>
         TryValidate(batch, isOne: false, out error);
 
@@ -105,7 +106,7 @@ public ref struct BatchReader(Batch batch)
     {
         if (isOne && batch.Payload.Length > MaxBlockBytes)
         {
-            // Once it is decided, nobody could be told.
+            // A larger block could be decided, but would not fit in the messages that spread the decision.
             return $"a request of {batch.Payload.Length} bytes; at most {MaxBlockBytes} fit";
         }
 

@@ -2,7 +2,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Commands;
 
-/// <summary>A batch in a message: <c>count varint, length varint, payload</c>.</summary>
+/// <summary>Encodes a batch inside a message as <c>count varint, length varint, payload</c>.</summary>
 public static class BatchWire
 {
     public static void WriteBatch(Batch batch, WireWriter writer)
@@ -11,7 +11,7 @@ public static class BatchWire
         writer.Bytes(batch.Payload.Span);
     }
 
-    /// <summary>The payload is a slice of what is read; whether it holds so many commands is not looked at.</summary>
+    /// <summary>Reads a batch without validating it. The payload is a slice of the input.</summary>
     public static Batch ReadBatch(ref WireReader reader)
     {
         var count = reader.Count();

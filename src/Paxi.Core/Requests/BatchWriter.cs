@@ -2,10 +2,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Commands;
 
-/// <summary>Makes batches: a block of commands, or several batches as one.</summary>
+/// <summary>Creates batches from commands, or by joining other batches.</summary>
 public static class BatchWriter
 {
-    /// <param name="session">Whose commands.</param>
+    /// <param name="session">The session that the commands belong to.</param>
     /// <param name="lowest">The session's lowest outstanding sequence number, from 1.</param>
     /// <param name="commands">Ascending sequence numbers with their bodies.</param>
     public static Batch Block(
@@ -23,7 +23,7 @@ public static class BatchWriter
     }
 
     /// <inheritdoc cref="Block"/>
-    /// <param name="writer">Takes the block.</param>
+    /// <param name="writer">Receives the block.</param>
     internal static void WriteBlock(ulong session, long lowest,
         IReadOnlyList<(long Sequence, ReadOnlyMemory<byte> Body)> commands, WireWriter writer)
     {
@@ -37,7 +37,7 @@ public static class BatchWriter
         }
     }
 
-    /// <summary>The blocks of all of them, in their order, as one batch.</summary>
+    /// <summary>Joins the blocks of all batches, in order, into one batch.</summary>
     public static Batch Join(IReadOnlyList<Batch> batches)
     {
         if (batches.Count == 1)

@@ -4,25 +4,25 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Commands of one session on their way to a replica, as one block of a <see cref="Batch"/>. Sent to the links actor of
-/// a replica, whose gateway forwards it to the leader or owner if need be.
+/// One block of commands of one session. A client sends it to the links actor of a replica, whose gateway forwards it
+/// to the leader or owner if necessary.
 /// </summary>
-/// <param name="Session">Also inside the block; here so that nobody needs to look inside.</param>
-/// <param name="Request">The client's number for this message; comes back in <see cref="ClientRefusal"/>.</param>
-/// <param name="Mode">For a block of reads, how to answer them; <see cref="ReadMode.Log"/> for everything else.</param>
+/// <param name="Session">The session ID. It is repeated here so that the block need not be parsed.</param>
+/// <param name="Request">The client's number for this message. A <see cref="ClientRefusal"/> echoes it.</param>
+/// <param name="Mode">The read mode for a block of reads. Otherwise <see cref="ReadMode.Log"/>.</param>
 /// <param name="Block">A batch of exactly one block.</param>
 public sealed record ClientRequests(ulong Session, long Request, ReadMode Mode, Batch Block) : IWireMessage
 {
     public int SizeHint => 64 + Block.Payload.Length;
 
-    /// <summary>Of its commands that are traced; the transport sends them ahead.</summary>
+    /// <summary>The trace contexts of the traced commands. The transport sends them first.</summary>
     internal Telemetry.CommandTraces? Traces { get; init; }
 }
 
-/// <summary>What a replica answers to a client.</summary>
+/// <summary>A message from a replica to a client.</summary>
 public interface IClientReply : IWireMessage
 {
-    /// <summary>Whose commands it is about.</summary>
+    /// <summary>The session that the message concerns.</summary>
     ulong Session { get; }
 }
 
@@ -33,35 +33,35 @@ public interface IClientReply : IWireMessage
 /// result  := sequence varint, status u8, length varint, body{length}
 /// </code>
 /// </summary>
-/// <param name="Session">Whose commands they were.</param>
+/// <param name="Session">The session that the commands belong to.</param>
 /// <param name="Leader">
-/// Ask this replica first next time: the one that proposed them or, where every replica proposes, the one that was
-/// asked.
+/// The replica to ask first next time. It is the one that proposed the commands or, if every replica proposes, the one
+/// that was asked.
 /// </param>
-/// <param name="Slot">Where they were decided; for a read outside the log the last slot executed.</param>
+/// <param name="Slot">The slot in which they were decided. For a read outside the log, the last executed slot.</param>
 /// <param name="Ballot">The ballot of that replica.</param>
-/// <param name="Executed">The last slot executed when the answer was made.</param>
-/// <param name="Count">How many results.</param>
-/// <param name="Results">In the form above; a slice of the message.</param>
+/// <param name="Executed">The last slot that the replica had executed when it answered.</param>
+/// <param name="Count">The number of results.</param>
+/// <param name="Results">The results in the format above, as a slice of the message.</param>
 public sealed record ClientReplies(
     ulong Session, ReplicaId Leader, long Slot, Ballot Ballot, long Executed, int Count, ReadOnlyMemory<byte> Results)
     : IClientReply;
 
-/// <summary>None of the commands of that request were taken; they had no effect through this request.</summary>
-/// <param name="Session">Whose request it was.</param>
+/// <summary>The replica accepted none of the commands of a request, so this request had no effect.</summary>
+/// <param name="Session">The session that sent the request.</param>
 /// <param name="Request">The client's number for that request.</param>
-/// <param name="Reason">Why.</param>
-/// <param name="Leader">Whom to ask instead, if known.</param>
+/// <param name="Reason">Why the request was refused.</param>
+/// <param name="Leader">The replica to ask instead, if one is known.</param>
 public sealed record ClientRefusal(ulong Session, long Request, RefusalReason Reason, ReplicaId? Leader) : IClientReply;
 
 /// <summary>
-/// The roles that took requests of the session have stopped, because another epoch begins: what is not answered may be
-/// lost with them and is to be asked again, of the same replica, which holds it until its roles have started.
+/// The roles that accepted requests of this session have stopped because a new epoch starts. Unanswered commands may be
+/// lost. The client should resend them to the same replica, which holds them until its roles have restarted.
 /// </summary>
-/// <param name="Session">Whose requests they were.</param>
+/// <param name="Session">The session that sent the requests.</param>
 public sealed record ClientInterrupted(ulong Session) : IClientReply;
 
-/// <summary>Why none of a request's commands were taken.</summary>
+/// <summary>Why a replica refused a request.</summary>
 public enum RefusalReason : byte
 {
     /// <summary>A bounded queue is full: retry after a pause.</summary>

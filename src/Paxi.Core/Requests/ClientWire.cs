@@ -3,7 +3,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Clients;
 
-/// <summary>The binary forms of what clients and replicas say to each other.</summary>
+/// <summary>Encodes and decodes the messages between clients and replicas.</summary>
 internal static class ClientWire
 {
     public static void Write(ClientRequests message, WireWriter writer)

@@ -3,20 +3,20 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Telemetry;
 
-/// <summary>The span that a command's spans at a replica stand below.</summary>
+/// <summary>The parent of the spans that a replica records for a command.</summary>
 /// <param name="Sequence">The command's number in its session.</param>
 internal readonly record struct CommandTrace(long Sequence, ActivityTraceId Trace, ActivitySpanId Parent);
 
 /// <summary>
-/// Goes ahead of commands that are traced, from a client to a replica and from gateway to gateway. A message of its
-/// own, so that requests keep their bytes: a replica that does not know it passes it over, and serves the commands.
+/// Precedes traced commands, from a client to a replica and from gateway to gateway. It is a separate message so that
+/// the format of requests does not change. A replica that does not know it skips it and still serves the commands.
 /// <code>
 /// traces := session u64, count varint, { sequence varint, trace id{16}, span id{8} }*
 /// </code>
 /// </summary>
 internal sealed record CommandTraces(ulong Session, IReadOnlyList<CommandTrace> Commands) : IWireMessage
 {
-    /// <summary>Of one request, so many commands are followed into the replicas at most.</summary>
+    /// <summary>How many commands of one request are traced in the replicas at most.</summary>
     public const int MaxCommands = 4096;
 
     private const int TraceBytes = 16;
@@ -38,7 +38,7 @@ internal sealed record CommandTraces(ulong Session, IReadOnlyList<CommandTrace> 
         }
     }
 
-    /// <exception cref="WireFormatException">The bytes are no such message.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid message.</exception>
     public static CommandTraces Read(ref WireReader reader)
     {
         var session = reader.UInt64();

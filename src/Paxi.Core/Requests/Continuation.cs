@@ -3,19 +3,18 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Commands;
 
 /// <summary>
-/// A command that its client sends a second time because a replica asked for that with
-/// <see cref="CommandStatus.Continue"/>: in front of it stands what the replica gave along. So a protocol can choose
-/// something for a command, such as the version that a write makes, and every replica to which the client sends it
-/// again keeps to that choice.
+/// Encodes a command that a client resends because a replica answered <see cref="CommandStatus.Continue"/>. The command
+/// is prefixed with the bytes of that answer. This lets a protocol choose something for a command once, such as the
+/// version of a write, and have every replica that receives a retry use the same choice.
 /// </summary>
 public static class Continuation
 {
-    /// <summary>No command of anybody's begins with these bytes, but by intent.</summary>
+    /// <summary>Arbitrary bytes that no other command starts with by accident.</summary>
     private static readonly byte[] s_mark =
         [0xC7, 0x1E, 0x5A, 0x90, 0x3B, 0xD4, 0x62, 0xF8, 0x0D, 0xA9, 0x74, 0x2C, 0xE1, 0x56, 0x8F, 0x3E];
 
     /// <summary>The body to send.</summary>
-    /// <param name="given">What came with <see cref="CommandStatus.Continue"/>.</param>
+    /// <param name="given">The result that came with <see cref="CommandStatus.Continue"/>.</param>
     /// <param name="command">The body as it was first sent.</param>
     public static byte[] Join(ReadOnlySpan<byte> given, ReadOnlySpan<byte> command)
     {
@@ -26,12 +25,12 @@ public static class Continuation
         return writer.ToArray();
     }
 
-    /// <summary>Whether a body begins as one that continues.</summary>
+    /// <summary>Whether the body starts with the mark of a continuation.</summary>
     internal static bool Begins(ReadOnlySpan<byte> body) => body.StartsWith(s_mark);
 
-    /// <summary>Takes a body apart.</summary>
-    /// <returns>False when the command comes for the first time: then it is the whole body.</returns>
-    /// <exception cref="WireFormatException">It begins as one that continues, and is none.</exception>
+    /// <summary>Splits a body into the prefix and the command.</summary>
+    /// <returns>False if the body has no prefix. The command is then the complete body.</returns>
+    /// <exception cref="WireFormatException">The body starts with the mark but is malformed.</exception>
     public static bool TrySplit(
         ReadOnlyMemory<byte> body, out ReadOnlyMemory<byte> given, out ReadOnlyMemory<byte> command)
     {

@@ -5,9 +5,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// The answer to commands whose caller lacks a right. It names no replica as the proposer, which tells it from a
-/// gateway's refusal. They are not invalid: a client of 0.1.0 would call that a failure, though another copy may have
-/// taken effect.
+/// Builds the reply to commands whose caller lacks a permission. It names no proposer, which distinguishes it from a
+/// gateway's refusal. The status is not "invalid", because a client of release 0.1.0 would report that as a certain
+/// failure although an earlier attempt may have taken effect.
 /// </summary>
 internal static class Denials
 {

@@ -4,22 +4,23 @@ namespace Paxi.Actors.Commands;
 public enum ReadMode : byte
 {
     /// <summary>
-    /// By whoever proposes in the log, after everything that was decided when the read came: linearizable, whatever the
-    /// clocks do. Where the protocol can, without a slot.
+    /// The proposer answers after it has executed everything that was decided when the read arrived. This is
+    /// linearizable and does not depend on clocks. Where the protocol allows it, the read uses no log slot.
     /// </summary>
     Log = 0,
 
     /// <summary>
-    /// By the leader under a lease, without a round: linearizable while clocks drift less than the configured bound.
+    /// The leader answers under a lease, without a round trip to a quorum. This is linearizable as long as clocks drift
+    /// less than the configured bound.
     /// </summary>
     Leader = 1,
 
     /// <summary>
-    /// A phase-1 quorum of acceptors tells how far, then the replica that was asked reads its own state: linearizable
-    /// (Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in Paxos, HotStorage 2019).
+    /// The replica asks a phase-1 quorum of acceptors for the latest slot, executes up to it, and reads its own state.
+    /// This is linearizable (Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in Paxos, HotStorage 2019).
     /// </summary>
     Quorum = 2,
 
-    /// <summary>By whichever replica is asked, from what it has executed: may be stale.</summary>
+    /// <summary>Any replica answers from the state that it has executed so far. The result may be stale.</summary>
     Any = 3,
 }

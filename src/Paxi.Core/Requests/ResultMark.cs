@@ -1,8 +1,8 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Remembers which results one object held at the last call of <c>ObjectStates.ExpireResults
-/// ResultMark)</c>, so that the next call drops those and keeps newer ones. A new mark covers no result.
+/// Remembers which results one object held at the last call of <c>ObjectStates.ExpireResults</c>, so that the next call
+/// drops those and keeps newer ones. A new mark covers no result.
 /// </summary>
 public sealed class ResultMark
 {

@@ -1,8 +1,8 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Ids for new sessions: the hour in the high bits, chance in the others. Two clients that start at once do not meet,
-/// and ids grow with time, as the floor of <c>SessionTable</c> wants it.
+/// Generates session IDs with the current hour in the high bits and random low bits. Clients that start at the same
+/// time are unlikely to collide, and IDs grow over time, as the floor of <c>SessionTable</c> requires.
 /// </summary>
 public static class SessionIds
 {
@@ -12,13 +12,14 @@ public static class SessionIds
     private const long FloorSpread = 1L << 40;
 
     /// <summary>An id for a new session, at least the floor.</summary>
-    /// <param name="now">By the client's clock; a wrong one does no harm.</param>
-    /// <param name="random">Where the low bits come from.</param>
+    /// <param name="now">The client's current time. A wrong clock does no harm.</param>
+    /// <param name="random">The source of the low bits.</param>
     /// <param name="floor">
-    /// The smallest id that may be opened, as <see cref="Commands.CommandStatus.SessionExpired"/> told it; 0 at first.
+    /// The smallest ID that may be opened, as reported by <see cref="Commands.CommandStatus.SessionExpired"/>, or 0 at
+    /// first.
     /// </param>
     /// <exception cref="InvalidOperationException">
-    /// The floor is so high that no id is left: some client chose an absurd one.
+    /// The floor is so high that no ID is left, because some client chose an extremely large one.
     /// </exception>
     public static ulong Choose(DateTimeOffset now, Random random, ulong floor = 0)
     {

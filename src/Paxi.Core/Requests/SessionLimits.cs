@@ -1,42 +1,45 @@
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Bounds of the session table; part of the configuration, and the same on every replica.</summary>
-/// <param name="MaxSessions">When it is full, the session that was used longest ago is forgotten.</param>
+/// <summary>The limits of the session table. They must be the same on every replica.</summary>
+/// <param name="MaxSessions">
+/// The size of the table. When it is full, the least recently used session is evicted.
+/// </param>
 /// <param name="MaxOutstanding">How far a sequence number may be above the session's lowest outstanding one.</param>
 public sealed record SessionLimits(int MaxSessions = 65_536, int MaxOutstanding = 16_384)
 {
     /// <summary>
-    /// The most bytes of results kept for one session; past it the results of its lowest sequence numbers are dropped.
+    /// The maximum bytes of results stored for one session. Beyond it, the results with the lowest sequence numbers are
+    /// dropped.
     /// </summary>
     public int MaxSessionResultBytes { get; init; } = 8 << 20;
 
     /// <summary>
-    /// The most bytes of results kept for all sessions; past it those of the session that was used longest ago are
-    /// dropped.
+    /// The maximum bytes of results stored for all sessions. Beyond it, the results of the least recently used session
+    /// are dropped.
     /// </summary>
     public long MaxResultBytes { get; init; } = 256L << 20;
 
     /// <summary>
-    /// A session is opened by its first write instead of by a command of its own: where there are several tables, a
-    /// client does not know which it will need. As safe: an id at or below one that was forgotten is never opened
-    /// again. But a client whose session was forgotten here learns it only when it may be too late to tell what became
-    /// of its write.
+    /// Whether a session is opened by its first write instead of a separate command. This suits protocols with several
+    /// session tables, where a client cannot know which one it will need. It is equally safe, because an ID at or below
+    /// an evicted one is never opened again. However, a client may learn of an eviction too late to know the outcome of
+    /// its write.
     /// </summary>
     public bool OpensByUse { get; init; }
 
     /// <summary>
-    /// Of what a client sends once the protocol never proposes a second copy. Then a write of a forgotten session is
-    /// answered with <see cref="Commands.CommandStatus.NotRepeated"/>, too.
+    /// Whether the protocol never proposes a command twice that the client sent once. A write of an evicted session is
+    /// then also answered with <see cref="Commands.CommandStatus.NotRepeated"/>.
     /// </summary>
     public bool IsProposedOnce { get; init; }
 
     /// <summary>
-    /// A full table forgets the session that was opened first, however recently it was used: for protocols whose
-    /// replicas open sessions in one order, and use them in different ones.
+    /// Whether a full table evicts the session that was opened first instead of the least recently used one. This suits
+    /// protocols whose replicas open sessions in the same order but use them in different orders.
     /// </summary>
     public bool ForgetsFirstOpened { get; init; }
 
-    /// <exception cref="ArgumentOutOfRangeException">A limit below 1.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A limit is below 1.</exception>
     internal SessionLimits Checked()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxSessions, 1);

@@ -2,7 +2,9 @@ using System.Buffers;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>A snapshot that is in memory as a whole, read in parts; what was read is given up.</summary>
+/// <summary>
+/// Reads a snapshot that is completely in memory in chunks, and releases each segment once it is read.
+/// </summary>
 internal sealed class BufferedSnapshotParts(Queue<ReadOnlyMemory<byte>> segments) : ISnapshotParts
 {
     private ReadOnlyMemory<byte> _segment;

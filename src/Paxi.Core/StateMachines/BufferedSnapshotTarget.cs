@@ -3,10 +3,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Joins the parts of a snapshot for one who reads it as a whole.</summary>
-/// <param name="machine">The name of whose state it is.</param>
+/// <summary>Joins the chunks of a snapshot for a state machine that reads it in one piece.</summary>
+/// <param name="machine">The name of the state machine, for error messages.</param>
 /// <param name="restore">
-/// Reads the whole; throws <see cref="WireFormatException"/> and changes nothing where it is none.
+/// Reads the complete snapshot. If it is malformed, throws <see cref="WireFormatException"/> and changes nothing.
 /// </param>
 internal sealed class BufferedSnapshotTarget(string machine, Action<ReadOnlyMemory<byte>> restore) : ISnapshotTarget
 {
@@ -14,7 +14,8 @@ internal sealed class BufferedSnapshotTarget(string machine, Action<ReadOnlyMemo
 
     public void Add(ReadOnlyMemory<byte> part)
     {
-        // Released versions, and subclasses with a Snapshot of their own, store this much and cut the log behind it.
+        // Released versions, and subclasses that override Snapshot, can store a snapshot this large and truncate the
+        // log behind it.
         if (part.Length > Array.MaxLength - _whole.WrittenCount)
         {
             throw new WireFormatException(SnapshotTooLargeException.Line(machine, Array.MaxLength));

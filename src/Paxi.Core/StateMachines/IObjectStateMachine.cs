@@ -3,56 +3,56 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// A state machine whose state falls apart into objects, each of which can be ordered, copied and restored by itself.
-/// What protocols with an owner per object need. The effect of a command on an object, and its result, must be a
-/// function of that command and of the objects that it names alone.
+/// A state machine whose state consists of objects, each of which can be ordered, copied and restored independently.
+/// Protocols with an owner per object require it. The effect and the result of a command must depend only on the
+/// command and on the objects that it names.
 /// </summary>
 public interface IObjectStateMachine : IStateMachine
 {
     /// <summary>
-    /// Adds the objects that the command reads or writes, each once, in ascending order. Looks at nothing but the
-    /// command, so that it may be called anywhere.
+    /// Adds the objects that the command reads or writes, each once and in ascending order. It must depend only on the
+    /// command, so that it can be called from anywhere.
     /// </summary>
-    /// <exception cref="InvalidCommandException">The bytes are no command; the message is for the client.</exception>
+    /// <exception cref="InvalidCommandException">
+    /// The bytes are not a valid command. The client gets the message.
+    /// </exception>
     void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects);
 
     /// <summary>
-    /// Whether the command is about the state as a whole, so that <see cref="ListObjects"/> would throw. Looks at
-    /// nothing but the command, and never throws. Protocols that take such commands ask this first.
+    /// Whether the command concerns the entire state, so that <see cref="ListObjects"/> would throw. It must depend
+    /// only on the command and must not throw. Protocols that support such commands call it first.
     /// </summary>
     bool TouchesAll(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
-    /// Writes the state of one object; nothing when it is absent. Equal states write equal bytes. At most
+    /// Writes the state of one object, or nothing if the object is absent. Equal states must write equal bytes, at most
     /// <c>ObjectStates.MaxObjectBytes</c>.
     /// </summary>
     void WriteObject(ObjectKey key, IBufferWriter<byte> state);
 
     /// <summary>
-    /// Replaces the state of one object by what <see cref="WriteObject"/> wrote; by nothing when it is empty.
+    /// Replaces the state of one object with what <see cref="WriteObject"/> wrote. An empty state removes the object.
     /// </summary>
-    /// <exception cref="Wire.WireFormatException">
-    /// The bytes are no state of an object; the state is as it was.
-    /// </exception>
+    /// <exception cref="Wire.WireFormatException">The bytes are not a valid object. The state is unchanged.</exception>
     void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state);
 
     /// <summary>
-    /// Whether the command replaces the whole of its one object, whatever that is. Protocols without an order can do no
-    /// other write.
+    /// Whether the command completely replaces its one object, regardless of the old state. Protocols that do not order
+    /// commands support only such writes.
     /// </summary>
-    /// <param name="result">Gets the command's result where nobody knows what it found.</param>
+    /// <param name="result">Receives the result that the command has when the old state is unknown.</param>
     bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => false;
 
     /// <summary>
-    /// Whether a command that overwrites leaves its object absent. Protocols without an order may forget such an object
-    /// in time, instead of keeping the command.
+    /// Whether an overwriting command leaves its object absent. Protocols that do not order commands may eventually
+    /// forget such an object instead of keeping the command as a tombstone.
     /// </summary>
     bool Removes(ReadOnlySpan<byte> command) => false;
 
     /// <summary>
-    /// Told once, before the first command, where each object has an order of its own. From then on replicas that hold
-    /// the same may have come to it in different orders, so no command's effect may depend on the whole state, such as
-    /// its size.
+    /// Called once, before the first command, by protocols that order each object separately. Replicas may then execute
+    /// commands on different objects in different orders, so the effect of a command must not depend on the entire
+    /// state, such as its size.
     /// </summary>
     void OrderEachObject()
     {

@@ -3,73 +3,77 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// A state machine whose state may be of any size: it is written and read in parts, and commands go on meanwhile. All
-/// on the one thread that executes, so each call should take milliseconds only, whatever the size of the state. The
-/// parts, joined, are what <see cref="IStateMachine.WriteSnapshot"/> writes.
+/// A state machine with chunked snapshots. Its state can have any size, because snapshots are written and read in parts
+/// while commands continue to execute. All calls are made on the thread that executes commands, so each should take
+/// only milliseconds. The concatenated parts equal the output of <see cref="IStateMachine.WriteSnapshot"/>.
 /// </summary>
 public interface IPartedStateMachine : IStateMachine
 {
     /// <summary>
-    /// About how many bytes the state has; asked at each write, so keep a count. A function of the state alone, the
-    /// same in every version and after a restore: replicas refuse by it. As it stands here, nothing is ever refused.
+    /// The approximate size of the state in bytes. It is read for every write, so keep a running count. Replicas reject
+    /// commands by it, so it must depend only on the state and be the same in every version and after a restore. With
+    /// the default of 0, nothing is rejected.
     /// </summary>
     long StateBytes => 0;
 
     /// <summary>
-    /// Once <see cref="StateBytes"/> has reached it, commands that <see cref="MayGrow"/> are refused. The same on every
-    /// replica and in every version; to change it, keep it in the state and set it by a command. 8 GiB as it stands
-    /// here.
+    /// The size limit in bytes, 8 GiB by default. Once <see cref="StateBytes"/> reaches it, commands that
+    /// <see cref="MayGrow"/> are rejected. It must be the same on every replica and in every version. To make it
+    /// adjustable, keep it in the state and set it with a command.
     /// </summary>
     long MaxStateBytes => 8L << 30;
 
     /// <summary>
-    /// False for a write that never makes the state larger: it is executed beyond the bound too, as reads are. Never
-    /// throws.
+    /// Returns false for a write that never makes the state larger. Like a read, such a write is executed even when the
+    /// size limit is reached. It must not throw.
     /// </summary>
-    /// <remarks>Must look at the command alone: it may be asked of another instance.</remarks>
+    /// <remarks>It must depend only on the command, because it may be called on another instance.</remarks>
     bool MayGrow(ReadOnlySpan<byte> command) => true;
 
     /// <summary>
-    /// Freezes the present state for reading: the parts, joined, are what <see cref="IStateMachine.WriteSnapshot"/>
-    /// would have written now, whatever is executed meanwhile.
+    /// Freezes the current state for reading. The concatenated parts equal what
+    /// <see cref="IStateMachine.WriteSnapshot"/> would write now, regardless of the commands that are executed in the
+    /// meantime.
     /// </summary>
     /// <exception cref="InvalidOperationException">
-    /// Another one was not disposed of yet: there is one at a time.
+    /// The previous snapshot has not been disposed of. Only one can be open at a time.
     /// </exception>
     ISnapshotParts BeginSnapshot();
 
     /// <summary>
-    /// Reads a snapshot in parts, cut anywhere. The present state stays, and may be used, until
+    /// Starts to read a snapshot in parts, which may be split at any byte. The current state remains usable until
     /// <see cref="ISnapshotTarget.Complete"/>.
     /// </summary>
     ISnapshotTarget BeginRestore();
 }
 
 /// <summary>
-/// A frozen state that is read in parts, in order. What it holds, it gives up when it is disposed of, whether all was
-/// read or not.
+/// A frozen state that is read in consecutive parts. Disposing of it releases its resources, whether or not all parts
+/// were read.
 /// </summary>
 public interface ISnapshotParts : IDisposable
 {
     /// <summary>Writes the next part.</summary>
-    /// <param name="part">Takes it.</param>
-    /// <param name="bytes">About how many bytes it shall have, at least 1.</param>
-    /// <returns>Whether more follows: false with the last part.</returns>
+    /// <param name="part">Receives the part.</param>
+    /// <param name="bytes">The approximate size that the part should have, at least 1.</param>
+    /// <returns>True if more parts follow, and false with the last part.</returns>
     bool Write(IBufferWriter<byte> part, int bytes);
 }
 
 /// <summary>
-/// Takes the parts of a snapshot, in order. Disposed of before <see cref="Complete"/>, or after a call that threw, it
-/// leaves the state as it was; after a call that threw it takes no more.
+/// Receives the parts of a snapshot in order. If it is disposed of before <see cref="Complete"/>, or if a call throws,
+/// the state is unchanged. After a call has thrown, it accepts no more parts.
 /// </summary>
 public interface ISnapshotTarget : IDisposable
 {
-    /// <summary>Takes the next part.</summary>
-    /// <param name="part">Of any length; valid only during the call.</param>
-    /// <exception cref="Wire.WireFormatException">The bytes so far begin no snapshot.</exception>
+    /// <summary>Adds the next part.</summary>
+    /// <param name="part">The part, of any length. It is valid only during the call.</param>
+    /// <exception cref="Wire.WireFormatException">The bytes so far are not the start of a valid snapshot.</exception>
     void Add(ReadOnlyMemory<byte> part);
 
-    /// <summary>All parts were added: replaces the whole state by the snapshot's.</summary>
-    /// <exception cref="Wire.WireFormatException">The bytes are no snapshot; the state is as it was.</exception>
+    /// <summary>Replaces the entire state with the snapshot, after all parts were added.</summary>
+    /// <exception cref="Wire.WireFormatException">
+    /// The bytes are not a valid snapshot. The state is unchanged.
+    /// </exception>
     void Complete();
 }

@@ -2,7 +2,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>Reads a snapshot item by item while its parts come.</summary>
+/// <summary>Reads a snapshot item by item as its parts arrive.</summary>
 internal abstract class ItemsTarget : ISnapshotTarget
 {
     private readonly PartReader _reader = new();
@@ -38,11 +38,11 @@ internal abstract class ItemsTarget : ISnapshotTarget
 
     public void Dispose() => _isBroken = true;
 
-    /// <summary>Reads the next item; false when not all of it is there yet.</summary>
-    /// <exception cref="WireFormatException">It is none.</exception>
+    /// <summary>Reads the next item. Returns false if it has not arrived completely.</summary>
+    /// <exception cref="WireFormatException">The item is malformed.</exception>
     protected abstract bool TryItem(PartReader reader);
 
-    /// <summary>All was read: it becomes the state.</summary>
+    /// <summary>Installs the snapshot as the state, after all items were read.</summary>
     protected abstract void Take();
 
     private static void Refuse(bool isBroken)

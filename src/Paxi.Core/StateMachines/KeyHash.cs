@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The hash of a key: the runtime's own for text (Marvin, keyed anew in each process), so that nobody can choose keys
-/// that collide. It differs between replicas, and so nothing may ever depend on an order by it.
+/// Hashes keys with the runtime's string hash (Marvin, seeded randomly in each process), so that an attacker cannot
+/// choose keys that collide. The hash differs between replicas, so nothing may depend on hash order.
 /// </summary>
 internal static class KeyHash
 {

@@ -4,9 +4,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Reads a form that comes in parts, cut anywhere. What can be read is read from the part itself; the rest, the
-/// beginning of one item, is kept for the next part. Each method reads a whole item or, when that is not there yet,
-/// gives false and reads nothing.
+/// Reads data that arrives in parts, which may be split at any byte. Complete items are read directly from the part,
+/// and an incomplete last item is buffered until the next part. Each method either reads a complete item, or returns
+/// false and reads nothing.
 /// </summary>
 internal sealed class PartReader
 {
@@ -20,7 +20,7 @@ internal sealed class PartReader
     /// <summary>How many bytes are not read yet.</summary>
     public int Unread => _input.Length - Position;
 
-    /// <summary>Goes on with the next part, which is valid until <see cref="End"/>.</summary>
+    /// <summary>Continues with the next part, which must stay valid until <see cref="End"/>.</summary>
     public void Begin(ReadOnlyMemory<byte> part)
     {
         if (_keptBytes == 0)
@@ -35,7 +35,7 @@ internal sealed class PartReader
         _input = _kept.AsMemory(0, _keptBytes);
     }
 
-    /// <summary>Keeps what was not read.</summary>
+    /// <summary>Buffers the bytes that were not read.</summary>
     public void End()
     {
         if (Position > 0 || _keptBytes == 0)
@@ -50,7 +50,7 @@ internal sealed class PartReader
         (_input, Position) = (default, 0);
     }
 
-    /// <summary>All that was not read; counts as read.</summary>
+    /// <summary>Consumes and returns all unread bytes.</summary>
     public ReadOnlyMemory<byte> Rest()
     {
         var rest = _input[Position..];
@@ -115,7 +115,7 @@ internal sealed class PartReader
     }
 
     /// <summary>A byte string after its length; valid until <see cref="End"/>.</summary>
-    /// <param name="max">Its most bytes: a longer one is refused before it is there.</param>
+    /// <param name="max">The maximum length. A longer string is rejected before its bytes arrive.</param>
     /// <param name="value">The bytes.</param>
     public bool TryBytes(int max, out ReadOnlySpan<byte> value)
     {

@@ -3,10 +3,10 @@ using System.Buffers;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Takes a snapshot as a whole, in memory and up to a bound; in segments, so that nothing is copied for it to grow.
+/// Collects a complete snapshot in memory, up to a limit. It uses segments, so that growing copies nothing.
 /// </summary>
-/// <param name="machine">The name of whose state it is.</param>
-/// <param name="maxBytes">Who writes more gets <see cref="SnapshotTooLargeException"/>.</param>
+/// <param name="machine">The name of the state machine, for error messages.</param>
+/// <param name="maxBytes">Writing more than this throws <see cref="SnapshotTooLargeException"/>.</param>
 internal sealed class SegmentWriter(string machine, long maxBytes) : IBufferWriter<byte>
 {
     private const int SegmentBytes = 64 << 10;

@@ -3,11 +3,11 @@ using System.Globalization;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The state is too large for a snapshot that is made as a whole, in memory. Nothing else is wrong: the replica can go
-/// on, without this snapshot. The message says it in one line.
+/// The state is too large for a snapshot that is written in one piece in memory. The replica can continue without this
+/// snapshot.
 /// </summary>
-/// <param name="machine">The name of whose state it is.</param>
-/// <param name="mostBytes">What the snapshot may have.</param>
+/// <param name="machine">The name of the state machine.</param>
+/// <param name="mostBytes">The maximum size of a snapshot, in bytes.</param>
 public sealed class SnapshotTooLargeException(string machine, long mostBytes) : Exception(Line(machine, mostBytes))
 {
     internal static string Line(string machine, long mostBytes) => string.Create(CultureInfo.InvariantCulture,

@@ -9,12 +9,14 @@ public static class KernelRoles
     /// <summary>Client requests in, replies out: <c>GatewayActor</c>.</summary>
     public const string Gateway = "gateway";
 
-    /// <summary>Who votes, and how that changes.</summary>
+    /// <summary>Membership: the current voters, and changes to them.</summary>
     public const string Epochs = "epochs";
 
-    /// <summary>Versions and hashes of a state machine of the user's; there is none with the key-value store.</summary>
+    /// <summary>
+    /// Compares the versions and hashes of a custom state machine. The key-value store does not use it.
+    /// </summary>
     public const string Machine = "machine";
 
-    /// <summary>Heartbeats and suspicion, for protocols that elect; such a protocol lists it among its roles.</summary>
+    /// <summary>The failure detector. A protocol that elects a leader lists it among its roles.</summary>
     public const string Detector = "detector";
 }

@@ -2,43 +2,43 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
 
-/// <summary>Whether a replica answers.</summary>
+/// <summary>The lifecycle state of a replica.</summary>
 public enum ReplicaState : byte
 {
-    /// <summary>Waits for the journal.</summary>
+    /// <summary>The replica waits for its journal.</summary>
     Starting,
 
-    /// <summary>Its roles take requests.</summary>
+    /// <summary>The replica's roles accept requests.</summary>
     Running,
 
-    /// <summary>Its roles are going down.</summary>
+    /// <summary>The replica's roles are stopping.</summary>
     Stopping,
 
-    /// <summary>Its roles are down, for a time or until told otherwise.</summary>
+    /// <summary>The replica's roles are stopped, temporarily or until they are started again.</summary>
     Stopped,
 
-    /// <summary>Its journal or its roles failed; it does not answer any more.</summary>
+    /// <summary>The replica's journal or roles have failed, and it no longer answers.</summary>
     Failed,
 }
 
-/// <summary>Asks a replica how it is; answered with <see cref="ReplicaStatus"/>.</summary>
+/// <summary>Asks a replica for its status. The answer is a <see cref="ReplicaStatus"/>.</summary>
 public sealed record StatusRequest : IColdMessage
 {
     public static readonly StatusRequest Instance = new();
 }
 
-/// <summary>How a replica is.</summary>
-/// <param name="Id">Which replica.</param>
-/// <param name="State">Whether it runs.</param>
-/// <param name="Reason">Why it does not run; empty when it does.</param>
+/// <summary>The status of a replica and its roles.</summary>
+/// <param name="Id">The ID of the replica.</param>
+/// <param name="State">Whether the replica is running.</param>
+/// <param name="Reason">Why the replica is not running, or an empty string if it is.</param>
 /// <param name="Roles">
-/// In the order: links, journal, epochs, gateway, then the protocol's roles; without those that did not answer within a
-/// second.
+/// The status of links, journal, epochs, gateway and then the protocol's roles. Roles that did not answer within a
+/// second are left out.
 /// </param>
 public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reason, IReadOnlyList<RoleStatus> Roles)
     : IColdMessage
 {
-    /// <summary>The value of that name of that role, or null.</summary>
+    /// <summary>The value of a role's status key, or null if there is none.</summary>
     public string? Find(string role, string name)
     {
         foreach (var status in Roles)
@@ -55,8 +55,10 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
         return null;
     }
 
-    /// <summary>Null when the replica takes requests; else what is missing, in one line.</summary>
-    /// <param name="needsLeader"><c>IProtocol.NeedsLeader</c>: then one that knows no leader serves nobody.</param>
+    /// <summary>Returns null if the replica accepts requests, and otherwise the reason in one line.</summary>
+    /// <param name="needsLeader">
+    /// The protocol's <c>IProtocol.NeedsLeader</c>. If true, a replica that knows no leader is not ready.
+    /// </param>
     public string? WhyNotReady(bool needsLeader)
     {
         var leader = Find(KernelRoles.Gateway, "leader") ?? "none";

@@ -3,7 +3,7 @@ using Akka.Actor;
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// Asks a role for what <c>status</c> and a transcript's <c>state</c> show; answered to the sender with
+/// Asks a role for the values that <c>status</c> and a transcript's <c>state</c> show. The sender gets a
 /// <see cref="RoleStatus"/>.
 /// </summary>
 public sealed record StatusQuery : INoSerializationVerificationNeeded
@@ -11,8 +11,10 @@ public sealed record StatusQuery : INoSerializationVerificationNeeded
     public static readonly StatusQuery Instance = new();
 }
 
-/// <summary>How a role is.</summary>
+/// <summary>The status of one role.</summary>
 /// <param name="Role">The role's name.</param>
-/// <param name="Values">Name and value, in the order to show them. Short names: <c>ballot</c>, <c>executed</c>.</param>
+/// <param name="Values">
+/// The status keys and their values, in display order. Keys are short, such as <c>ballot</c> or <c>executed</c>.
+/// </param>
 public sealed record RoleStatus(string Role, IReadOnlyList<KeyValuePair<string, string>> Values)
     : INoSerializationVerificationNeeded;

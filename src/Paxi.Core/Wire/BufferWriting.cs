@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The forms of <see cref="Wire.WireWriter"/> for a buffer that someone else owns.</summary>
+/// <summary>Writes the encodings of <see cref="Wire.WireWriter"/> to any buffer writer.</summary>
 internal static class BufferWriting
 {
     /// <summary>The most bytes of a variable-width number.</summary>

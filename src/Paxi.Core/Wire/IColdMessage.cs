@@ -1,13 +1,14 @@
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// A rare message that travels by itself, outside an envelope, through Hyperion: what an operator's tool or another
-/// node asks a replica, and the answer. Plain data; its type stands in <c>KernelMessages.Cold</c>, or it is refused on
-/// receipt.
+/// A control-plane message, such as a request from an operator's tool or its answer. These messages are rare, so they
+/// travel outside an envelope and are serialized by Hyperion. The type must be plain data and be listed in
+/// <c>KernelMessages.Cold</c>, or the receiver rejects it.
 /// </summary>
 public interface IColdMessage;
 
 /// <summary>
-/// A cold message that changes how a replica works. Taken from outside only where <c>paxi.admin</c> is on.
+/// A control-plane message that changes how a replica works. It is accepted from the network only if <c>paxi.admin</c>
+/// is on.
 /// </summary>
 public interface IAdminMessage : IColdMessage;

@@ -3,17 +3,17 @@ using Akka.Actor;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// A message that may travel between replicas, or between a client and a replica. Immutable. Its type is registered
-/// once with <c>WireRegistry</c>; what is not registered is refused on receipt.
+/// An immutable message between replicas, or between a client and a replica. Its type must be registered with
+/// <c>WireRegistry</c>, or the receiver rejects it.
 /// </summary>
 /// <remarks>
-/// Between actors of one process it needs no check that it can be serialized (<c>akka.actor.serialize-messages</c>):
-/// its binary form leaves out the sender, which stands in the envelope, so by itself it is not whole.
+/// It is exempt from <c>akka.actor.serialize-messages</c>. Its binary form leaves out the sender, which is in the
+/// envelope, so it cannot be serialized by itself.
 /// </remarks>
 public interface IWireMessage : INoSerializationVerificationNeeded
 {
     /// <summary>
-    /// About how many bytes it takes on the wire; the links keep an envelope under the frame limit by it.
+    /// The approximate size on the wire, in bytes. The links use it to keep an envelope below the frame limit.
     /// </summary>
     int SizeHint => 64;
 }

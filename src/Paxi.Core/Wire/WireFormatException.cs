@@ -3,7 +3,7 @@ using System.Runtime.Serialization;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Bytes that are not a registered message. A <see cref="SerializationException"/>, which Akka.Remote takes as a fault
-/// of that one message: it is dropped and the association lives on.
+/// The bytes are malformed or are not a registered message. It is a <see cref="SerializationException"/>, so
+/// Akka.Remote drops that one message and keeps the association.
 /// </summary>
 public sealed class WireFormatException(string message) : SerializationException(message);

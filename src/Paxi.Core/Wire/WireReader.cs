@@ -5,8 +5,8 @@ namespace Paxi.Actors.Wire;
 
 /// <summary>
 /// Reads what <see cref="WireWriter"/> wrote. Byte strings are slices of the input, not copies. Every length is checked
-/// against what is left, so that garbage fails with <see cref="WireFormatException"/> and never allocates by a forged
-/// length.
+/// against the remaining bytes, so malformed input throws <see cref="WireFormatException"/> and a forged length never
+/// causes an allocation.
 /// </summary>
 public ref struct WireReader(ReadOnlyMemory<byte> input)
 {
@@ -25,7 +25,7 @@ public ref struct WireReader(ReadOnlyMemory<byte> input)
     /// <summary>One byte.</summary>
     public byte Byte() => Take(1)[0];
 
-    /// <summary>A number of a short list: 0 to <paramref name="most"/>.</summary>
+    /// <summary>One byte that must be from 0 to <paramref name="most"/>.</summary>
     public byte Byte(byte most) => Byte() is var value && value <= most
         ? value
         : throw new WireFormatException($"{value} where at most {most} is known");
@@ -69,7 +69,8 @@ public ref struct WireReader(ReadOnlyMemory<byte> input)
     }
 
     /// <summary>
-    /// A count of things of which each takes at least <paramref name="bytesEach"/> bytes of what is left.
+    /// A count of items, checked against the remaining input. Each item takes at least <paramref name="bytesEach"/>
+    /// bytes.
     /// </summary>
     public int Count(int bytesEach = 1)
     {
@@ -98,7 +99,7 @@ public ref struct WireReader(ReadOnlyMemory<byte> input)
     /// <summary>What was read since that <see cref="Position"/>; a slice of the input.</summary>
     public readonly ReadOnlyMemory<byte> Since(int start) => _input[start.._position];
 
-    /// <summary>UTF-8 text after its length in bytes; what is no UTF-8 becomes U+FFFD.</summary>
+    /// <summary>UTF-8 text after its length in bytes. Invalid sequences become U+FFFD.</summary>
     public string Text() => Encoding.UTF8.GetString(Bytes().Span);
 
     private ReadOnlySpan<byte> Take(int length)

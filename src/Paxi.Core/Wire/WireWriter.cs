@@ -16,22 +16,22 @@ public sealed class WireWriter(int capacity = 256) : IBufferWriter<byte>
     /// <summary>How many bytes were written.</summary>
     public int Length => _length;
 
-    /// <summary>How much fits without growing.</summary>
+    /// <summary>How many bytes fit before the buffer must grow.</summary>
     public int Capacity => _bytes.Length;
 
-    /// <summary>What was written; good until the writer is cleared.</summary>
+    /// <summary>The bytes written so far. They are valid until the writer is cleared.</summary>
     public ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, _length);
 
     /// <summary>The same as a span.</summary>
     public ReadOnlySpan<byte> WrittenSpan => _bytes.AsSpan(0, _length);
 
-    /// <summary>For those who write their own form at the end of what was written.</summary>
+    /// <summary>This writer as a buffer writer, for appending data in another encoding.</summary>
     public IBufferWriter<byte> Buffer => this;
 
     /// <summary>A copy of what was written.</summary>
     public byte[] ToArray() => WrittenSpan.ToArray();
 
-    /// <summary>Forgets what was written, keeps the buffer.</summary>
+    /// <summary>Discards what was written and keeps the buffer.</summary>
     public void Clear() => _length = 0;
 
     /// <summary>One byte.</summary>

@@ -44,7 +44,7 @@ internal static class ChangeReader
     private static ReadOnlySpan<byte> Encoded(ReadChanges read, Change change) =>
         read.WantsPrevious ? change.Bytes : change.WithoutBefore;
 
-    /// <summary>Adds the changes of one page; the first change behind it.</summary>
+    /// <summary>Selects the changes of one page, and returns the number of the first change after it.</summary>
     private static long Choose(ReadChanges read, ChangeLog changes, long start, List<long> chosen)
     {
         var ranges = new RangeSet(read.Ranges);
@@ -69,7 +69,7 @@ internal static class ChangeReader
             bytes += Encoded(read, change).Length + 1;
             if (bytes > StoreLimits.PageBytes && chosen.Count > 0)
             {
-                // A revision is cut only where it has the page to itself.
+                // A revision is split only if it does not fit in a page by itself.
                 if (chosenBefore == 0)
                 {
                     return number;

@@ -4,10 +4,10 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>What is decided about a transaction before any of it is done.</summary>
+/// <summary>Evaluates and validates a transaction before any of its operations is executed.</summary>
 internal static class Conditions
 {
-    /// <summary>0 for a field that is no number.</summary>
+    /// <summary>The value of a numeric field, or 0 for any other field.</summary>
     public static long NumberOf(in KeyFacts facts, EntryField field) => field switch
     {
         EntryField.Version => facts.Version,
@@ -18,7 +18,8 @@ internal static class Conditions
     };
 
     /// <summary>
-    /// Adds whether the conditions hold, of it and of each transaction in the branch that is taken, in their order.
+    /// Queues the outcome of the transaction's conditions, followed by those of the nested transactions in the chosen
+    /// branch.
     /// </summary>
     public static void Decide(Conditional conditional, MvccStore store, WorkBudget budget, Queue<bool> decisions)
     {
@@ -38,8 +39,10 @@ internal static class Conditions
         }
     }
 
-    /// <summary>Whichever branches are taken, no key is put twice, or put and deleted. Deletes may overlap.</summary>
-    /// <exception cref="InvalidCommandException">One may be.</exception>
+    /// <summary>
+    /// Checks that no combination of branches puts a key twice, or both puts and deletes it. Deletes may overlap.
+    /// </summary>
+    /// <exception cref="InvalidCommandException">A key may be written twice.</exception>
     public static void CheckWrites(Conditional conditional, MvccStore store) => Collect(conditional, store, []);
 
     private static void Collect(StoreOperation operation, MvccStore store, List<(KeyRange Range, bool IsPut)> writes)
@@ -84,7 +87,7 @@ internal static class Conditions
         }
     }
 
-    /// <summary>A key, short enough and in one line.</summary>
+    /// <summary>Formats a key for an error message: quoted, shortened and on one line.</summary>
     public static string Shown(ReadOnlySpan<byte> key) =>
         $"\"{Encoding.UTF8.GetString(key[..Math.Min(key.Length, 100)]).ReplaceLineEndings(" ")}"
         + $"{(key.Length > 100 ? "…" : "")}\"";

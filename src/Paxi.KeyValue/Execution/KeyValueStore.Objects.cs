@@ -69,7 +69,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
 
         if (key.Length is 0 or > MaxKeyBytes || !Utf8.IsValid(key.Span))
         {
-            // Of no command of the store; such an object is always absent.
+            // No command of the store can name such a key, so the object is always absent.
             if (!state.IsEmpty)
             {
                 throw new WireFormatException("an object of the store is a key: UTF-8 within the limit");

@@ -4,26 +4,26 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StateMachines;
 
-// The commands that know of revisions and leases. Until revisions begin, nothing is kept for them.
+// The commands that use revisions (MVCC) and leases. They take no memory until revisions are enabled.
 public sealed partial class KeyValueStore
 {
-    /// <summary>Null until revisions begin.</summary>
+    /// <summary>Null until revisions are enabled.</summary>
     private MvccStore? _mvcc;
 
-    /// <summary>Of the present keys, with revisions or without; null until it is needed.</summary>
+    /// <summary>The executor for the current keys, with or without revisions. It is created on first use.</summary>
     private StoreExecutor? _executor;
     private byte[] _command = [];
     private bool _hasNoOrder;
 
-    /// <summary>All 0 until revisions begin.</summary>
+    /// <summary>The state to report to the replica. All fields are 0 until revisions are enabled.</summary>
     internal StoreNotification Notification => _mvcc is null ? default : Executor.Notification;
 
     /// <inheritdoc cref="RangeScanner.SortWork"/>
     internal long SortWork => Executor.SortWork;
 
     /// <summary>
-    /// Called after each command that changed <see cref="Notification"/>, and after each restore; on the thread that
-    /// executes, so it must be cheap and must not call the store, but for that.
+    /// Called after each command that changed <see cref="Notification"/>, and after each restore. It runs on the thread
+    /// that executes commands, so it must be cheap and may use nothing of the store except that property.
     /// </summary>
     internal Action<StoreNotification>? StateChanged { get; set; }
 
@@ -40,7 +40,7 @@ public sealed partial class KeyValueStore
     /// <summary>Freezes a range at the current revision. Several may be open at a time.</summary>
     /// <param name="range">The keys to read.</param>
     /// <param name="maxBytes">The memory that all open ranges may take together. Above it, the largest fails.</param>
-    /// <returns>Null if revisions have not begun.</returns>
+    /// <returns>Null if revisions are not enabled.</returns>
     internal FrozenRange? Freeze(KeyRange range, long maxBytes) => _mvcc?.Frozen.Open(range, maxBytes);
 
     private void ExecuteMvcc(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
@@ -91,14 +91,14 @@ public sealed partial class KeyValueStore
         {
             (_mvcc, _executor) = (new MvccStore(_keys, 1, new History(begin.HistoryBytes, 1)), null);
 
-            // Room above it, so that the count never overflows.
+            // The shift leaves room for the counter to grow without overflowing.
             _mvcc.Leases.IdCounter = begin.LeaseSeed >>> 8;
         }
 
         Executor.Execute(command, result);
     }
 
-    /// <summary>Good until the next one is read.</summary>
+    /// <summary>Decodes a command. It is valid until the next one is read.</summary>
     private StoreCommand Read(ReadOnlySpan<byte> body)
     {
         if (_command.Length < body.Length)

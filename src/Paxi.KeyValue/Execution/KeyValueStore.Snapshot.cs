@@ -9,7 +9,7 @@ namespace Paxi.Actors.StateMachines;
 //   snapshot := count varint, (key, versions){count}
 //   versions := count varint from 1, value{count}, the newest first
 //
-// Once revisions have begun it is a MvccSnapshot. A RetentionSnapshot wraps either form.
+// Once revisions are enabled, the format is that of MvccSnapshot. A RetentionSnapshot wraps either format.
 public sealed partial class KeyValueStore : IPartedStateMachine
 {
     /// <inheritdoc/>
@@ -31,10 +31,10 @@ public sealed partial class KeyValueStore : IPartedStateMachine
     }
 
     /// <summary>
-    /// Keeps the newest <see cref="MaxVersions"/> of a snapshot that has more. It is taken even where it is over
-    /// <see cref="MaxContentBytes"/>.
+    /// Replaces the state with a snapshot. Only the newest <see cref="MaxVersions"/> of each key are kept. A snapshot
+    /// that exceeds <see cref="MaxContentBytes"/> is still accepted.
     /// </summary>
-    /// <exception cref="WireFormatException">The bytes are no snapshot; the store is as it was.</exception>
+    /// <exception cref="WireFormatException">The bytes are not a valid snapshot. The store is unchanged.</exception>
     public void ReadSnapshot(ReadOnlyMemory<byte> snapshot)
     {
         using var target = BeginRestore();
@@ -43,7 +43,7 @@ public sealed partial class KeyValueStore : IPartedStateMachine
     }
 
     /// <inheritdoc/>
-    /// <remarks>What it takes is bounded by what is written until it is disposed of.</remarks>
+    /// <remarks>Its memory use is bounded by the writes that happen until it is disposed of.</remarks>
     public ISnapshotParts BeginSnapshot()
     {
         ISnapshotParts parts = _mvcc is null ? _keys.Freeze() : new MvccSnapshot(_mvcc);

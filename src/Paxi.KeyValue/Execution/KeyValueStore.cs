@@ -4,15 +4,15 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The multi-version key-value store. Each write makes a version. A delete makes the key absent and forgets its
-/// versions, so a history begins with the first write after the key was last absent, and an absent key takes no memory.
-/// Of each key the newest <see cref="MaxVersions"/> versions are kept, as long as they have
-/// <see cref="MaxHistoryBytes"/> together; the newest is always kept.
+/// The multi-version key-value store. Each write creates a version. A delete removes the key with all its versions, so
+/// a deleted key takes no memory and its history restarts with the next write. The store keeps the newest
+/// <see cref="MaxVersions"/> versions of each key, up to <see cref="MaxHistoryBytes"/> in total. The newest version is
+/// always kept.
 /// <para>
-/// A transaction does its commands one after the other at one instant, each seeing what those before it wrote and
-/// reporting a result of its own. A compare-and-set that does not find what it expects reports that it did not write;
-/// the others go on. A transaction that cannot be read, whose results would exceed <see cref="MaxTransactionBytes"/>,
-/// or that finds the store full, has no effect at all.
+/// A transaction executes its commands atomically and in order. Each command sees the writes of the earlier ones and
+/// has its own result. A compare-and-set that does not match reports this, and the other commands are still executed. A
+/// transaction has no effect if it is malformed, if its results would exceed <see cref="MaxTransactionBytes"/>, or if
+/// the store is full.
 /// </para>
 /// <code>
 /// result             := get | write | swap | history | transaction, by the command
@@ -28,25 +28,27 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 public sealed partial class KeyValueStore : IBuiltInStore
 {
-    /// <summary>The most bytes of a key, in UTF-8.</summary>
+    /// <summary>The maximum size of a key, in bytes of UTF-8.</summary>
     public const int MaxKeyBytes = KeyValueLimits.MaxKeyBytes;
 
-    /// <summary>The most bytes of a value.</summary>
+    /// <summary>The maximum size of a value, in bytes.</summary>
     public const int MaxValueBytes = KeyValueLimits.MaxValueBytes;
 
-    /// <summary>Versions of a key that are kept where nothing else is said.</summary>
+    /// <summary>The default number of versions that are kept of each key.</summary>
     public const int DefaultMaxVersions = 16;
 
-    /// <summary>The most commands of a transaction.</summary>
+    /// <summary>The maximum number of commands in a transaction.</summary>
     public const int MaxTransactionCommands = KeyValueLimits.MaxTransactionCommands;
 
-    /// <summary>The most bytes of a transaction, and of its results: each must fit a frame of the network.</summary>
+    /// <summary>
+    /// The maximum size in bytes of a transaction, and of its results. Each must fit in a network frame.
+    /// </summary>
     public const int MaxTransactionBytes = KeyValueLimits.MaxTransactionBytes;
 
-    /// <summary>The most bytes of one key's versions together: a history must fit a frame of the network.</summary>
+    /// <summary>The maximum total size in bytes of one key's versions. A history must fit in a network frame.</summary>
     public const int MaxHistoryBytes = KeyValueLimits.MaxHistoryBytes;
 
-    /// <summary>The most bytes of all keys and versions where nothing else is said.</summary>
+    /// <summary>The default of <see cref="MaxContentBytes"/>.</summary>
     public const long DefaultMaxContentBytes = 8L << 30;
 
     private readonly ArrayBufferWriter<byte> _results = new();
@@ -54,10 +56,12 @@ public sealed partial class KeyValueStore : IBuiltInStore
     private readonly int _configuredVersions;
     private StoredKeys _keys = new();
 
-    /// <summary>Where objects are ordered each for itself there is no bound over all of them.</summary>
+    /// <summary>Unlimited if each object is ordered separately.</summary>
     private long _maxContentBytes = DefaultMaxContentBytes;
 
-    /// <param name="maxVersions">How many versions of a key are kept, at least 1; the same on every replica.</param>
+    /// <param name="maxVersions">
+    /// How many versions of a key are kept, at least 1. It must be the same on every replica.
+    /// </param>
     public KeyValueStore(int maxVersions = DefaultMaxVersions)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxVersions, 1);
@@ -68,10 +72,10 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public int MaxVersions => Retention.MaxVersions ?? _configuredVersions;
 
     /// <summary>
-    /// The most bytes of all keys and versions, each with its length; the same on every replica. A write that would
-    /// exceed it costs its key the older versions; one that would exceed it even so is refused. What makes nothing
-    /// longer is always done. Where each object has an order of its own
-    /// (<see cref="IObjectStateMachine.OrderEachObject"/>), it does not hold.
+    /// The size limit in bytes of all keys and versions, including their length prefixes. It must be the same on every
+    /// replica. A write that would exceed it first drops the key's older versions, and is rejected if that is not
+    /// enough. A write that does not grow the store always succeeds. The limit does not apply if each object is ordered
+    /// separately (<see cref="IObjectStateMachine.OrderEachObject"/>).
     /// </summary>
     public long MaxContentBytes
     {
@@ -84,7 +88,8 @@ public sealed partial class KeyValueStore : IBuiltInStore
     }
 
     /// <summary>
-    /// Bytes of all keys and versions, each with its length, and 128 for each lease: a function of the state alone.
+    /// The size in bytes of all keys and versions, including their length prefixes, plus 128 for each lease. It depends
+    /// only on the replicated state.
     /// </summary>
     public long ContentBytes => _mvcc is null ? _keys.Bytes : _mvcc.Bytes;
 
@@ -97,7 +102,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     /// <summary>The part of <see cref="HeldBytes"/> that <c>ReplicatedObjects</c> counts.</summary>
     internal long ObjectBytes { get; set; }
 
-    /// <summary>How many keys have a value.</summary>
+    /// <summary>The number of keys.</summary>
     public int Count => _keys.Count;
 
     /// <inheritdoc/>
@@ -143,8 +148,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     }
 
     /// <summary>
-    /// True if some key is written by one and read or written by the other. Bytes that are no command conflict with
-    /// everything.
+    /// True if one command writes a key that the other reads or writes. A malformed command conflicts with everything.
     /// </summary>
     public bool Conflicts(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right)
     {
@@ -195,8 +199,8 @@ public sealed partial class KeyValueStore : IBuiltInStore
         !command.IsEmpty && (KeyValueOperation)command[0] == KeyValueOperation.Delete;
 
     /// <summary>
-    /// How many versions the key may have with the one that is written next: only that where there is no room for one
-    /// more, and 0 where there is none even so.
+    /// How many versions the key may have after the next write. It is 1 if there is no room to keep an older version,
+    /// and 0 if there is no room for the write at all.
     /// </summary>
     internal int VersionsWithRoom(int keyBytes, int valueBytes, in Versions before)
     {
@@ -219,7 +223,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
             return;
         }
 
-        // The second call checks that nothing follows: before the effect.
+        // The second call checks for trailing bytes before the command takes effect.
         reader.Next();
         reader.Next();
         ExecuteSingle(in reader, result);
@@ -296,8 +300,8 @@ public sealed partial class KeyValueStore : IBuiltInStore
             : throw new InvalidCommandException(KeyValueLimits.Content(_maxContentBytes));
 
     /// <summary>
-    /// The command was read through once, so that only its results can still be too long, or the store too full; then
-    /// all is undone.
+    /// Executes a transaction that was already validated. It is rolled back if its results are too large or the store
+    /// is full.
     /// </summary>
     private void ExecuteTransaction(KeyValueReader reader, IBufferWriter<byte> result)
     {

@@ -4,18 +4,18 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Executes the commands of leases. The time of a lease counts from a tick behind its grant or renewal, since the
-/// credit of that tick may be for time that passed before.
+/// Executes the lease commands. The countdown of a lease starts at a tick after its grant or renewal, because that tick
+/// may account for time that passed earlier.
 /// </summary>
 internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
 {
     private readonly LeaseTable _leases = store.Leases;
 
-    /// <summary>Whether the last tick has left work undone. No part of the state.</summary>
+    /// <summary>Whether the last tick left work undone. It is not part of the replicated state.</summary>
     public bool IsBehind { get; private set; }
 
-    /// <summary>One more key may have that lease.</summary>
-    /// <exception cref="InvalidCommandException">It may not.</exception>
+    /// <summary>Checks that a key can be attached to the lease.</summary>
+    /// <exception cref="InvalidCommandException">The lease has expired or has too many keys.</exception>
     public void CheckRoom(long id, bool hasItAlready)
     {
         var number = Existing(id);
@@ -110,11 +110,12 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
     }
 
     /// <summary>
-    /// No lease can be renewed any more. It ends as many as a tick does, and the next ticks end the others.
+    /// Makes all leases due, so that none can be renewed. As many are removed now as one tick would remove, and the
+    /// next ticks remove the rest.
     /// </summary>
     public void ExpireAll()
     {
-        // A deadline of 0 would mean that the time of the lease has not begun.
+        // A deadline of 0 would mean that the countdown of the lease has not started.
         _leases.Clock = Math.Max(_leases.Clock, 1);
         for (var walk = _leases.From(long.MinValue); walk.TryNext(false, out var number);)
         {

@@ -55,7 +55,7 @@ internal sealed class MaintenanceExecutor(KeyValueStore owner, MvccStore store, 
         Retention.ResetRevision = revision;
     }
 
-    /// <summary>The client begins revisions when it gets this refusal, and sends the command again.</summary>
+    /// <summary>The client enables revisions when it gets this refusal, and then resends the command.</summary>
     private void RequireRevisions()
     {
         if (store.Revision == 0)

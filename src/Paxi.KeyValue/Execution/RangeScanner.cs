@@ -8,8 +8,8 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     private const int RememberedCounts = 256;
 
     /// <summary>
-    /// How many keys are left behind pages that were read. Counting the past reads all changes since, which the next
-    /// page is spared. No part of the state: it changes no result.
+    /// Caches how many keys remain after each page that was read, because counting at a past revision reads all later
+    /// changes. It is not part of the replicated state and changes no result.
     /// </summary>
     private readonly Dictionary<(long Revision, KeyRange Range), long> _counts = [];
 
@@ -127,7 +127,7 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
             }
         }
 
-        // A heap, since most who sort want the first alone.
+        // A heap avoids a full sort, because most sorted scans want only the first entry.
         var heap = new PriorityQueue<Found, Rank>(candidates, Comparer<Rank>.Create((left, right) =>
         {
             var order = scan.SortBy == EntryField.Value
@@ -148,7 +148,9 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         ReadOnlySpan<byte> ValueAt(Rank rank) => candidates[rank.Place].Key.StateIn(store).Value;
     }
 
-    /// <summary>A page is never empty for lack of room: that would look like an absent key.</summary>
+    /// <summary>
+    /// Adds an entry if it fits. The first entry must fit, because an empty page would look like an absent key.
+    /// </summary>
     private bool TryWrite(Scan scan, Found found, in KeyState state, long written) =>
         (written == 0 || written != scan.Limit)
             && (budget.TryAdd(found.KeyIn(store), scan.KeysOnly ? new KeyState(state.Facts, default) : state)
@@ -172,6 +174,6 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         _counts[(revision == RangeWalk.Now ? store.Revision : revision, rest)] = left;
     }
 
-    /// <param name="Place">In the order of the keys.</param>
+    /// <param name="Place">The position in key order.</param>
     private readonly record struct Rank(long Number, int Place);
 }

@@ -7,8 +7,8 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// Executes a <see cref="StoreCommand"/>; results are as in <see cref="StoreResultReader"/>. A command that stands
-/// alone is refused before its first write; a transaction is undone.
+/// Executes a <see cref="StoreCommand"/> and encodes its result as described in <see cref="StoreResultReader"/>. A
+/// single command is rejected before its first write, and a failing transaction is rolled back.
 /// </summary>
 internal sealed class StoreExecutor
 {
@@ -22,7 +22,7 @@ internal sealed class StoreExecutor
     private readonly List<int> _deleted = [];
     private readonly byte[] _key = new byte[KeyValueStore.MaxKeyBytes];
 
-    /// <param name="bounds">Tells how much there may be.</param>
+    /// <param name="bounds">The store whose limits apply.</param>
     public StoreExecutor(KeyValueStore bounds, MvccStore store)
     {
         (_bounds, _store, _budget) = (bounds, store, new WorkBudget(store));
@@ -37,7 +37,7 @@ internal sealed class StoreExecutor
     /// <inheritdoc cref="RangeScanner.SortWork"/>
     public long SortWork => _scanner.SortWork;
 
-    /// <exception cref="InvalidCommandException">It is refused, and had no effect.</exception>
+    /// <exception cref="InvalidCommandException">The command is rejected and had no effect.</exception>
     public void Execute(StoreCommand command, IBufferWriter<byte> result)
     {
         _budget.Begin();

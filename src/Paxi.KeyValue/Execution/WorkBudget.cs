@@ -4,12 +4,12 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>The result of the command that is executed, and the work that it has done; both are bounded.</summary>
+/// <summary>Limits the size of the current command's result and the number of keys that it visits.</summary>
 internal sealed class WorkBudget(MvccStore store)
 {
     private long _visited;
 
-    /// <summary>Without the revision before it.</summary>
+    /// <summary>The encoded result, without the revision that precedes it.</summary>
     public WireWriter Result { get; } = new();
 
     public void Begin()
@@ -18,7 +18,7 @@ internal sealed class WorkBudget(MvccStore store)
         Result.Clear();
     }
 
-    /// <exception cref="InvalidCommandException">They are too many.</exception>
+    /// <exception cref="InvalidCommandException">The command has visited too many keys.</exception>
     public void Visit(long keys)
     {
         if ((_visited += keys) > StoreLimits.VisitedKeys)

@@ -6,9 +6,9 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The snapshot of a key-value store at one moment, read while the store goes on. It has the order of the keys of that
-/// moment, and takes the versions from the store itself; so a key that is about to change is saved here first, unless
-/// it was written or is newer. What this costs is bounded by what changes meanwhile.
+/// A point-in-time snapshot of the keys that is read while the store keeps changing. It freezes the key order and reads
+/// the versions from the live store, so a key is copied here before it changes, unless it was already written out or is
+/// newer than the snapshot. The cost is bounded by the changes made in the meantime.
 /// </summary>
 internal sealed class FrozenKeys : ISnapshotParts
 {
@@ -17,7 +17,7 @@ internal sealed class FrozenKeys : ISnapshotParts
     private readonly KeyTable _table;
 
     /// <summary>
-    /// Null without revisions. A slot changes only right after its key, and is saved with it: behind the key's bytes.
+    /// Null without revisions. A slot changes only right after its key does, and is saved after the key's bytes.
     /// </summary>
     private readonly Segments<KeySlot>? _slots;
     private KeyRecords _records = new();
@@ -25,13 +25,13 @@ internal sealed class FrozenKeys : ISnapshotParts
     private KeyOrder.Cursor _order;
 
     /// <summary>
-    /// The records of what was saved, each and one, by the keys' numbers, in pages that are made when they are needed;
-    /// of each page the block, and one.
+    /// Maps key numbers to saved records, in pages that are allocated on demand. This array holds each page's block
+    /// plus 1, and a page holds each record plus 1, so that 0 means none.
     /// </summary>
     private uint[] _saved;
     private Slabs _pages = new();
 
-    /// <summary>Keys of this number or above came later.</summary>
+    /// <summary>Keys with this number or a higher one were added after the snapshot.</summary>
     private int _end;
     private int _left;
     private byte[] _last = [];
@@ -44,11 +44,11 @@ internal sealed class FrozenKeys : ISnapshotParts
         _saved = new uint[(_end >> PageBits) + 1];
     }
 
-    /// <summary>The key of that number changes or vanishes next.</summary>
+    /// <summary>Saves the key with that number, which is about to be changed or deleted.</summary>
     public void Save(int number)
     {
-        // A number may be that of a later key, after its own was saved or written; then this is in vain, and does no
-        // harm.
+        // The number may have been reused by a newer key after the original was saved or written out. Saving is then
+        // useless but harmless.
         if (number >= _end || _table.KeyOf(number).SequenceCompareTo(_last) <= 0)
         {
             return;

@@ -4,10 +4,10 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>The numbers of a key; all 0 for one that is absent.</summary>
+/// <summary>The metadata of a key. All fields are 0 for an absent key.</summary>
 internal readonly record struct KeyFacts(long Create, long Mod, long Version, long Lease)
 {
-    /// <summary>Of a key that is older than revisions.</summary>
+    /// <summary>The metadata of a key that was last written before revisions were enabled.</summary>
     public static KeyFacts First => new(1, 1, 1, 0);
 
     /// <summary>How many bytes <see cref="Write"/> writes.</summary>
@@ -19,7 +19,7 @@ internal readonly record struct KeyFacts(long Create, long Mod, long Version, lo
     public void Write(IBufferWriter<byte> writer) =>
         writer.Advance(Put(writer.GetSpan(4 * BufferWriting.MaxVarUIntBytes)));
 
-    /// <summary>How many bytes it took.</summary>
+    /// <summary>Encodes the metadata and returns the number of bytes written.</summary>
     public int Put(Span<byte> to)
     {
         var length = BufferWriting.PutVarUInt(to, (ulong)Create);
@@ -29,7 +29,9 @@ internal readonly record struct KeyFacts(long Create, long Mod, long Version, lo
     }
 }
 
-/// <summary>A key's numbers and value, good until the next change; the default for a key that is absent.</summary>
+/// <summary>
+/// The metadata and value of a key, valid until the next change. The default value stands for an absent key.
+/// </summary>
 internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
 {
     public KeyFacts Facts { get; } = facts;
@@ -41,7 +43,9 @@ internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
     /// <summary>How many bytes <see cref="Put"/> takes.</summary>
     public int Size => IsAbsent ? 1 : 1 + Facts.Size + BufferWriting.SizeOfBytes(Value.Length);
 
-    /// <summary>0 when it is absent; else 1, the numbers and the value. How many bytes it took.</summary>
+    /// <summary>
+    /// Writes 0 for an absent key, and otherwise 1, the metadata and the value. Returns the number of bytes written.
+    /// </summary>
     public int Put(Span<byte> to)
     {
         to[0] = IsAbsent ? (byte)0 : (byte)1;
@@ -60,15 +64,15 @@ internal readonly ref struct KeyState(KeyFacts facts, ReadOnlySpan<byte> value)
 /// <summary>What a store with revisions keeps beside each key.</summary>
 internal struct KeySlot
 {
-    /// <summary>The default for a key that was not written since revisions began.</summary>
+    /// <summary>The default value if the key was not written since revisions were enabled.</summary>
     public KeyFacts Written;
 
     /// <summary>
-    /// The number of its last change in the <see cref="ChangeLog"/>, which may have forgotten it; 0 for none.
+    /// The number of the key's last change in the <see cref="ChangeLog"/>, or 0 for none. It may have been compacted.
     /// </summary>
     public long LastChange;
 
-    /// <summary>The neighbours among the keys of its lease: each a key's number and one.</summary>
+    /// <summary>Links in the list of keys with the same lease. Each is a key number plus 1.</summary>
     public int Next;
     public int Previous;
 

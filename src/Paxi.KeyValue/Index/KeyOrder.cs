@@ -3,40 +3,42 @@ using System.Collections;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The numbers of a table's keys, ascending by the unsigned bytes of the keys, in blocks; touched only when a key
-/// appears or vanishes. An order that was frozen stays as it is: its blocks are copied before they change.
+/// The key numbers of a table, sorted by the unsigned bytes of the keys and stored in blocks. It changes only when a
+/// key is added or removed. A frozen order stays unchanged, because its blocks are copied on write.
 /// </summary>
 internal sealed class KeyOrder(KeyTable table)
 {
-    /// <summary>Two neighbours that have no more than half of it together become one.</summary>
+    /// <summary>Two neighbouring blocks are merged when together they hold at most half of this.</summary>
     private const int MaxInBlock = 512;
 
-    /// <summary>So many numbers are passed over in the time in which one is sorted by its key.</summary>
+    /// <summary>Scanning this many numbers takes about as long as sorting one by its key.</summary>
     private const int PassedForOneSorted = 256;
 
     private Block[] _blocks = new Block[4];
     private int _count;
     private int _age;
 
-    /// <summary>Blocks that are older belong to the frozen order as well.</summary>
+    /// <summary>Blocks older than this are shared with the frozen order.</summary>
     private int _frozenAge;
 
-    /// <summary>
-    /// Guesses that spare neighbours the search: where the last key was added, and where the last was removed.
-    /// </summary>
+    /// <summary>Hints that avoid a search for neighbouring keys: where the last key was added, and removed.</summary>
     private (int Block, int Index) _added;
     private int _removed;
 
     /// <summary>The order as it is now.</summary>
     public Cursor Read() => new(_blocks, _count);
 
-    /// <summary>The keys from the start up to the end, without that; good until the next change.</summary>
+    /// <summary>
+    /// The keys from the start (inclusive) to the end (exclusive). The walk is valid until the next change.
+    /// </summary>
     public Walk Between(ReadOnlySpan<byte> start, ReadOnlySpan<byte> end, bool isEndless) =>
         _count == 0 || (!isEndless && start.SequenceCompareTo(end) >= 0)
             ? default
             : new Walk(_blocks, PlaceOf(start), isEndless ? (_count, 0) : PlaceOf(end));
 
-    /// <summary>The order as it is now, until <see cref="Unfreeze"/>, whatever is added and removed.</summary>
+    /// <summary>
+    /// Freezes the current order until <see cref="Unfreeze"/>, regardless of later additions and removals.
+    /// </summary>
     public Cursor Freeze()
     {
         _frozenAge = ++_age;
@@ -102,7 +104,7 @@ internal sealed class KeyOrder(KeyTable table)
         }
     }
 
-    /// <summary>Brings the numbers of different keys into the order of those.</summary>
+    /// <summary>Sorts the numbers of distinct keys into key order.</summary>
     public void Sort(int[] numbers)
     {
         if (numbers.Length <= Math.Max(1, table.End / PassedForOneSorted))
@@ -127,13 +129,13 @@ internal sealed class KeyOrder(KeyTable table)
         }
     }
 
-    /// <summary>Whether a key that is below the last one belongs at that place, which may be none.</summary>
+    /// <summary>Whether a key that is below the last key belongs at the given position, which may be invalid.</summary>
     private bool Belongs(ReadOnlySpan<byte> key, int index, int place) =>
         index < _count && _blocks[index] is var block && place > 0 && place <= block.Count
         && Compare(block.Numbers[place - 1], key) < 0
         && Compare(place < block.Count ? block.Numbers[place] : _blocks[index + 1].Numbers[0], key) > 0;
 
-    /// <summary>Keys that come in their order leave full blocks behind.</summary>
+    /// <summary>Appends a key, so that keys added in ascending order fill their blocks completely.</summary>
     private void Append(int number)
     {
         if (_count == 0 || _blocks[_count - 1].Count == MaxInBlock)
@@ -203,7 +205,7 @@ internal sealed class KeyOrder(KeyTable table)
         return low;
     }
 
-    /// <summary>Of the first key that is not below this one.</summary>
+    /// <summary>The position of the first key that is not less than the given one.</summary>
     private (int Block, int Index) PlaceOf(ReadOnlySpan<byte> key)
     {
         var block = Find(key);
@@ -323,7 +325,7 @@ internal sealed class KeyOrder(KeyTable table)
             other.Count += Count;
         }
 
-        /// <summary>Moves what stands there and behind it into an empty block.</summary>
+        /// <summary>Moves the numbers from the given index on into an empty block.</summary>
         public void MoveTo(Block empty, int index)
         {
             Array.Copy(Numbers, index, empty.Numbers, 0, Count - index);

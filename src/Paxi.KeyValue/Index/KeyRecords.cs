@@ -4,13 +4,13 @@ using System.Runtime.InteropServices;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Keys, each with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, room, and the
-/// versions at the end. The room takes the next versions, so that the others need not be moved each time. The few keys
-/// with versions too long for that have a <see cref="KeyVersions"/> beside the record.
+/// Stores each key with its versions in one block of <see cref="Slabs"/>: a <see cref="Head"/>, the key, free space,
+/// and the versions at the end. New versions go into the free space, so that the others need not be moved for each
+/// write. The few keys whose versions are too large for a block keep them in a separate <see cref="KeyVersions"/>.
 /// </summary>
 internal sealed class KeyRecords
 {
-    /// <summary>Shorter versions are moved faster than they are looked after.</summary>
+    /// <summary>Below this size, moving the versions is cheaper than reserving free space.</summary>
     private const int LeastWithRoom = 256;
 
     private readonly Slabs _slabs = new();
@@ -52,11 +52,11 @@ internal sealed class KeyRecords
         return ringed;
     }
 
-    /// <summary>The key gets a version more.</summary>
-    /// <param name="record">The key's; another one afterwards where it needs another block.</param>
+    /// <summary>Adds a version to a key.</summary>
+    /// <param name="record">The key's record. It is replaced if the key needs another block.</param>
     /// <param name="value">The version.</param>
     /// <param name="versionLimit">How many are kept.</param>
-    /// <returns>By how many bytes its versions are longer.</returns>
+    /// <returns>By how many bytes the versions have grown.</returns>
     public int Add(ref uint record, ReadOnlySpan<byte> value, int versionLimit)
     {
         var bytes = _slabs[record];
@@ -104,8 +104,8 @@ internal sealed class KeyRecords
         return size - before;
     }
 
-    /// <summary>The key gets other versions.</summary>
-    /// <returns>Its record from now on.</returns>
+    /// <summary>Replaces the versions of a key.</summary>
+    /// <returns>The key's new record.</returns>
     public uint Replace(uint record, Versions versions)
     {
         var replaced = Add(KeyOf(record), versions);
@@ -145,7 +145,7 @@ internal sealed class KeyRecords
             : new Versions(_rings[head.Ring - 1]!);
     }
 
-    /// <summary>The versions have so many bytes and stand at the end; where they start.</summary>
+    /// <summary>Places versions of the given length at the end of the block, and returns their offset.</summary>
     private static int PutAtEnd(Span<byte> bytes, int length)
     {
         ref var head = ref HeadOf(bytes);
@@ -153,7 +153,7 @@ internal sealed class KeyRecords
         return head.Start;
     }
 
-    /// <summary>A block with the key and room for so many bytes behind it.</summary>
+    /// <summary>Allocates a block with the key and the given number of free bytes after it.</summary>
     private Span<byte> Take(ReadOnlySpan<byte> key, int more, out uint record)
     {
         record = _slabs.Take(Unsafe.SizeOf<Head>() + key.Length + more);
@@ -165,7 +165,7 @@ internal sealed class KeyRecords
 
     private struct Head
     {
-        /// <summary>The number of the key's ring and one; 0 when its versions are in the record.</summary>
+        /// <summary>The number of the key's ring plus 1, or 0 if its versions are in the record.</summary>
         public int Ring;
         public ushort KeyLength;
 
@@ -173,7 +173,7 @@ internal sealed class KeyRecords
         public ushort Start;
         public ushort Length;
 
-        /// <summary>The bytes of each version with its length, when they are known to be the same; else 0.</summary>
+        /// <summary>The encoded size of each version if all are known to be equal. Otherwise 0.</summary>
         public ushort Each;
     }
 }

@@ -1,9 +1,9 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Keys with their versions, in <see cref="KeyRecords"/>, found by hash. It grows by a bucket or two with each key
-/// (linear hashing) and in segments, so that no call takes longer because there are many keys. A key has the same
-/// number, from 0, as long as it is there.
+/// A hash table of keys and their versions, which are stored in <see cref="KeyRecords"/>. It grows by a bucket or two
+/// per key (linear hashing) and in segments, so that no call pauses to rehash. Each key has a number, starting at 0,
+/// that stays the same while the key exists.
 /// </summary>
 internal sealed class KeyTable
 {
@@ -15,7 +15,7 @@ internal sealed class KeyTable
     private Entry[][] _segments = [new Entry[FirstLength]];
 
     /// <summary>
-    /// The first link of each bucket, in segments as well. A link is a key's number and one; 0 ends a chain.
+    /// The first link of each bucket, also in segments. A link is a key number plus 1, and 0 ends a chain.
     /// </summary>
     private int[][] _buckets = [new int[FirstLength]];
     private int _bucketCount = FirstLength;
@@ -30,10 +30,10 @@ internal sealed class KeyTable
     /// <summary>How many keys.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Above the number of every key.</summary>
+    /// <summary>An exclusive upper bound of the key numbers.</summary>
     public int End { get; private set; }
 
-    /// <summary>The record of the key of that number; to be written after each change of it.</summary>
+    /// <summary>The record of the key with that number. The caller must update it when the record moves.</summary>
     public ref uint RecordOf(int number) => ref At(number).Record;
 
     public ReadOnlySpan<byte> KeyOf(int number) => Records.KeyOf(At(number).Record);
@@ -42,7 +42,9 @@ internal sealed class KeyTable
 
     private ref Entry At(int number) => ref _segments[number >> SegmentBits][number & ((1 << SegmentBits) - 1)];
 
-    /// <summary>The key's number, and its versions until the next change; -1 and none when it is not there.</summary>
+    /// <summary>
+    /// Returns the key's number, or -1 if it is absent. The versions are valid until the next change.
+    /// </summary>
     public int Find(ReadOnlySpan<byte> key, out Versions versions)
     {
         var hash = KeyHash.Of(key);
@@ -61,7 +63,7 @@ internal sealed class KeyTable
         return -1;
     }
 
-    /// <summary>Adds a key that is not there; its number.</summary>
+    /// <summary>Adds an absent key and returns its number.</summary>
     public int Add(ReadOnlySpan<byte> key, Versions versions)
     {
         var number = Take();
@@ -96,8 +98,8 @@ internal sealed class KeyTable
 
     private ref int Bucket(int hash)
     {
-        // Where there is no such bucket yet, the one of half the mask still has its keys. Without a branch, which would
-        // be guessed wrong all the time.
+        // If the bucket does not exist yet, its keys are still in the bucket for half the mask. This avoids a branch,
+        // which would often be mispredicted.
         var index = hash & _mask;
         var isMissing = (uint)(_bucketCount - 1 - index) >> 31;
         return ref BucketAt(index & (_mask >> (int)isMissing));
@@ -105,7 +107,7 @@ internal sealed class KeyTable
 
     private ref int BucketAt(int bucket) => ref _buckets[bucket >> BucketBits][bucket & ((1 << BucketBits) - 1)];
 
-    /// <summary>A number that no key has.</summary>
+    /// <summary>Allocates an unused key number.</summary>
     private int Take()
     {
         if (_free != 0)
@@ -119,7 +121,7 @@ internal sealed class KeyTable
         return End++;
     }
 
-    /// <summary>One bucket more: it gets its share of the one that had it so far.</summary>
+    /// <summary>Adds a bucket and moves its share of the keys into it.</summary>
     private void Split()
     {
         var added = _bucketCount;
@@ -138,7 +140,7 @@ internal sealed class KeyTable
         }
     }
 
-    /// <summary>Room for the element of that index, which is the first that has none.</summary>
+    /// <summary>Makes room for the element at the given index, which is the next unused one.</summary>
     private static void MakeRoom<T>(ref T[][] segments, int index, int bits)
     {
         var segment = index >> bits;

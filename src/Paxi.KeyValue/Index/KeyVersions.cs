@@ -53,7 +53,7 @@ internal sealed class KeyVersions
     public byte[] this[int index] => _ring[(_first + index) % _ring.Length];
 
     /// <summary>
-    /// Adds the newest version, and drops the oldest as long as the limits ask for it; the newest always stays.
+    /// Adds the newest version, and drops the oldest ones that exceed the limits. The newest is always kept.
     /// </summary>
     public void Add(byte[] value, int maxVersions, int maxBytes)
     {

@@ -1,13 +1,13 @@
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// The versions of one key behind one another, the newest first: <c>(length varint, value)*</c>. This is what nearly
-/// every key has. A write moves all of them, so they are kept like this only up to <see cref="MaxBytes"/>; past that
-/// the key has <see cref="KeyVersions"/>.
+/// The versions of one key stored contiguously, newest first: <c>(length varint, value)*</c>. Nearly every key uses
+/// this format. A write may move all versions, so a key with more than <see cref="MaxBytes"/> uses
+/// <see cref="KeyVersions"/> instead.
 /// </summary>
 internal static class PackedVersions
 {
-    /// <summary>The most bytes.</summary>
+    /// <summary>The maximum size of packed versions.</summary>
     public const int MaxBytes = 8 << 10;
 
     /// <summary>The newest version; there must be one.</summary>
@@ -29,12 +29,12 @@ internal static class PackedVersions
         return count;
     }
 
-    /// <summary>How many bytes the newest of them take.</summary>
-    /// <param name="versions">All.</param>
-    /// <param name="newest">How many of them.</param>
+    /// <summary>The size in bytes of the given number of newest versions.</summary>
+    /// <param name="versions">All versions of the key.</param>
+    /// <param name="newest">How many versions to measure.</param>
     /// <param name="each">
-    /// The bytes of each with its length, where they are known to be the same: then nothing need be read. Else 0;
-    /// afterwards those of the newest, if they are found to be the same.
+    /// The encoded size of each version if all are known to be equal, which avoids reading them. Otherwise 0, and it is
+    /// set if the measured versions turn out to be equal.
     /// </param>
     public static int LengthOf(ReadOnlySpan<byte> versions, int newest, ref ushort each)
     {
@@ -58,7 +58,7 @@ internal static class PackedVersions
         return position;
     }
 
-    /// <summary>The version that begins at <paramref name="position"/>, which moves behind it.</summary>
+    /// <summary>Reads the version at <paramref name="position"/> and advances the position.</summary>
     public static ReadOnlySpan<byte> Next(ReadOnlySpan<byte> versions, scoped ref int position)
     {
         var length = 0;
@@ -74,7 +74,7 @@ internal static class PackedVersions
         }
     }
 
-    /// <summary>Writes one version; how many bytes it took.</summary>
+    /// <summary>Writes one version and returns the number of bytes written.</summary>
     public static int Put(Span<byte> to, ReadOnlySpan<byte> value)
     {
         var head = BufferWriting.PutVarUInt(to, (ulong)value.Length);

@@ -1,8 +1,6 @@
 namespace Paxi.Actors.Revisions;
 
-/// <summary>
-/// An array without an end, in segments that are made when they are first written: nothing is copied for it to grow.
-/// </summary>
+/// <summary>An unbounded array. Its segments are allocated on first write, so growing copies no elements.</summary>
 internal sealed class Segments<T>
     where T : unmanaged
 {
@@ -11,7 +9,7 @@ internal sealed class Segments<T>
 
     private T[]?[] _segments = [];
 
-    /// <summary>To be written.</summary>
+    /// <summary>A writable reference to an element.</summary>
     public ref T this[int index]
     {
         get
@@ -27,7 +25,7 @@ internal sealed class Segments<T>
         }
     }
 
-    /// <summary>The default where nothing was written.</summary>
+    /// <summary>Reads an element. Returns the default value if it was never written.</summary>
     public T Read(int index) =>
         index >> Bits < _segments.Length && _segments[index >> Bits] is { } segment ? segment[index & Mask] : default;
 }

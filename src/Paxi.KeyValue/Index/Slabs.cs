@@ -4,9 +4,9 @@ using System.Numerics;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// Short blocks of bytes in arrays of 64 KiB. Millions of objects that live long cost the garbage collector pauses of
-/// tenths of a second; some thousand arrays cost it nothing. Each array has blocks of one size, and is given up when
-/// none of them is in use. A block is named by a number that stays as long as it is in use.
+/// A slab allocator for small blocks of bytes, in arrays of 64 KiB. Millions of long-lived objects would cause garbage
+/// collection pauses of tenths of a second, but a few thousand arrays do not. Each array holds blocks of one size and
+/// is released when none of them is in use. A block is identified by a number that is stable while it is in use.
 /// </summary>
 internal sealed class Slabs
 {
@@ -35,8 +35,8 @@ internal sealed class Slabs
         }
     }
 
-    /// <summary>Takes a block into use, with any content.</summary>
-    /// <param name="bytes">Its least length, 1 to 32 KiB.</param>
+    /// <summary>Allocates a block, without clearing it.</summary>
+    /// <param name="bytes">The minimum length, from 1 byte to 32 KiB.</param>
     public uint Take(int bytes)
     {
         var (index, units) = SizeOf(bytes);
@@ -89,7 +89,8 @@ internal sealed class Slabs
             Link(size, index);
         }
 
-        // The last one with room stays, so that a block that comes and goes does not take an array each time.
+        // The last slab with free space is kept, so that repeatedly allocating and freeing one block does not allocate
+        // an array each time.
         if (slab.Live == 0 && (slab.Next != None || slab.Previous != None))
         {
             Unlink(size, index);
@@ -99,7 +100,7 @@ internal sealed class Slabs
         }
     }
 
-    /// <summary>Sizes are those of one unit to 16, and from there on eight for each doubling.</summary>
+    /// <summary>The size classes are 1 to 16 units, and then eight classes for each doubling.</summary>
     private static (int Index, int Units) SizeOf(int bytes)
     {
         var last = (bytes - 1) >> UnitBits;
@@ -176,14 +177,16 @@ internal sealed class Slabs
         public byte[] Bytes;
         public int BlockBytes;
 
-        /// <summary>The unit of the first block that was given back; the next one stands in it.</summary>
+        /// <summary>The first unit of the free list. Each free block holds the link to the next.</summary>
         public int Free;
 
         /// <summary>Units from here on were never in use.</summary>
         public int Used;
         public int Live;
 
-        /// <summary>Among the slabs of its size that have room, or those that were given up.</summary>
+        /// <summary>
+        /// Links in the list of slabs of this size that have free space, or in the list of released slabs.
+        /// </summary>
         public int Next;
         public int Previous;
 

@@ -4,9 +4,8 @@ using Paxi.Actors.Revisions;
 namespace Paxi.Actors.StateMachines;
 
 /// <summary>
-/// All that a key-value store holds: keys with their versions, found by hash and in order, with the bytes that they
-/// take. No call takes longer because there are many keys. Every change goes through here, so that a frozen state keeps
-/// what it had.
+/// The keys of a store with their versions, indexed by hash and by order, and their total size. No call pauses to
+/// reorganize all keys. Every change goes through this class, so that a frozen snapshot stays intact.
 /// </summary>
 internal sealed class StoredKeys
 {
@@ -20,19 +19,23 @@ internal sealed class StoredKeys
     /// <summary>How many keys.</summary>
     public int Count => _table.Count;
 
-    /// <summary>Bytes of all keys and versions, each with its length: a function of the state alone.</summary>
+    /// <summary>
+    /// The size of all keys and versions, including their length prefixes. It depends only on the state.
+    /// </summary>
     public long Bytes { get; private set; }
 
     /// <summary>The part of <see cref="Bytes"/> that is versions other than the newest of each key.</summary>
     public long OldVersionBytes { get; private set; }
 
-    /// <summary>The key's number, and its versions until the next change; -1 and none when it is absent.</summary>
+    /// <summary>
+    /// Returns the key's number, or -1 if it is absent. The versions are valid until the next change.
+    /// </summary>
     public int Find(ReadOnlySpan<byte> key, out Versions versions) => _table.Find(key, out versions);
 
-    /// <summary>The key of that number; good until the next change.</summary>
+    /// <summary>The key with that number, valid until the next change.</summary>
     public ReadOnlySpan<byte> KeyOf(int number) => _table.KeyOf(number);
 
-    /// <summary>The versions of the key of that number; good until the next change.</summary>
+    /// <summary>The versions of the key with that number, valid until the next change.</summary>
     public Versions VersionsOf(int number) => _table.VersionsOf(number);
 
     /// <inheritdoc cref="KeyOrder.Between"/>
@@ -42,7 +45,7 @@ internal sealed class StoredKeys
     /// <inheritdoc cref="KeyOrder.Sort"/>
     public void Sort(int[] numbers) => _order.Sort(numbers);
 
-    /// <summary>Adds a key that is absent; its number.</summary>
+    /// <summary>Adds an absent key and returns its number.</summary>
     public int Add(ReadOnlySpan<byte> key, Versions versions)
     {
         Bytes += BufferWriting.SizeOfBytes(key.Length) + versions.Size;
@@ -52,7 +55,7 @@ internal sealed class StoredKeys
         return number;
     }
 
-    /// <summary>Adds a key that is absent, with one version; its number.</summary>
+    /// <summary>Adds an absent key with one version, and returns its number.</summary>
     public int Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (value.Length > PackedVersions.MaxBytes - BufferWriting.MaxVarUIntBytes)
@@ -68,7 +71,7 @@ internal sealed class StoredKeys
         return Add(key, new Versions(_packed.AsSpan(0, PackedVersions.Put(_packed, value))));
     }
 
-    /// <summary>The key of that number gets a version more.</summary>
+    /// <summary>Adds a version to the key with that number.</summary>
     public void Add(int number, ReadOnlySpan<byte> value, int versionLimit)
     {
         _frozen?.Save(number);
@@ -89,7 +92,7 @@ internal sealed class StoredKeys
         }
     }
 
-    /// <summary>Replaces all versions of the key; by none, and then it is absent.</summary>
+    /// <summary>Replaces all versions of a key. Empty versions remove the key.</summary>
     public void Replace(ReadOnlySpan<byte> key, Versions versions)
     {
         var number = Find(key, out var before);
@@ -107,7 +110,7 @@ internal sealed class StoredKeys
         }
     }
 
-    /// <summary>Makes the key of that number absent.</summary>
+    /// <summary>Removes the key with that number.</summary>
     public void Remove(int number)
     {
         _frozen?.Save(number);
@@ -119,7 +122,7 @@ internal sealed class StoredKeys
     }
 
     /// <summary>Writes the number of keys and each key with its versions, in their order.</summary>
-    /// <param name="slots">Where there are revisions: the numbers that follow each key.</param>
+    /// <param name="slots">For a store with revisions: the metadata, which is written after each key.</param>
     public void Write(IBufferWriter<byte> writer, Segments<KeySlot>? slots = null)
     {
         writer.WriteVarUInt((ulong)Count);
@@ -132,9 +135,10 @@ internal sealed class StoredKeys
     }
 
     /// <summary>
-    /// Freezes what is there now, until it is disposed of; the parts, joined, are what <see cref="Write"/> writes now.
+    /// Freezes the current keys until the result is disposed of. Its concatenated parts equal what <see cref="Write"/>
+    /// would write now.
     /// </summary>
-    /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
+    /// <exception cref="InvalidOperationException">The previous snapshot has not been disposed of.</exception>
     public FrozenKeys Freeze(Segments<KeySlot>? slots = null) => _frozen = _frozen is null
         ? new FrozenKeys(_table, _order.Freeze(), slots, Unfreeze)
         : throw new InvalidOperationException("there is one snapshot at a time; the one before was not disposed of");

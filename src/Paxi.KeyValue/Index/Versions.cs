@@ -2,7 +2,9 @@ using System.Buffers;
 
 namespace Paxi.Actors.StateMachines;
 
-/// <summary>The versions of one key, as they are until the next change: packed, or in a ring, or none.</summary>
+/// <summary>
+/// A view of one key's versions, which are packed, in a ring, or absent. It is valid until the next change.
+/// </summary>
 internal readonly ref struct Versions
 {
     private readonly ReadOnlySpan<byte> _packed;

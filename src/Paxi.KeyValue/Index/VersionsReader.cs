@@ -14,9 +14,9 @@ internal sealed class VersionsReader(int maxVersions)
     public Versions Versions => new(_kept.WrittenSpan);
 
     /// <summary>
-    /// Reads the versions; false when not all of them are there yet: then the same is called again with the next part.
+    /// Reads the versions. Returns false if some have not arrived yet. Call it again with the next part.
     /// </summary>
-    /// <exception cref="WireFormatException">The bytes are no versions.</exception>
+    /// <exception cref="WireFormatException">The versions are malformed.</exception>
     public bool TryRead(PartReader reader)
     {
         if (_left == 0 && !TryBegin(reader))
@@ -49,7 +49,9 @@ internal sealed class VersionsReader(int maxVersions)
         return _left > 0 ? true : throw new WireFormatException("a key without a version");
     }
 
-    /// <summary>The newest come first; behind one that is left out, all are.</summary>
+    /// <summary>
+    /// Keeps a version if it fits. Versions arrive newest first, so once one is dropped, all later ones are too.
+    /// </summary>
     private void Keep(ReadOnlySpan<byte> value)
     {
         if (_keptCount < maxVersions && value.Length <= KeyValueLimits.MaxHistoryBytes - _keptBytes)

@@ -1,13 +1,13 @@
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The numbers of leases by deadline and id: a heap that knows where each stands, so that any can be taken out.
+/// An indexed heap of lease numbers, ordered by deadline and ID, from which any lease can be removed.
 /// </summary>
 internal sealed class LeaseQueue
 {
     private readonly Segments<Entry> _heap = new();
 
-    /// <summary>By the numbers of the leases.</summary>
+    /// <summary>The heap position of each lease number.</summary>
     private readonly Segments<int> _places = new();
     private int _count;
 
@@ -25,7 +25,7 @@ internal sealed class LeaseQueue
         }
     }
 
-    /// <summary>Fills that place, with the entry or with those that it must pass.</summary>
+    /// <summary>Places the entry at the given position and sifts it up or down.</summary>
     private void Settle(int place, Entry entry)
     {
         for (; place > 0 && entry.IsBefore(_heap[(place - 1) / 2]); place = (place - 1) / 2)

@@ -4,12 +4,12 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>A lease; times are in units of 100 ns.</summary>
-/// <param name="Deadline">By the clock of the ticks; 0 while it waits for the tick from which its time counts.</param>
+/// <param name="Deadline">The expiry time on the lease clock, or 0 until a tick starts its countdown.</param>
 internal readonly record struct Lease(long Id, long TimeToLive, long Deadline);
 
 /// <summary>
-/// The leases by id and by deadline, and their clock. There is no object for each, and the order by id can be frozen.
-/// A lease has the same number as long as it is there.
+/// The leases, indexed by ID and by deadline, and the lease clock. No object is allocated per lease, and the order by
+/// ID can be frozen. A lease keeps its number for as long as it exists.
 /// </summary>
 internal sealed class LeaseTable(Segments<KeySlot> slots)
 {
@@ -20,7 +20,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     private readonly Segments<(int First, int Count)> _keys = new();
 
     /// <summary>
-    /// The id, with time to live and deadline as its value; all big-endian, and the id with its sign turned.
+    /// Maps each lease ID to its time to live and deadline. All are big-endian, and the ID's sign bit is flipped.
     /// </summary>
     public StoredKeys ById { get; } = new();
 
@@ -28,13 +28,13 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
 
     public long LastTick { get; set; }
 
-    /// <summary>The sum of what the ticks were credited with.</summary>
+    /// <summary>The lease clock: the total time that ticks have added.</summary>
     public long Clock { get; set; }
 
-    /// <summary>How many ids were drawn.</summary>
+    /// <summary>The counter from which lease IDs are generated.</summary>
     public long IdCounter { get; set; }
 
-    /// <summary>The number of the first lease, by id, that waits for its time to count; -1 for none.</summary>
+    /// <summary>The number of the first lease, by ID, whose countdown has not started, or -1.</summary>
     public int FirstWaiting => _waiting.FirstUpTo(0);
 
     /// <summary>The number of the first lease, by deadline and id, whose time is up; -1 for none.</summary>
@@ -55,7 +55,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     /// <summary>The numbers of the leases from that id on.</summary>
     public KeyOrder.Walk From(long id) => ById.Between(KeyOf(id, stackalloc byte[Width]), default, isEndless: true);
 
-    /// <summary>A positive id that no lease has, and that was not drawn before.</summary>
+    /// <summary>Generates a positive ID that no lease has and that was not generated before.</summary>
     public long NextId()
     {
         while (true)
@@ -110,7 +110,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         return keys;
     }
 
-    /// <summary>The key of that number passes from one lease to another; 0 for none.</summary>
+    /// <summary>Moves the key with that number from one lease to another, where 0 means no lease.</summary>
     public void Move(int key, long from, long to)
     {
         if (from == to)

@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// One change of one key, as it stands in the <see cref="ChangeLog"/>, in a snapshot and in a result.
+/// One change of one key, encoded as in the <see cref="ChangeLog"/>, in a snapshot and in a result.
 /// <code>
 /// change := revision, key, after, before; the two as in <see cref="KeyState.Put"/>
 /// </code>
@@ -16,7 +16,9 @@ internal readonly ref struct Change
 
     private readonly int _after;
 
-    /// <exception cref="WireFormatException">As all members: the bytes are no change.</exception>
+    /// <exception cref="WireFormatException">
+    /// The change is malformed. The other members throw it for the same reason.
+    /// </exception>
     public Change(ReadOnlySpan<byte> bytes)
     {
         Bytes = bytes;
@@ -51,7 +53,7 @@ internal readonly ref struct Change
         }
     }
 
-    /// <summary>The bytes up to what the key was before.</summary>
+    /// <summary>The encoded change without the key's previous state.</summary>
     public ReadOnlySpan<byte> WithoutBefore
     {
         get

@@ -3,13 +3,13 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The changes of the history, each after its length, behind one another in large arrays. They are numbered from 1; the
-/// numbers are no part of the state. What is forgotten stays until it is dropped, so that a compaction need not touch
-/// each change.
+/// The changes of the history, stored contiguously with length prefixes in large arrays. They are numbered from 1, but
+/// the numbers are not part of the replicated state. Compacted ("forgotten") changes stay in memory until they are
+/// dropped, so that a compaction need not touch each change.
 /// </summary>
 internal sealed class ChangeLog
 {
-    /// <summary>What a change counts beyond its bytes: its place in the index.</summary>
+    /// <summary>The bytes that a change takes in the index, which count towards its size.</summary>
     public const int Overhead = 40;
 
     private const int PageBits = 9;
@@ -25,7 +25,7 @@ internal sealed class ChangeLog
     /// <summary>The number of the first chunk in the list; it may wrap.</summary>
     private int _firstChunk;
 
-    /// <summary>Given up, and taken again: a history that is full makes no garbage.</summary>
+    /// <summary>Released buffers that are reused, so that a full history creates no garbage.</summary>
     private Place[]? _sparePage;
     private byte[]? _spareChunk;
 
@@ -38,10 +38,10 @@ internal sealed class ChangeLog
     /// <summary>The number of the next change.</summary>
     public long End { get; private set; } = 1;
 
-    /// <summary>Of what is not forgotten: a function of the state alone.</summary>
+    /// <summary>The size of the changes that are not compacted. It depends only on the state.</summary>
     public long Bytes => BytesFrom(First);
 
-    /// <summary>While it is set, what <see cref="Read"/> gave stays as it is.</summary>
+    /// <summary>While this is set, the memory that <see cref="Read"/> returned is not reused.</summary>
     public bool IsFrozen { get; set; }
 
     public Change this[long number]
@@ -78,7 +78,7 @@ internal sealed class ChangeLog
         return low;
     }
 
-    /// <summary>Its number.</summary>
+    /// <summary>Appends a change and returns its number.</summary>
     public long Append(long revision, ReadOnlySpan<byte> key, in KeyState after, in KeyState before, long earlier)
     {
         var length = KeyFacts.SizeOf(revision) + BufferWriting.SizeOfBytes(key.Length) + after.Size + before.Size;
@@ -102,7 +102,7 @@ internal sealed class ChangeLog
         return End++;
     }
 
-    /// <summary>Takes back the changes from that one on.</summary>
+    /// <summary>Removes the changes from the given one on.</summary>
     public void Truncate(long number)
     {
         if (number < End)
@@ -117,7 +117,7 @@ internal sealed class ChangeLog
     /// <summary>Forgets the changes before that one.</summary>
     public void Forget(long number) => First = number;
 
-    /// <summary>Gives up the memory of the forgotten changes before that one.</summary>
+    /// <summary>Releases the memory of the compacted changes before the given one.</summary>
     public void Drop(long number)
     {
         Kept = number;

@@ -4,19 +4,18 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The changes from the oldest revision on. Each has the key as it was before, and leads to the change of that key
-/// before it; so the past of a key is found from its last change. That of a key which is absent now stands in
-/// <see cref="Deleted"/>.
+/// The changes since the oldest revision. Each change holds the key's previous state and links to its previous change,
+/// so the past of a key is found from its last change. For a deleted key, the last change is in <see cref="Deleted"/>.
 /// </summary>
-/// <param name="maxBytes">Past it, the oldest revisions are forgotten.</param>
+/// <param name="maxBytes">The size limit. Beyond it, the oldest revisions are compacted.</param>
 internal sealed class History(long maxBytes, long oldest)
 {
-    /// <summary>Forgotten changes that a command drops, beyond as many as its own.</summary>
+    /// <summary>How many compacted changes a command drops, in addition to as many as it added.</summary>
     private const int DroppedAtOnce = 16_384;
 
     /// <summary>
-    /// Deletes take long to drop, and a turn has thousands of commands: each drops so many, or as many bytes as it
-    /// added.
+    /// Dropping a delete is slow and a batch may have thousands of commands, so each command drops only this many, or
+    /// as many bytes as it added.
     /// </summary>
     private const int DeletesAtOnce = 4;
 
@@ -28,7 +27,7 @@ internal sealed class History(long maxBytes, long oldest)
     public long MaxBytes { get; private set; } = maxBytes;
 
     /// <summary>
-    /// Its changes and all later ones are there. It is the next revision when the last alone was over the bound.
+    /// The oldest revision whose changes are kept. It is the next revision if the last one alone exceeded the limit.
     /// </summary>
     public long Oldest { get; private set; } = oldest;
 
@@ -47,7 +46,7 @@ internal sealed class History(long maxBytes, long oldest)
         Deleted.Add(key, value);
     }
 
-    /// <summary>The key is absent, and that is its last change; 0 when it has none, or is there.</summary>
+    /// <summary>Records the last change of an absent key. Pass 0 if the key has no change or is present.</summary>
     public void NoteDeleted(ReadOnlySpan<byte> key, long change)
     {
         Span<byte> packed = stackalloc byte[1 + sizeof(long)];
@@ -68,7 +67,7 @@ internal sealed class History(long maxBytes, long oldest)
         return first;
     }
 
-    /// <summary>Forgets the revisions before that one.</summary>
+    /// <summary>Compacts the revisions before the given one.</summary>
     public void Compact(long revision)
     {
         Changes.Forget(Changes.Find(revision));
@@ -92,7 +91,7 @@ internal sealed class History(long maxBytes, long oldest)
         }
     }
 
-    /// <summary>Keeps the bound, and frees some of what is forgotten.</summary>
+    /// <summary>Enforces the size limit, and frees some of the compacted changes.</summary>
     /// <param name="first">The first change that came since the last call.</param>
     public void Trim(long first)
     {
@@ -110,7 +109,9 @@ internal sealed class History(long maxBytes, long oldest)
         }
     }
 
-    /// <summary>Up to that change, or until it has dropped enough deletes and so many bytes.</summary>
+    /// <summary>
+    /// Drops changes up to the given one, or until enough deletes and the given number of bytes are dropped.
+    /// </summary>
     private void Drop(long end, long bytes)
     {
         if (Changes.First == Changes.End && Deleted.Count > DeletesAtOnce)

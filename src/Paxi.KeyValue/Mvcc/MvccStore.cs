@@ -4,9 +4,9 @@ using Paxi.Actors.Store;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The state of a store with revisions. Every write goes through here, and belongs to the next revision until
-/// <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it writes the keys and keeps nothing
-/// else.
+/// The state of a store with revisions (MVCC). Every write goes through this class and belongs to the next revision
+/// until <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it writes the keys and keeps
+/// nothing else.
 /// </summary>
 internal sealed class MvccStore
 {
@@ -15,7 +15,7 @@ internal sealed class MvccStore
     private bool _isUndoable;
 
     /// <summary>
-    /// Of the keys that were written since <see cref="BeginUndoable"/>, with all their versions before.
+    /// The size of the keys written since <see cref="BeginUndoable"/>, with all their previous versions.
     /// </summary>
     private long _undoBytes;
 
@@ -40,13 +40,13 @@ internal sealed class MvccStore
 
     public FrozenRanges Frozen { get; }
 
-    /// <summary>The last that is committed.</summary>
+    /// <summary>The last committed revision.</summary>
     public long Revision { get; private set; }
 
     /// <summary>Whether the next revision has a write.</summary>
     public bool IsWritten => History.Changes.End > _open;
 
-    /// <summary>What counts towards the store's bound.</summary>
+    /// <summary>The bytes that count towards the store's size limit.</summary>
     public long Bytes => Keys.Bytes + ((long)Leases.Count * StoreLimits.LeaseBytes);
 
     /// <summary>The key of that number; absent for -1.</summary>
@@ -55,13 +55,13 @@ internal sealed class MvccStore
         : new KeyState(
             Revision == 0 ? new KeyFacts(0, 0, 1, 0) : Slots.Read(number).Facts, Keys.VersionsOf(number).Newest);
 
-    /// <summary>To be thrown.</summary>
+    /// <summary>Creates the exception that rejects the current command.</summary>
     public InvalidCommandException Refusal(StoreFault fault, FormattableString line) =>
         StoreRefusals.Of(fault, FormattableString.Invariant(line), History.Oldest, Revision);
 
-    /// <param name="number">The key's; -1 when it is absent.</param>
-    /// <param name="value">Not the store's own memory.</param>
-    /// <param name="lease">One that is there, or 0.</param>
+    /// <param name="number">The key's number, or -1 if it is absent.</param>
+    /// <param name="value">The value. It must not point into the store's own memory.</param>
+    /// <param name="lease">The ID of an existing lease, or 0.</param>
     public void Put(int number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long lease, int versionLimit)
     {
         Save(number, key);
@@ -81,7 +81,7 @@ internal sealed class MvccStore
             History.NoteDeleted(key, 0);
         }
 
-        // The keys first: a frozen state saves the slot when they change.
+        // The key is written before its slot, because that is when a frozen snapshot saves the old slot.
         Note(Write(number, key, value, versionLimit), facts, change);
     }
 
@@ -90,8 +90,8 @@ internal sealed class MvccStore
         var key = Keys.KeyOf(number);
         Save(number, key);
 
-        // A revision that is over the bound by itself will be forgotten at once, so the rest of it is not worth
-        // copying.
+        // A revision that exceeds the history's limit by itself will be compacted at once, so the rest of it is not
+        // worth copying.
         if (Revision > 0 && (_isUndoable || History.Changes.BytesFrom(_open) <= History.MaxBytes))
         {
             History.AddDeleted(
@@ -123,10 +123,10 @@ internal sealed class MvccStore
         }
     }
 
-    /// <summary>What is written from now on can be taken back by <see cref="Undo"/>.</summary>
+    /// <summary>Makes the following writes reversible with <see cref="Undo"/>.</summary>
     public void BeginUndoable() => _isUndoable = true;
 
-    /// <summary>What was written becomes a revision; none when nothing was.</summary>
+    /// <summary>Commits the pending writes as a new revision. Without writes, the revision does not change.</summary>
     public void Commit()
     {
         if (_isUndoable)
@@ -147,7 +147,7 @@ internal sealed class MvccStore
         History.Compact(revision);
     }
 
-    /// <summary>Takes back all since <see cref="BeginUndoable"/>.</summary>
+    /// <summary>Rolls back all writes since <see cref="BeginUndoable"/>.</summary>
     public void Undo()
     {
         for (var index = _undo.Count - 1; index >= 0; index--)
@@ -171,7 +171,7 @@ internal sealed class MvccStore
         EndUndoable();
     }
 
-    /// <summary>Gives the key of that number its numbers, and with them its lease.</summary>
+    /// <summary>Sets the metadata of the key with that number, and attaches the key to its lease.</summary>
     public void Note(int number, in KeyFacts facts, long lastChange)
     {
         if (Revision > 0)
@@ -182,7 +182,7 @@ internal sealed class MvccStore
         }
     }
 
-    /// <summary>Adds a change of a snapshot, behind its keys.</summary>
+    /// <summary>Adds a change from a snapshot, after the snapshot's keys were added.</summary>
     public void Restore(in Change change)
     {
         var number = Keys.Find(change.Key, out _);

@@ -6,7 +6,8 @@ namespace Paxi.Actors.Revisions;
 internal readonly struct RangeSet
 {
     /// <summary>
-    /// By their starts; each ends behind the one before, so the last that starts at or before a key decides.
+    /// Sorted by start. Each range ends after the previous one, so only the last that starts at or before a key must be
+    /// checked.
     /// </summary>
     private readonly List<KeyRange> _ranges;
 

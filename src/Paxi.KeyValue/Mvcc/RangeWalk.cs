@@ -3,7 +3,9 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>A key as it is or was: the number of one that is there, or the change before which it was so.</summary>
+/// <summary>
+/// A reference to a state of a key: either the number of a current key, or a change whose previous state it is.
+/// </summary>
 internal readonly record struct Found(int Number, long Change)
 {
     public ReadOnlySpan<byte> KeyIn(MvccStore store) =>
@@ -14,12 +16,12 @@ internal readonly record struct Found(int Number, long Change)
 }
 
 /// <summary>
-/// The keys that a range had at a revision, in their order; good until the next change. For the past it merges the keys
-/// that are there with those that were deleted; what it passes over is bounded by the history.
+/// Iterates in key order over the keys that a range had at a revision. It is valid until the next change. For a past
+/// revision it merges the current keys with the deleted ones, and the keys that it skips are bounded by the history.
 /// </summary>
 internal struct RangeWalk
 {
-    /// <summary>In place of a revision: with what is not committed yet.</summary>
+    /// <summary>Stands for the current state, including uncommitted writes.</summary>
     public const long Now = long.MaxValue;
 
     private readonly MvccStore _store;

@@ -57,7 +57,7 @@ internal sealed class Retention
     }
 }
 
-/// <summary>What a replica needs to know of the retention of its store.</summary>
+/// <summary>The retention state that the store reports to its replica.</summary>
 /// <param name="MaxContentBytes">The store's own bound.</param>
 internal readonly record struct RetentionNotification(
     FeatureLevel Level, long OldVersionBytes, bool IsTrimming, long MaxContentBytes);

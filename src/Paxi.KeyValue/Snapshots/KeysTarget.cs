@@ -6,7 +6,9 @@ namespace Paxi.Actors.StateMachines;
 
 /// <summary>Reads the snapshot of a key-value store.</summary>
 /// <param name="maxVersions">How many versions of a key are kept.</param>
-/// <param name="take">Takes all keys at the end, their revisions where they have begun, and the retention.</param>
+/// <param name="take">
+/// Receives the keys, the MVCC state if revisions are enabled, and the retention, once all is read.
+/// </param>
 internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?, Retention> take) : ItemsTarget
 {
     private readonly StoredKeys _keys = new();
@@ -15,14 +17,14 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
     /// <summary>Null unless the snapshot is a <see cref="RetentionSnapshot"/>.</summary>
     private Retention? _retention;
 
-    /// <summary>Not known before the first item.</summary>
+    /// <summary>How many keys are left to read, or null before the first item.</summary>
     private long? _left;
 
-    /// <summary>Read, and its versions not yet; else empty.</summary>
+    /// <summary>The key whose versions are being read. Otherwise empty.</summary>
     private readonly WireWriter _key = new(KeyValueLimits.MaxKeyBytes);
     private int _last = -1;
 
-    /// <summary>Reads all behind the mark of a store with revisions.</summary>
+    /// <summary>Reads the rest of the snapshot if it has the mark of a store with revisions.</summary>
     private MvccSnapshotReader? _mvcc;
 
     protected override bool IsComplete => _mvcc?.IsComplete ?? _left == 0;

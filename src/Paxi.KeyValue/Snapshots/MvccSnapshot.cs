@@ -4,11 +4,11 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.Actors.Revisions;
 
 /// <summary>
-/// The snapshot of a store with revisions at one moment, read while the store goes on. It begins as the plain form
-/// would with an empty key, which no reader of that form takes. Numbers are varints.
+/// A point-in-time snapshot of a store with revisions, which is read while the store keeps changing. It starts like a
+/// plain snapshot with an empty key, which every reader of the plain format rejects. Numbers are varints.
 /// <code>
 /// snapshot := 1 0, form (2), head, leases, keys, changes
-/// head     := revision, oldest revision, history bytes, last tick, clock, ids drawn, count of changes
+/// head     := revision, oldest revision, history bytes, last tick, clock, id counter, count of changes
 /// leases   := count, (8 id, 1, 16 time-to-live deadline){count}, as in <see cref="LeaseTable.ById"/>
 /// keys     := count, (key, create revision, mod revision, version, lease, versions){count}
 /// changes  := (length, <see cref="Change"/>)*
@@ -27,7 +27,7 @@ internal sealed class MvccSnapshot : ISnapshotParts
     private bool _hasLeases = true;
     private bool _hasKeys = true;
 
-    /// <exception cref="InvalidOperationException">Another one was not disposed of yet.</exception>
+    /// <exception cref="InvalidOperationException">The previous snapshot has not been disposed of.</exception>
     public MvccSnapshot(MvccStore store)
     {
         _keys = store.Keys.Freeze(store.Slots);
@@ -40,7 +40,7 @@ internal sealed class MvccSnapshot : ISnapshotParts
 
     public static ReadOnlySpan<byte> Mark => [1, 0];
 
-    /// <summary>The whole at once.</summary>
+    /// <summary>Writes the complete snapshot at once.</summary>
     public static void Write(MvccStore store, IBufferWriter<byte> writer)
     {
         WriteHead(store, writer);

@@ -4,7 +4,7 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Reads a <see cref="MvccSnapshot"/> behind its mark, item by item.</summary>
+/// <summary>Reads the items of an <see cref="MvccSnapshot"/> that follow its mark.</summary>
 internal sealed class MvccSnapshotReader(int maxVersions)
 {
     /// <summary>No revision or count comes near it, and sums of them cannot overflow.</summary>
@@ -13,12 +13,12 @@ internal sealed class MvccSnapshotReader(int maxVersions)
 
     private readonly VersionsReader _versions = new(maxVersions);
 
-    /// <summary>Read with its numbers, and its versions not yet; else empty.</summary>
+    /// <summary>The key whose metadata was read and whose versions are being read. Otherwise empty.</summary>
     private readonly WireWriter _key = new(KeyValueLimits.MaxKeyBytes);
     private KeyFacts _facts;
     private MvccStore? _store;
 
-    /// <summary>How many are left; null before their count.</summary>
+    /// <summary>How many leases and keys are left, or null before their count is read.</summary>
     private long? _leases;
     private long? _keys;
     private long _changes;
@@ -32,8 +32,8 @@ internal sealed class MvccSnapshotReader(int maxVersions)
     /// <summary>What was read.</summary>
     public MvccStore Store => _store!;
 
-    /// <summary>Reads the next item; false when not all of it is there yet.</summary>
-    /// <exception cref="WireFormatException">It is none.</exception>
+    /// <summary>Reads the next item. Returns false if it has not arrived completely.</summary>
+    /// <exception cref="WireFormatException">The item is malformed.</exception>
     public bool TryItem(PartReader reader)
     {
         var start = reader.Position;
