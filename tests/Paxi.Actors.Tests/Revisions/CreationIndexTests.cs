@@ -101,7 +101,7 @@ public sealed class CreationIndexTests
         var store = new MvccStore(new StoredKeys(), 1, new History(StoreLimits.DefaultHistoryBytes, 1));
         for (var key = 0; key < 10_000; key++)
         {
-            store.Put(-1, BitConverter.GetBytes(key), [], lease: 0, mostVersions: 1);
+            store.Put(-1, BitConverter.GetBytes(key), [], lease: 0, versionLimit: 1);
             store.Commit();
         }
 

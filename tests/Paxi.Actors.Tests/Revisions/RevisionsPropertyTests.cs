@@ -120,7 +120,9 @@ public sealed class RevisionsPropertyTests
             }
 
             faults.UnionWith(reply.Store is StoreRefusal refusal ? [refusal.Fault] : []);
-            Assert.Equal((model.Revision, model.LastTick, model.Leases.Count), (notification.Revision, notification.LastTick, notification.Leases));
+            Assert.Equal(
+                (model.Revision, model.LastTick, model.Leases.Count),
+                (notification.Revision, notification.LastTick, notification.Leases));
             Assert.Equal(model.Bytes, store.ContentBytes);
             FollowCompaction(store, model, historyBytes);
             if (frozen is var (parts, whole, read) && !parts.Write(read, random.Next(1, read.Length + 30)))

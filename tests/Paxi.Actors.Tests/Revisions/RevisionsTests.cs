@@ -129,7 +129,8 @@ public sealed class RevisionsTests
         var keys = Enumerable.Range(0, 3000).Select(_ => $"{random.Next(9000):D4}").Distinct().ToList();
         keys.ForEach(key => store.Put(key));
         var (scan, read) =
-            (new Scan(KeyRange.All) { Limit = 70, Descending = descends, Revision = store.Notification.Revision }, new List<string>());
+            (new Scan(KeyRange.All) { Limit = 70, Descending = descends, Revision = store.Notification.Revision },
+                new List<string>());
         for (var hasMore = true; hasMore;)
         {
             var page = store.Do<ScanResult>(scan);

@@ -67,8 +67,10 @@ internal sealed class PlantedStore(KeyValueStore store, StoreBug bug) : IStateMa
         (StoreBug.SlowClock, Tick tick) => tick with { Elapsed = tick.Elapsed / 8 },
         (StoreBug.MissingChange, ReadChanges { WantsPrevious: false } read) when read.FromRevision % 16 == 0
             && read.FromRevision < store.Notification.Revision => read with { FromRevision = read.FromRevision + 1 },
-        (StoreBug.CompactsTooFar, Compact compact) when compact.Revision < store.Notification.Revision => new Compact(compact.Revision + 1),
-        (StoreBug.IgnoredCondition, Conditional { Then: [Put put] } all) when put.Key.StartsWith("under/", StringComparison.Ordinal) =>
+        (StoreBug.CompactsTooFar, Compact compact) when compact.Revision < store.Notification.Revision =>
+            new Compact(compact.Revision + 1),
+        (StoreBug.IgnoredCondition, Conditional { Then: [Put put] } all)
+            when put.Key.StartsWith("under/", StringComparison.Ordinal) =>
             all with { When = [] },
         _ => command,
     };
