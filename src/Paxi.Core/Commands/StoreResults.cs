@@ -78,7 +78,7 @@ public sealed record LeasesResult(IReadOnlyList<long> Ids, bool HasMore) : Store
 public sealed record StoreStatus(long OldestRevision, long Keys, long Leases, long Bytes) : StoreResult;
 
 /// <summary>
-/// Why a <see cref="StoreCommand"/> failed without effect. <see cref="Reply.Error"/> has the message.
+/// Why a <see cref="StoreCommand"/> failed without effect. The reply's error has the message.
 /// </summary>
 /// <param name="OldestRevision">The oldest revision that can still be read or watched from.</param>
 public sealed record StoreRefusal(StoreFault Fault, long OldestRevision) : StoreResult
