@@ -21,7 +21,8 @@ public sealed class PaxiCache : IDistributedCache
     /// Always holds. A protocol without revisions takes writes of single keys, but not the scan that reads an entry; with this it
     /// refuses both.
     /// </summary>
-    private static readonly Condition HasRevisions = new(KeyRange.Of("revisions"), EntryField.ModRevision, Relation.Less) { Number = long.MaxValue };
+    private static readonly Condition HasRevisions =
+        new(KeyRange.Between("none", "none"), EntryField.ModRevision, Relation.Less) { Number = long.MaxValue };
 
     private readonly IPaxiClient _client;
     private readonly string _prefix;

@@ -28,6 +28,7 @@ internal sealed class StoreGate(
     private readonly TimeSpan _startedAt = actor.System.Scheduler.MonotonicClock;
     private readonly string _revisions = context.Settings.GetString("store.revisions");
     private readonly bool _hasOneLog = protocol.Promises.OneLog;
+    private readonly bool _hasKeyLogs = protocol.Promises.HasKeyLogs;
 
     /// <summary>The levels for which commands have waited since the queue was last empty.</summary>
     private readonly SortedSet<FeatureLevel> _awaited = [];
@@ -52,6 +53,9 @@ internal sealed class StoreGate(
     }
 
     private bool Agrees => _revisions != "off" && IsStore;
+
+    /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
+    private bool CountsKeys => _hasKeyLogs && context.StoreWatch?.Level >= FeatureLevel.PerKey;
 
     private VoterConsent Consent => field ??= new VoterConsent(context, _self, Agrees);
 
@@ -80,6 +84,11 @@ internal sealed class StoreGate(
 
     public override void Start()
     {
+        if (_hasKeyLogs)
+        {
+            context.StoreWatch?.Raise(VoterConsent.InJournal(context));
+        }
+
         FollowStore();
         CheckVersions();
         if (_revisions == "on" && context.StoreWatch is not null && protocol.Promises.Transactions)
@@ -93,9 +102,10 @@ internal sealed class StoreGate(
         CheckVersions();
         var reader = new BatchReader(batch);
         reader.NextBlock();
+        var countsKeys = CountsKeys;
         while (reader.NextCommand())
         {
-            if (IsGated(reader.Body.Span))
+            if (IsGated(reader.Body.Span) || (countsKeys && IsPlainWrite(reader.Body.Span)))
             {
                 Sort(batch, mayWait: HasRoom);
                 return;
@@ -164,6 +174,10 @@ internal sealed class StoreGate(
 
     /// <summary>What waits is answered.</summary>
     public override void Interrupt() => Release(TimeSpan.MaxValue);
+
+    private static bool IsPlainWrite(ReadOnlySpan<byte> body) => !body.IsEmpty && (KeyValueOperation)body[0]
+        is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
+        or KeyValueOperation.Transaction;
 
     private bool IsGated(ReadOnlySpan<byte> body) =>
         StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && IsStore);
@@ -251,7 +265,13 @@ internal sealed class StoreGate(
 
     private void Sort(IncomingBatch batch, bool mayWait)
     {
-        if (Sort(batch, body => Judge(batch, body, mayWait)))
+        // Only a block far larger than a client makes has no room. Its writes still count for keys that have a
+        // revision. The length of a command may take one byte more, too.
+        var wraps = CountsKeys
+            && batch.Payload.Length + (batch.Count * (StoreBodies.KeyedBytes + 1L)) <= BatchReader.MaxBlockBytes;
+        if (Sort(batch, body => wraps && IsPlainWrite(body.Span)
+            ? new(Way.Pass, StoreBodies.Keyed(body.Span))
+            : Judge(batch, body, mayWait)))
         {
             Ask();
         }
@@ -269,8 +289,17 @@ internal sealed class StoreGate(
             return new(Way.Refuse, never, CommandStatus.Invalid);
         }
 
-        var code = StoreBodies.CodeOf((StoreRequest.IsOne(body.Span) ? StoreRequest.CommandOf(body) : body).Span);
-        var level = StoreBodies.LevelOf(code);
+        var command = (StoreRequest.IsOne(body.Span) ? StoreRequest.CommandOf(body) : body).Span;
+        var code = StoreBodies.CodeOf(command);
+        if (code == StoreCode.Keyed)
+        {
+            // The gateway that has wrapped it knew that the voters agree.
+            return new(Way.Pass, body);
+        }
+
+        var level = _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command)
+            ? FeatureLevel.PerKey
+            : StoreBodies.LevelOf(code);
         if (Consent.IsGiven(level))
         {
             return new(Way.Pass, Admitted(body));
@@ -311,9 +340,18 @@ internal sealed class StoreGate(
             return Encoding.UTF8.GetBytes(StoreRefusals.Unknown((StoreCode)command[0]).Message);
         }
 
+        if (_hasKeyLogs && (StoreBodies.CodeOf(command) == StoreCode.Keyed || StoreBodies.IsForKeyRevisions(command)))
+        {
+            return null;
+        }
+
         var hasTransactions = protocol.Promises.Transactions;
         return _hasOneLog || (hasTransactions && StoreBodies.IsOnSingleKeys(command)) ? null : StoreRefusals.Body(StoreFault.NoOrder,
-            $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; it offers get, set"
+            _hasKeyLogs
+            ? $"{protocol.Name} has no order of all commands, which this command needs; it offers revisions and "
+                + "conditions on single keys; docs/per-object-store.md lists what differs"
+            : $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; "
+            + "it offers get, set"
             + (hasTransactions ? ", delete, compare-and-set, and transactions with conditions on single keys" : " and delete")
             + "; docs/store.md lists the protocols that offer all");
     }
@@ -328,6 +366,7 @@ internal sealed class StoreGate(
 
         var command = StoreRequest.CommandOf(body);
         return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? MarkedBegin()
-            : _hasOneLog ? command : StoreBodies.Mark(command.Span);
+            : _hasOneLog ? command
+            : CountsKeys ? StoreBodies.Keyed(command.Span) : StoreBodies.Mark(command.Span);
     }
 }

@@ -100,13 +100,7 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
     private FeatureLevel? _kept;
     private int _roundsWithMajority;
 
-    /// <summary>
-    /// The value of the journal's row is the level. Release 0.2.0 writes 1, and reads only whether it is there.
-    /// </summary>
-    private FeatureLevel Kept => _kept ??= Announced(context.Store.ReadDurable(KernelTable, Key).Take(1)
-        .Where(static row => row.Key.AsSpan().SequenceEqual(Key))
-        .Select(static row => row.Value is [var level] ? (FeatureLevel)level : FeatureLevel.Revisions)
-        .FirstOrDefault());
+    private FeatureLevel Kept => _kept ??= Announced(InJournal(context));
 
     /// <summary>Whether a majority of the voters agrees to revisions, and none is known to object.</summary>
     private bool HasMajority
@@ -119,6 +113,15 @@ internal sealed class VoterConsent(ReplicaContext context, IActorRef gateway, bo
                 && 2 * agreeing > members.Length;
         }
     }
+
+    /// <summary>
+    /// The value of the journal's row is the level. Release 0.2.0 writes 1, and reads only whether it is there.
+    /// </summary>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    public static FeatureLevel InJournal(ReplicaContext context) => context.Store.ReadDurable(KernelTable, Key).Take(1)
+        .Where(static row => row.Key.AsSpan().SequenceEqual(Key))
+        .Select(static row => row.Value is [var level] ? (FeatureLevel)level : FeatureLevel.Revisions)
+        .FirstOrDefault();
 
     /// <summary>By all voters that must give it.</summary>
     /// <exception cref="JournalException">The journal is damaged.</exception>

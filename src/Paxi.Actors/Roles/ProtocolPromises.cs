@@ -24,6 +24,9 @@ public sealed record ProtocolPromises(bool Linearizable, IReadOnlyList<ReadMode>
     /// </summary>
     public bool OneLog { get; init; }
 
+    /// <summary>Whether each key has its own order, and so its own revisions.</summary>
+    public bool HasKeyLogs => Owners && Transactions && !OneLog;
+
     /// <summary>For a protocol with slots: whether they are decided with no leader or owner at all, so that none is missed.</summary>
     public bool Leaderless { get; init; }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -83,6 +84,12 @@ public abstract class ObjectStates
     /// <summary>The same for a state that <see cref="WriteObject"/> wrote.</summary>
     /// <returns>A new state, or the given array if nothing was dropped or it cannot be read.</returns>
     public virtual byte[] ExpireResults(byte[] state, ResultMark mark) => state;
+
+    /// <summary>The revision of a key of the key-value store; all 0 with any other state machine.</summary>
+    internal virtual KeyFacts RevisionOf(ObjectKey key) => default;
+
+    /// <summary>The same for a state that <see cref="WriteObject"/> wrote; all 0 if it cannot be read.</summary>
+    internal virtual KeyFacts RevisionOf(byte[] state) => default;
 
     /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
     /// <param name="change">In bytes; negative when they are released.</param>

@@ -5,6 +5,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
@@ -248,6 +249,28 @@ public sealed class ReplicatedObjects : ObjectStates
     }
 
     public override void CountBytes(long change) => _store?.ObjectBytes += change;
+
+    internal override KeyFacts RevisionOf(ObjectKey key) => _store?.RevisionOf(key) ?? default;
+
+    internal override KeyFacts RevisionOf(byte[] state)
+    {
+        if (_store is null || state.Length <= ChecksumBytes)
+        {
+            return default;
+        }
+
+        try
+        {
+            var reader = new WireReader(state.AsMemory(..^ChecksumBytes));
+            ObjectSessions.Read(ref reader, _maxSessions);
+            return KeyValueStore.RevisionOf(IWrappedMachine.StateWithin(_machine, reader.Raw(reader.Remaining)));
+        }
+        catch (WireFormatException)
+        {
+            // ReadObject reports the damage when the state is used.
+            return default;
+        }
+    }
 
     private static int BytesOf(ObjectKey key, object? sessions) => sessions switch
     {

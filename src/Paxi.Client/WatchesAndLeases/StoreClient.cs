@@ -18,6 +18,7 @@ internal sealed class StoreClient
     private readonly CancellationTokenSource _closed = new();
     private readonly long _origin;
     private volatile bool _hasSeenRevisions;
+    private volatile StoreKind _kind;
 
     public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, TimeProvider time)
     {
@@ -225,11 +226,52 @@ internal sealed class StoreClient
     public async Task<long> CountAsync(KeyRange range, CancellationToken cancellation) =>
         (await DoAsync<ScanResult>(new Scan(range) { CountOnly = true }, cancellation).ConfigureAwait(false)).Count;
 
-    public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation) =>
-        (await DoAsync<ScanResult>(new Scan(KeyRange.Of(key)), cancellation).ConfigureAwait(false)).Entries
-            is [var entry]
-            ? entry
-            : null;
+    public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation)
+    {
+        var scan = new Scan(KeyRange.Of(key));
+        var found = await DoAsync<ScanResult>(scan, cancellation).ConfigureAwait(false);
+        if (found.Entries is [{ ModRevision: 0 }])
+        {
+            // A client that may not write keeps the entry without a revision, on which no condition will hold.
+            var reply = await SendAsync(StartingRevisions(scan), cancellation).ConfigureAwait(false);
+            cancellation.ThrowIfCancellationRequested();
+            found = reply.Store is ConditionalResult { Results: [ScanResult counted] } ? counted : found;
+        }
+
+        return found.Entries is [var entry] ? entry : null;
+    }
+
+    /// <summary>
+    /// The scan of one key as a command that counts as a write, which gives the key a revision where each key has its
+    /// own log. It changes no value: its condition always holds, and only makes the gateway ask for revisions.
+    /// </summary>
+    public static Conditional StartingRevisions(Scan scan) => new(
+        [new Condition(scan.Range, EntryField.ModRevision, Relation.Greater) { Number = -1 }],
+        [scan],
+        [new DeleteRange(scan.Range)]);
+
+    /// <summary>Asks the cluster once. With a revision for each key, this counts as their first use.</summary>
+    /// <exception cref="PaxiException">No answer came, or not every voter supports revisions yet.</exception>
+    public async Task<StoreKind> KindAsync(CancellationToken cancellation)
+    {
+        if (_kind == StoreKind.Plain)
+        {
+            _kind = await OffersAsync(new GetStoreStatus(), cancellation).ConfigureAwait(false) ? StoreKind.OneLog
+                : await OffersAsync(new Scan(KeyRange.Of("revisions")) { CountOnly = true }, cancellation)
+                    .ConfigureAwait(false) ? StoreKind.PerKey
+                : StoreKind.Plain;
+        }
+
+        return _kind;
+    }
+
+    private async Task<bool> OffersAsync(StoreCommand read, CancellationToken cancellation)
+    {
+        var reply = await SendAsync(read with { Mode = ReadMode.Any }, cancellation).ConfigureAwait(false);
+        return reply.Outcome == Outcome.Done || (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
+            ? false
+            : throw Ending(read, reply, cancellation));
+    }
 
     private static bool ChangesKeys(StoreCommand command) => command switch
     {

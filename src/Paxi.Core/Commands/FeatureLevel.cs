@@ -16,6 +16,9 @@ internal enum FeatureLevel : byte
     /// <summary>Retention settings and revision bumps, since release 0.3.0.</summary>
     Retention = 2,
 
+    /// <summary>Revisions of single keys where each key has its own log, since release 0.3.0.</summary>
+    PerKey = 3,
+
     /// <summary>The highest level that this version executes.</summary>
-    Supported = Retention,
+    Supported = PerKey,
 }

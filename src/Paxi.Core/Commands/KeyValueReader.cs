@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Unicode;
+using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -41,7 +42,7 @@ internal ref struct KeyValueReader
     /// </exception>
     public KeyValueReader(ReadOnlySpan<byte> input)
     {
-        _input = input;
+        _input = input = StoreBodies.Unwrapped(input);
         IsTransaction = input.Length > 0 && input[0] == (byte)KeyValueOperation.Transaction;
         if (!IsTransaction)
         {

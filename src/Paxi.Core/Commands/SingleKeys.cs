@@ -5,24 +5,26 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>Finds the keys of a transaction that needs neither revisions nor a total order of commands.</summary>
+/// <summary>Finds the keys of a command that needs no total order of commands.</summary>
 internal static class SingleKeys
 {
     public const string Rule =
         "without revisions a transaction names single keys, at least one; it compares their values or "
             + "whether they are there, and uses no lease or revision";
 
+    public const string RuleWithRevisions = "where each key has its own log, a command names single keys, at least "
+        + "one, and reads no past revision";
+
     /// <summary>
     /// Maps each key, in ascending order, to whether it may be written. Returns null if the transaction needs revisions
     /// or a total order.
     /// </summary>
-    public static SortedDictionary<ObjectKey, bool>? Of(Conditional conditional)
-    {
-        var keys = new SortedDictionary<ObjectKey, bool>();
-        return Add(conditional, keys) && keys.Count > 0 ? keys : null;
-    }
+    public static SortedDictionary<ObjectKey, bool>? Of(Conditional conditional) => Of(conditional, false);
 
-    /// <summary>Does the same for an encoded command of a store without revisions.</summary>
+    /// <summary>Does the same for a command that may use the revisions of its keys.</summary>
+    public static SortedDictionary<ObjectKey, bool>? WithRevisions(StoreCommand command) => Of(command, true);
+
+    /// <summary>Does the same for an encoded command of a store without a total order.</summary>
     /// <exception cref="InvalidCommandException">The bytes are not such a command.</exception>
     public static SortedDictionary<ObjectKey, bool> Of(ReadOnlySpan<byte> command)
     {
@@ -30,6 +32,12 @@ internal static class SingleKeys
         {
             return Of((Conditional)StoreCommandReader.Read(command.ToArray()))
                 ?? throw StoreRefusals.Of(StoreFault.NoOrder, Rule);
+        }
+
+        if (IsKeyedStoreCommand(command))
+        {
+            return WithRevisions(StoreCommandReader.Read(StoreBodies.Unwrapped(command).ToArray()))
+                ?? throw StoreRefusals.Of(StoreFault.NoOrder, RuleWithRevisions);
         }
 
         var keys = new SortedDictionary<ObjectKey, bool>();
@@ -41,23 +49,38 @@ internal static class SingleKeys
         return keys;
     }
 
-    private static bool Add(StoreOperation operation, SortedDictionary<ObjectKey, bool> keys) => operation switch
+    /// <summary>Whether it is a <see cref="StoreCommand"/> on single keys as a gateway has let it in.</summary>
+    public static bool IsAdmitted(ReadOnlySpan<byte> command) =>
+        StoreBodies.CodeOf(command) == StoreCode.MarkedConditional || IsKeyedStoreCommand(command);
+
+    private static bool IsKeyedStoreCommand(ReadOnlySpan<byte> command) =>
+        StoreBodies.CodeOf(command) == StoreCode.Keyed
+        && StoreBodies.CodeOf(StoreBodies.Unwrapped(command)) != StoreCode.None;
+
+    private static SortedDictionary<ObjectKey, bool>? Of(StoreCommand command, bool hasRevisions)
     {
-        Put { Lease: 0 } put => Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
-        DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
-        Scan { Range.IsSingle: true, Revision: 0 } scan =>
-            !FiltersByRevision(scan) && Add(scan.Range.Start.Span, false, keys),
-        Conditional conditional => conditional.When.All(condition => Add(condition, keys))
-            && conditional.Then.Concat(conditional.Else).All(part => Add(part, keys)),
-        _ => false,
-    };
+        var keys = new SortedDictionary<ObjectKey, bool>();
+        return Add(command, hasRevisions, keys) && keys.Count > 0 ? keys : null;
+    }
+
+    private static bool Add(
+        StoreCommand command, bool hasRevisions, SortedDictionary<ObjectKey, bool> keys) => command switch
+        {
+            Put { Lease: 0 } put => Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
+            DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
+            Scan { Range.IsSingle: true, Revision: 0 } scan =>
+                (hasRevisions || !FiltersByRevision(scan)) && Add(scan.Range.Start.Span, false, keys),
+            Conditional conditional => conditional.When.All(condition => Add(condition, hasRevisions, keys))
+                && conditional.Then.Concat(conditional.Else).All(part => Add(part, hasRevisions, keys)),
+            _ => false,
+        };
 
     private static bool FiltersByRevision(Scan scan) =>
         (scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision) != 0;
 
-    private static bool Add(Condition condition, SortedDictionary<ObjectKey, bool> keys) =>
-        condition
-            is { Range.IsSingle: true } and ({ Field: EntryField.Value } or { Field: EntryField.Version, Number: 0 })
+    private static bool Add(Condition condition, bool hasRevisions, SortedDictionary<ObjectKey, bool> keys) =>
+        condition.Range.IsSingle
+        && (hasRevisions || condition is { Field: EntryField.Value } or { Field: EntryField.Version, Number: 0 })
         && Add(condition.Range.Start.Span, false, keys);
 
     private static bool Add(ReadOnlySpan<byte> key, bool writes, SortedDictionary<ObjectKey, bool> keys)

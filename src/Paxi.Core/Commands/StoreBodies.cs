@@ -33,6 +33,9 @@ internal enum StoreCode : byte
     SetRetention = 24,
     TrimVersions = 25,
     BumpRevision = 26,
+
+    /// <summary>A gateway's wrapper around another command; see <see cref="StoreBodies.Keyed"/>.</summary>
+    Keyed = 27,
 }
 
 /// <summary>
@@ -47,12 +50,15 @@ internal static class StoreBodies
     /// </summary>
     public static ReadOnlySpan<byte> Signature => [0xE3, 0x1B, 0x76, 0xA9, 0x40, 0xCD, 0x58];
 
+    /// <summary>How many bytes <see cref="Keyed"/> adds.</summary>
+    public static int KeyedBytes => 1 + Signature.Length;
+
     /// <summary>Finds the code from the first bytes, without validating the rest.</summary>
     public static StoreCode CodeOf(ReadOnlySpan<byte> body) => (StoreCode)(body.IsEmpty ? 0 : body[0]) switch
     {
         < StoreCode.Begin => StoreCode.None,
         <= StoreCode.Tick and var code => code,
-        <= StoreCode.BumpRevision and var code when body[1..].StartsWith(Signature) => code,
+        <= StoreCode.Keyed and var code when body[1..].StartsWith(Signature) => code,
         _ => StoreCode.None,
     };
 
@@ -61,13 +67,14 @@ internal static class StoreBodies
     {
         StoreCode.None => FeatureLevel.Plain,
         <= StoreCode.Tick => FeatureLevel.Revisions,
-        _ => FeatureLevel.Retention,
+        <= StoreCode.BumpRevision => FeatureLevel.Retention,
+        _ => FeatureLevel.PerKey,
     };
 
     /// <summary>Whether a client may send it. The others are made or marked by a gateway.</summary>
     public static bool IsOfClients(StoreCode code) => code is not (
         StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick
-            or StoreCode.TrimVersions);
+            or StoreCode.TrimVersions or StoreCode.Keyed);
 
     /// <summary>Whether it affects all clients, so that it needs an operator's permission.</summary>
     public static bool IsAdministrative(StoreCode code) => code is StoreCode.SetRetention or StoreCode.BumpRevision;
@@ -102,6 +109,40 @@ internal static class StoreBodies
     /// </summary>
     public static bool IsOnSingleKeys(ReadOnlySpan<byte> body) =>
         TryConditional(body) is { } conditional && SingleKeys.Of(conditional) is not null;
+
+    /// <summary>Whether it is a client's command that a store with a revision for each key can execute.</summary>
+    public static bool IsForKeyRevisions(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return CodeOf(body) is StoreCode.Put or StoreCode.DeleteRange or StoreCode.Scan or StoreCode.Conditional
+                && SingleKeys.WithRevisions(StoreCommandReader.Read(body.ToArray())) is not null;
+        }
+        catch (InvalidCommandException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Wraps a plain command, or one on single keys, to say that every voter supports
+    /// <see cref="FeatureLevel.PerKey"/>. The first such write of a key starts its revisions, so all replicas start
+    /// them at the same place in that key's log.
+    /// </summary>
+    public static byte[] Keyed(ReadOnlySpan<byte> body)
+    {
+        byte[] wrapped = [(byte)StoreCode.Keyed, .. Signature, .. body];
+        if (CodeOf(body) == StoreCode.Conditional)
+        {
+            wrapped[KeyedBytes] = (byte)StoreCode.MarkedConditional;
+        }
+
+        return wrapped;
+    }
+
+    /// <summary>The command inside <see cref="Keyed"/>, or the body itself if it has no such wrapper.</summary>
+    public static ReadOnlySpan<byte> Unwrapped(ReadOnlySpan<byte> body) =>
+        body is [(byte)StoreCode.Keyed, ..] && body[1..].StartsWith(Signature) ? body[KeyedBytes..] : body;
 
     /// <summary>Whether the encoded command changes nothing. Never throws.</summary>
     public static bool IsReadOnly(ReadOnlySpan<byte> body) => CodeOf(body) switch

@@ -25,7 +25,10 @@ public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, Sto
 /// <summary>The result of a <see cref="StoreCommand"/>.</summary>
 public record StoreResult
 {
-    /// <summary>The revision of the store after the command was executed, or 0 if the store has no revisions.</summary>
+    /// <summary>
+    /// The revision of the store after the command was executed, or 0 if the store has no revisions. Where each key has
+    /// its own log, it is the revision of the key, also of a deleted one, and 0 if the command names several keys.
+    /// </summary>
     public long Revision { get; init; }
 }
 

@@ -1,19 +1,22 @@
 using System.Buffers;
 using System.Text.Unicode;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
 
 // The objects of the store are its keys. The state of one:
 //
-//   object := versions, as in the snapshot; nothing when the key is absent
+//   object := the header of KeyRevisions if the key is counted; versions, as in the snapshot, if it has a value
 public sealed partial class KeyValueStore : IObjectStateMachine
 {
+    private KeyRevisions _keyRevisions = new();
+
     /// <inheritdoc/>
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects)
     {
-        if (StoreBodies.CodeOf(command) == StoreCode.MarkedConditional)
+        if (SingleKeys.IsAdmitted(command))
         {
             foreach (var key in SingleKeys.Of(command).Keys)
             {
@@ -48,11 +51,12 @@ public sealed partial class KeyValueStore : IObjectStateMachine
 
     /// <inheritdoc/>
     public bool TouchesAll(ReadOnlySpan<byte> command) =>
-        StoreBodies.CodeOf(command) is not (StoreCode.None or StoreCode.MarkedConditional);
+        StoreBodies.CodeOf(command) is not (StoreCode.None or StoreCode.MarkedConditional or StoreCode.Keyed);
 
     /// <inheritdoc/>
     public void WriteObject(ObjectKey key, IBufferWriter<byte> state)
     {
+        _keyRevisions.WriteHeader(key.Span, state);
         if (_keys.Find(key.Span, out var versions) >= 0)
         {
             versions.Write(state);
@@ -78,23 +82,24 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             return;
         }
 
-        if (state.IsEmpty)
+        var facts = KeyRevisions.ReadHeader(state, out var versions);
+        _keys.Replace(key.Span, versions.IsEmpty ? default : ReadVersions(versions));
+        _keyRevisions.Replace(key.Bytes, facts);
+        if (facts.Mod > 0)
         {
-            _keys.Replace(key.Span, default);
-            return;
+            ReportRetention();
         }
-
-        var reader = new PartReader();
-        var versions = new VersionsReader(MaxVersions);
-        reader.Begin(state);
-        if (!versions.TryRead(reader) || reader.Unread > 0)
-        {
-            throw new WireFormatException(
-                "an object of the store is as many versions as it says, and nothing behind them");
-        }
-
-        _keys.Replace(key.Span, versions.Versions);
     }
+
+    /// <summary>The numbers of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
+    internal KeyFacts RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
+
+    /// <summary>The same for a state that <see cref="WriteObject"/> wrote.</summary>
+    /// <exception cref="WireFormatException">The bytes are no state of a key.</exception>
+    internal static KeyFacts RevisionOf(ReadOnlyMemory<byte> state) =>
+        KeyRevisions.ReadHeader(state, out _) is var facts && facts.Mod == 0 && !state.IsEmpty
+            ? KeyRevisions.Uncounted
+            : facts;
 
     /// <summary>Copies of all keys; to be read before the next command.</summary>
     internal IEnumerable<ObjectKey> Keys()
@@ -114,4 +119,68 @@ public sealed partial class KeyValueStore : IObjectStateMachine
 
     /// <inheritdoc/>
     public void OrderEachObject() => (_maxContentBytes, _hasNoOrder) = (long.MaxValue, true);
+
+    private Versions ReadVersions(ReadOnlyMemory<byte> state)
+    {
+        var reader = new PartReader();
+        var versions = new VersionsReader(MaxVersions);
+        reader.Begin(state);
+        if (!versions.TryRead(reader) || reader.Unread > 0)
+        {
+            throw new WireFormatException(
+                "an object of the store is as many versions as it says, and nothing behind them");
+        }
+
+        return versions.Versions;
+    }
+
+    private void ExecuteWithKeyRevisions(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
+    {
+        if (_mvcc is not null)
+        {
+            throw StoreRefusals.Unknown(code);
+        }
+
+        var isDone = false;
+        _keyRevisions.StartsCounting = code == StoreCode.Keyed;
+        try
+        {
+            var inner = StoreBodies.Unwrapped(command);
+            if (StoreBodies.CodeOf(inner) == StoreCode.None)
+            {
+                ExecutePlain(command, result);
+            }
+            else if (code == StoreCode.Keyed)
+            {
+                ExecuteOnKeys(Read(inner), result);
+            }
+            else
+            {
+                ExecuteMvcc(code, command, result);
+            }
+
+            isDone = true;
+        }
+        finally
+        {
+            _keyRevisions.EndCommand(isDone);
+        }
+    }
+
+    private void ExecuteOnKeys(StoreCommand command, IBufferWriter<byte> result)
+    {
+        var keys = SingleKeys.WithRevisions(command)?.Keys
+            ?? throw StoreRefusals.Of(StoreFault.NoOrder, SingleKeys.RuleWithRevisions);
+
+        // Before the conditions, or one on revision 0, which means absent, would hold for a key that has a value.
+        foreach (var key in StoreBodies.IsReadOnly(command) ? Enumerable.Empty<ObjectKey>() : keys)
+        {
+            if (_keys.Find(key.Span, out _) >= 0)
+            {
+                _keyRevisions.Start(key.Span);
+            }
+        }
+
+        Executor.Execute(command, result, keys.Count == 1 ? keys.First() : null);
+    }
 }

@@ -35,7 +35,8 @@ public sealed partial class KeyValueStore
     internal Retention Retention { get; private set; } = new();
 
     private StoreExecutor Executor =>
-        _executor ??= new StoreExecutor(this, _mvcc ?? new MvccStore(_keys, 0, new History(0, 0)));
+        _executor ??= new StoreExecutor(
+            this, _mvcc ?? new MvccStore(_keys, 0, new History(0, 0)) { PerKey = _keyRevisions });
 
     /// <summary>Freezes a range at the current revision. Several may be open at a time.</summary>
     /// <param name="range">The keys to read.</param>
@@ -113,11 +114,12 @@ public sealed partial class KeyValueStore
     private void Restored(StoredKeys keys, MvccStore? mvcc, Retention retention)
     {
         (_keys, _mvcc, _executor, Retention) = (keys, mvcc, null, retention);
+        _keyRevisions = new KeyRevisions();
         StateChanged?.Invoke(Notification);
         ReportRetention();
     }
 
-    private void ReportRetention() => Retained?.Invoke(
-        new RetentionNotification(
-            Retention.Level, _keys.OldVersionBytes, Retention.TrimFrom is not null, _maxContentBytes));
+    private void ReportRetention() => Retained?.Invoke(new RetentionNotification(
+        _keyRevisions.IsEmpty ? Retention.Level : FeatureLevel.PerKey,
+        _keys.OldVersionBytes, Retention.TrimFrom is not null, _maxContentBytes));
 }

@@ -94,10 +94,11 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public long ContentBytes => _mvcc is null ? _keys.Bytes : _mvcc.Bytes;
 
     /// <summary>
-    /// <see cref="ContentBytes"/> plus, where each object has its own order, the bytes of the objects' sessions and of
-    /// the copies that the protocol keeps. It differs between replicas, so no command's effect may depend on it.
+    /// <see cref="ContentBytes"/> plus, where each object has its own order, the bytes of the objects' sessions,
+    /// their revisions and the copies that the protocol keeps. It differs between replicas, so no command's effect may
+    /// depend on it.
     /// </summary>
-    public long HeldBytes => ContentBytes + ObjectBytes;
+    public long HeldBytes => ContentBytes + ObjectBytes + _keyRevisions.Bytes;
 
     /// <summary>The part of <see cref="HeldBytes"/> that <c>ReplicatedObjects</c> counts.</summary>
     internal long ObjectBytes { get; set; }
@@ -109,7 +110,11 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         var code = StoreBodies.CodeOf(command);
-        if (_mvcc is null && code == StoreCode.None)
+        if (code == StoreCode.Keyed || !_keyRevisions.IsEmpty)
+        {
+            ExecuteWithKeyRevisions(code, command, result);
+        }
+        else if (_mvcc is null && code == StoreCode.None)
         {
             ExecutePlain(command, result);
         }
@@ -124,6 +129,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     /// <inheritdoc/>
     public bool IsReadOnly(ReadOnlySpan<byte> command)
     {
+        command = StoreBodies.Unwrapped(command);
         if (command.IsEmpty || (KeyValueOperation)command[0] != KeyValueOperation.Transaction)
         {
             return !command.IsEmpty && (IsRead((KeyValueOperation)command[0]) || StoreBodies.IsReadOnly(command));
@@ -154,8 +160,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     {
         try
         {
-            if (StoreBodies.CodeOf(left) == StoreCode.MarkedConditional
-                || StoreBodies.CodeOf(right) == StoreCode.MarkedConditional)
+            if (SingleKeys.IsAdmitted(left) || SingleKeys.IsAdmitted(right))
             {
                 var others = SingleKeys.Of(right);
                 return SingleKeys.Of(left)
@@ -250,6 +255,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
                 }
                 else if (number >= 0)
                 {
+                    _keyRevisions.Delete(command.Key);
                     _keys.Remove(number);
                 }
 
@@ -282,8 +288,11 @@ public sealed partial class KeyValueStore : IBuiltInStore
         if (_mvcc is not null)
         {
             _mvcc.Put(number, command.Key, command.Value, 0, versionLimit);
+            return;
         }
-        else if (number < 0)
+
+        _keyRevisions.Put(command.Key, wasPresent: number >= 0, lease: 0);
+        if (number < 0)
         {
             _keys.Add(command.Key, command.Value);
         }

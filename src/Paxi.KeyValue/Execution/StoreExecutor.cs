@@ -38,7 +38,8 @@ internal sealed class StoreExecutor
     public long SortWork => _scanner.SortWork;
 
     /// <exception cref="InvalidCommandException">The command is rejected and had no effect.</exception>
-    public void Execute(StoreCommand command, IBufferWriter<byte> result)
+    /// <param name="onlyKey">The key whose revision the result reports; null for the revision of the store.</param>
+    public void Execute(StoreCommand command, IBufferWriter<byte> result, ObjectKey? onlyKey = null)
     {
         _budget.Begin();
         switch (command)
@@ -94,7 +95,7 @@ internal sealed class StoreExecutor
         }
 
         _store.Commit();
-        result.WriteVarUInt((ulong)_store.Revision);
+        result.WriteVarUInt((ulong)(onlyKey is { } key ? _bounds.RevisionOf(key).Mod : _store.Revision));
         result.Write(_budget.Result.WrittenSpan);
     }
 

@@ -5,8 +5,8 @@ namespace Paxi.Actors.Revisions;
 
 /// <summary>
 /// The state of a store with revisions (MVCC). Every write goes through this class and belongs to the next revision
-/// until <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it writes the keys and keeps
-/// nothing else.
+/// until <see cref="Commit"/>. At revision 0 it is a view of a store without revisions: it keeps only the keys and
+/// their own revisions.
 /// </summary>
 internal sealed class MvccStore
 {
@@ -31,6 +31,9 @@ internal sealed class MvccStore
 
     public StoredKeys Keys { get; }
 
+    /// <summary>Used only at revision 0.</summary>
+    public KeyRevisions PerKey { get; init; } = new();
+
     /// <summary>By the numbers of the keys.</summary>
     public Segments<KeySlot> Slots { get; } = new();
 
@@ -53,7 +56,8 @@ internal sealed class MvccStore
     public KeyState StateOf(int number) => number < 0
         ? default
         : new KeyState(
-            Revision == 0 ? new KeyFacts(0, 0, 1, 0) : Slots.Read(number).Facts, Keys.VersionsOf(number).Newest);
+            Revision == 0 ? PerKey.Of(Keys.KeyOf(number), isPresent: true) : Slots.Read(number).Facts,
+            Keys.VersionsOf(number).Newest);
 
     /// <summary>Creates the exception that rejects the current command.</summary>
     public InvalidCommandException Refusal(StoreFault fault, FormattableString line) =>
@@ -67,6 +71,7 @@ internal sealed class MvccStore
         Save(number, key);
         if (Revision == 0)
         {
+            PerKey.Put(key, wasPresent: number >= 0, lease);
             Write(number, key, value, versionLimit);
             return;
         }
@@ -89,6 +94,10 @@ internal sealed class MvccStore
     {
         var key = Keys.KeyOf(number);
         Save(number, key);
+        if (Revision == 0)
+        {
+            PerKey.Delete(key);
+        }
 
         // A revision that exceeds the history's limit by itself will be compacted at once, so the rest of it is not
         // worth copying.

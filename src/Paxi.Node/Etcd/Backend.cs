@@ -56,6 +56,11 @@ internal sealed class Backend(
     /// <summary>Whether a write tells what it has replaced.</summary>
     public bool KnowsPrevious { get; } = deployment.Protocol.Promises.CompareAndSet;
 
+    /// <summary>Whether each key has its own revisions, which etcd's clients would take for the store's.</summary>
+    public bool HasKeyLogs { get; } = deployment.Protocol.Promises.HasKeyLogs;
+
+    public string Protocol => deployment.Protocol.Name;
+
     public Header Header(long revision) =>
         new() { ClusterId = roster().Deployment, MemberId = access.Self.Packed, Revision = revision, Term = Math.Max(1, _term) };
 

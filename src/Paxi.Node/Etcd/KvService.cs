@@ -12,7 +12,7 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
     private readonly WholeRanges _ranges = new(backend);
 
     /// <summary>Set once the store has said that the protocol has no order of all commands.</summary>
-    private volatile bool _hasNoOrder;
+    private volatile bool _hasNoOrder = backend.HasKeyLogs;
 
     public override async Task<RangeResponse> Range(RangeRequest request, ServerCallContext context)
     {
@@ -40,9 +40,15 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
         var transaction = Requests.Of(request);
         var writes = Requests.Writes(transaction);
         guard.Require(context, writes ? Rights.Write : Rights.None);
+        if (backend.HasKeyLogs && Actors.Revisions.SingleKeys.Of(transaction) is null)
+        {
+            throw SingleKeys.NotOffered(backend.Protocol);
+        }
+
         var result = writes
             ? (ConditionalResult)backend.Done(await backend.SendLastAsync(transaction, context), isRepeatable: false).Store!
             : await _ranges.CompleteAsync(transaction, await backend.ReadAsync<ConditionalResult>(transaction, context), context);
+        result = backend.HasKeyLogs ? (ConditionalResult)SingleKeys.WithoutRevisions(result) : result;
         return Responses.Of(result, backend.Header(result.Revision));
     }
 
@@ -53,6 +59,11 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
     private async ValueTask<StoreResult> ExecuteAsync(StoreOperation operation, ServerCallContext call)
     {
         var plain = _hasNoOrder ? SingleKeys.Command(operation, backend.KnowsPrevious) : null;
+        if (plain is null && backend.HasKeyLogs)
+        {
+            throw SingleKeys.NotOffered(backend.Protocol);
+        }
+
         var reply = await backend.SendLastAsync(plain ?? (Command)operation, call);
         if (plain is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {

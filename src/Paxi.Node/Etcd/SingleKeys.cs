@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Unicode;
+using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
@@ -34,6 +35,23 @@ internal static class SingleKeys
             _ => new DeleteResult(found.Length, ((DeleteRange)operation).WantsPrevious ? found : []),
         };
     }
+
+    /// <summary>The refusal of a request that needs revisions, where each key has its own.</summary>
+    public static RpcException NotOffered(string protocol) => new(new Status(StatusCode.Unimplemented,
+        $"{protocol} has no order of all commands, which etcd's revisions, ranges and leases need; it offers "
+        + "single keys, and transactions that compare their values; docs/store.md lists the protocols that offer all"));
+
+    /// <summary>The result with revision 0 and version 1 throughout, as <see cref="Result"/> reports them.</summary>
+    public static StoreResult WithoutRevisions(StoreResult result) => result switch
+    {
+        ScanResult scan => new ScanResult([.. scan.Entries.Select(Plain)], scan.Count, scan.HasMore),
+        PutResult put => new PutResult(put.Previous is null ? null : Plain(put.Previous)),
+        DeleteResult delete => new DeleteResult(delete.Deleted, [.. delete.Previous.Select(Plain)]),
+        ConditionalResult parts => new ConditionalResult(parts.Succeeded, [.. parts.Results.Select(WithoutRevisions)]),
+        _ => result with { Revision = 0 },
+    };
+
+    private static StoreEntry Plain(StoreEntry entry) => new(entry.Key, entry.Value, 0, 0, 1, 0);
 
     private static string? Key(KeyRange range) =>
         range.IsSingle && Utf8.IsValid(range.Start.Span) ? Encoding.UTF8.GetString(range.Start.Span) : null;

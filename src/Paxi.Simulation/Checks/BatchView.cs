@@ -1,5 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Checks;
@@ -42,10 +43,11 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
         return new BatchView(batch.Count, hash.Value) { Share = known.Kind, Payload = DigestOf(batch.Payload.Span) };
     }
 
+    /// <summary>A command has the same digest with a gateway's wrapper and without it.</summary>
     internal static UInt128 DigestOf(ReadOnlySpan<byte> bytes)
     {
         var hash = default(TraceHash);
-        hash.Add(bytes);
+        hash.Add(StoreBodies.Unwrapped(bytes));
         return hash.Value;
     }
 

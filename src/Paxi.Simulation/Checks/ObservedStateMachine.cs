@@ -123,6 +123,8 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         Objects.WriteObject(key, state);
     }
 
+    public ReadOnlyMemory<byte> InnerState(ReadOnlyMemory<byte> state) => state[Math.Min(state.Length, 16)..];
+
     public void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state)
     {
         var chain = UInt128.Zero;

@@ -112,6 +112,14 @@ public sealed class SimulatedClient
         }));
     }
 
+    /// <summary>Sends a command on keys that are kept out of the history, because the caller checks them.</summary>
+    internal void SendOutsideHistory(Command command, Action<Reply> answered)
+    {
+        _cluster.Model.IssueOther(Digest(command, isMarked: command is Conditional));
+        _cluster.World.Adopt();
+        Actor.Tell(command, new ReplyPort(_system, message => answered((Reply)message)));
+    }
+
     /// <summary>Sends a command and runs the world until its answer is there.</summary>
     /// <param name="command">Any command.</param>
     /// <param name="within">Virtual time to wait; null waits until the client gives up.</param>

@@ -411,7 +411,8 @@ public sealed class SimulatedCluster : IDisposable
     private void NoteGatewayCommand(UInt128 digest, byte[] body)
     {
         if (_options.StateMachine is null
-            && StoreBodies.CodeOf(body) is not StoreCode.None and var code && !StoreBodies.IsOfClients(code))
+            && StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) is not StoreCode.None and var code
+            && !StoreBodies.IsOfClients(code))
         {
             Model.IssueOther(digest);
         }

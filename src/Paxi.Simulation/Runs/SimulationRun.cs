@@ -194,6 +194,11 @@ public sealed partial class SimulationRun : IDisposable
                 : new WorkloadClient(_workload, _cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count)));
         }
 
+        if (_options.Workload == WorkloadKind.Store && _cluster.Protocol.Promises.HasKeyLogs)
+        {
+            _clients.AddRange(KeyRevisionRun.Start(_workload, _cluster, actors, random.Fork("revisions"), MayBegin));
+        }
+
         _injector.Schedule(_plan.Events);
         Advance(AreClientsDone, FaultPlan.Horizon * 2);
     }

@@ -47,8 +47,8 @@ public sealed class RetentionTests
             "010003" + "020264090000" + "010002" + "09093200000800" + "00" + "01016B010101000201000100",
             store, new(50, 2, 99, 2, false) { Revision = 9 });
 
-        var later = Assert.Throws<WireFormatException>(() => store.ReadSnapshot(new byte[] { 1, 0, 3, 3 }));
-        Assert.Contains("feature level 3", later.Message, StringComparison.Ordinal);
+        var later = Assert.Throws<WireFormatException>(() => store.ReadSnapshot(new byte[] { 1, 0, 3, 99 }));
+        Assert.Contains("feature level 99", later.Message, StringComparison.Ordinal);
 
         static void AssertSample(string sample, KeyValueStore store, RetentionResult expected)
         {

@@ -108,7 +108,9 @@ public sealed class StoreGateTests
             using var store = new StoreCluster(protocol.Name);
             StoreCommand[] commands =
             [
-                new GetStoreStatus(), PutOne, new GrantLease(TimeSpan.FromSeconds(5)), new Scan(KeyRange.All) { Mode = ReadMode.Any },
+                new GetStoreStatus(), new GrantLease(TimeSpan.FromSeconds(5)),
+                new Scan(KeyRange.All) { Mode = ReadMode.Any },
+                protocol.Promises.HasKeyLogs ? new Scan(KeyRange.Of("k")) { Revision = 2 } : PutOne,
                 Create with { Then = [new DeleteRange(KeyRange.All)] },
             ];
             foreach (var command in commands)

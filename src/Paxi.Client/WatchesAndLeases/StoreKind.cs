@@ -1,0 +1,14 @@
+namespace Paxi.Actors.Store;
+
+/// <summary>Which revisions the store of a cluster has. It follows from the protocol.</summary>
+internal enum StoreKind
+{
+    /// <summary>None; or the replica that was asked runs release 0.2.0 and its protocol has no single log.</summary>
+    Plain,
+
+    /// <summary>One revision for the whole store.</summary>
+    OneLog,
+
+    /// <summary>A revision for each key.</summary>
+    PerKey,
+}

@@ -1,0 +1,163 @@
+using System.Buffers;
+using System.Runtime.InteropServices;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// The revision of each key, where each key has its own log. A key is counted from its first write in a
+/// <see cref="StoreBodies.Keyed"/> command. From then on every write counts, and its record outlives a delete.
+/// <code>
+/// header := 0, form (1), create revision, mod revision, version, lease; each a varint
+/// </code>
+/// The header precedes the versions in the state of a counted key. An uncounted key's state never begins with 0.
+/// </summary>
+internal sealed class KeyRevisions
+{
+    private const byte Form = 1;
+
+    /// <summary>About what a record takes in memory, in addition to its key.</summary>
+    private const int RecordBytes = 96;
+
+    private readonly Dictionary<byte[], KeyFacts> _records = new(ByteComparer.Instance);
+    private readonly List<(byte[] Key, KeyFacts Before)> _undo = [];
+
+    /// <summary>The numbers of a key that has a value and is not counted yet.</summary>
+    public static KeyFacts Uncounted => new(0, 0, 1, 0);
+
+    /// <summary>Whether the command that is being executed starts the count of the keys that it writes.</summary>
+    public bool StartsCounting { get; set; }
+
+    public bool IsEmpty => _records.Count == 0;
+
+    /// <summary>About what the records take in memory.</summary>
+    public long Bytes { get; private set; }
+
+    private Dictionary<byte[], KeyFacts>.AlternateLookup<ReadOnlySpan<byte>> BySpan =>
+        _records.GetAlternateLookup<ReadOnlySpan<byte>>();
+
+    /// <summary>Splits the state of a key into its numbers, all 0 if it is not counted, and its versions.</summary>
+    /// <exception cref="WireFormatException">The header is damaged, or a later version wrote it.</exception>
+    public static KeyFacts ReadHeader(ReadOnlyMemory<byte> state, out ReadOnlyMemory<byte> versions)
+    {
+        versions = state;
+        if (state.Span is not [0, ..])
+        {
+            return default;
+        }
+
+        var reader = new WireReader(state[1..]);
+        if (reader.Byte() is not Form and var form)
+        {
+            throw new WireFormatException(
+                $"the state of a key has form {form}; this version reads form {Form}. Upgrade this replica");
+        }
+
+        var facts = new KeyFacts(
+            (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt());
+        versions = reader.Raw(reader.Remaining);
+        return facts is { Mod: > 0, Create: >= 0, Version: >= 0 } && facts.Version == 0 == versions.IsEmpty
+            ? facts
+            : throw new WireFormatException("the revision in the state of a key does not match its versions");
+    }
+
+    /// <summary>A deleted key has version 0 and the revision of its delete.</summary>
+    public KeyFacts Of(ReadOnlySpan<byte> key, bool isPresent) =>
+        !IsEmpty && BySpan.TryGetValue(key, out var facts) ? facts : isPresent ? Uncounted : default;
+
+    /// <summary>Gives a key that has a value revision 1, unless it is counted already.</summary>
+    public void Start(ReadOnlySpan<byte> key)
+    {
+        if (!BySpan.ContainsKey(key))
+        {
+            Change(key, default, KeyFacts.First);
+        }
+    }
+
+    public void Put(ReadOnlySpan<byte> key, bool wasPresent, long lease)
+    {
+        if (Counts(key, out var before))
+        {
+            var last = Counted(before, wasPresent);
+            var revision = last.Mod + 1;
+            Change(key, before, new KeyFacts(wasPresent ? last.Create : revision, revision, last.Version + 1, lease));
+        }
+    }
+
+    /// <summary>The key had a value.</summary>
+    public void Delete(ReadOnlySpan<byte> key)
+    {
+        if (Counts(key, out var before))
+        {
+            Change(key, before, new KeyFacts(0, Counted(before, isPresent: true).Mod + 1, 0, 0));
+        }
+    }
+
+    /// <summary>Ends a command. If it was refused, its changes are taken back.</summary>
+    public void EndCommand(bool isDone)
+    {
+        for (var index = _undo.Count - 1; !isDone && index >= 0; index--)
+        {
+            Replace(_undo[index].Key, _undo[index].Before);
+        }
+
+        _undo.Clear();
+        StartsCounting = false;
+    }
+
+    /// <summary>Writes nothing for a key that is not counted.</summary>
+    public void WriteHeader(ReadOnlySpan<byte> key, IBufferWriter<byte> state)
+    {
+        if (Of(key, isPresent: false) is { Mod: > 0 } facts)
+        {
+            state.Write<byte>([0, Form]);
+            facts.Write(state);
+        }
+    }
+
+    /// <param name="key">Is kept, so it must not change.</param>
+    /// <param name="facts">All 0 for a key that is not counted.</param>
+    public void Replace(byte[] key, in KeyFacts facts)
+    {
+        if (facts.Mod > 0)
+        {
+            CollectionsMarshal.GetValueRefOrAddDefault(_records, key, out var exists) = facts;
+            Bytes += exists ? 0 : RecordBytes + key.Length;
+        }
+        else if (!IsEmpty && _records.Remove(key))
+        {
+            Bytes -= RecordBytes + key.Length;
+        }
+    }
+
+    /// <summary>Revision 1 is the state in which the count found the key, so the first counted write has 2.</summary>
+    private static KeyFacts Counted(in KeyFacts facts, bool isPresent) =>
+        facts.Mod > 0 ? facts : isPresent ? KeyFacts.First : new KeyFacts(0, 1, 0, 0);
+
+    private bool Counts(ReadOnlySpan<byte> key, out KeyFacts facts) =>
+        (facts = Of(key, isPresent: false)).Mod > 0 || StartsCounting;
+
+    private void Change(ReadOnlySpan<byte> key, in KeyFacts before, in KeyFacts after)
+    {
+        var name = BySpan.TryGetValue(key, out var known, out _) ? known : key.ToArray();
+        _undo.Add((name, before));
+        Replace(name, after);
+    }
+
+    private sealed class ByteComparer
+        : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+    {
+        public static readonly ByteComparer Instance = new();
+
+        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+
+        public int GetHashCode(byte[] obj) => KeyHash.Of(obj);
+
+        public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
+
+        public int GetHashCode(ReadOnlySpan<byte> alternate) => KeyHash.Of(alternate);
+
+        public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
+    }
+}

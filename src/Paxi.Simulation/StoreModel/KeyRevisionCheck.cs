@@ -1,0 +1,68 @@
+using Paxi.TestKit.Checks;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>
+/// Where each key has its own log: the revisions of a key grow with every write and never repeat, as its clients see
+/// them at any replica. No two writes have the same value.
+/// </summary>
+internal sealed class KeyRevisionCheck : Check
+{
+    public const string Title = "revisions of a key";
+
+    private readonly Dictionary<(string Key, long Revision), string?> _values = [];
+    private readonly Dictionary<(string Key, string Value), long> _revisions = [];
+    private readonly Dictionary<string, long> _floors = [];
+    private readonly HashSet<(string Key, long Revision)> _replaced = [];
+
+    public override string Name => Title;
+
+    public override string Source => "docs/per-object-store.md, Revisions";
+
+    /// <summary>The revision that the key has at least, by the answers so far; 0 while none had a revision.</summary>
+    public long FloorOf(string key) => _floors.GetValueOrDefault(key);
+
+    /// <summary>An answer showed the key at this revision.</summary>
+    /// <param name="value">Null if it was absent.</param>
+    /// <param name="least">What the revision must be at least; 0 for a read that may be stale.</param>
+    public void Saw(string key, long revision, string? value, long least)
+    {
+        if (revision < least)
+        {
+            Violate($"{key} is at revision {revision} in an answer that must show {least} or later");
+        }
+
+        if (revision == 0)
+        {
+            return;
+        }
+
+        if (!_values.TryAdd((key, revision), value) && _values[(key, revision)] != value)
+        {
+            Violate($"revision {revision} of {key} is both {_values[(key, revision)] ?? "absent"} "
+                + $"and {value ?? "absent"}");
+        }
+
+        if (value is not null && !_revisions.TryAdd((key, value), revision) && _revisions[(key, value)] != revision)
+        {
+            Violate($"the value {value} of {key} has both revision {_revisions[(key, value)]} and {revision}");
+        }
+
+        Raise(key, revision);
+    }
+
+    /// <summary>A write is done whose answer has no revision.</summary>
+    /// <param name="floor">The <see cref="FloorOf"/> the key when the write was sent.</param>
+    public void Wrote(string key, long floor) => Raise(key, floor == 0 ? 0 : floor + 1);
+
+    /// <summary>A write is done whose condition was that the key is at this revision.</summary>
+    public void Replaced(string key, long revision, long floor)
+    {
+        if (!_replaced.Add((key, revision)) || revision < floor)
+        {
+            Violate($"a condition on revision {revision} of {key} held after that revision had been replaced");
+        }
+    }
+
+    private void Raise(string key, long revision) => _floors[key] = Math.Max(FloorOf(key), revision);
+}

@@ -1,0 +1,42 @@
+using Paxi.Protocols;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.StoreRuns;
+using Xunit;
+
+namespace Paxi.TestKit.Tests.StoreRuns;
+
+[Trait("Category", "swarm")]
+public sealed class KeyRevisionRunTests
+{
+    private static readonly RunOptions Small =
+        new() { Workload = WorkloadKind.Store, Zones = 2, Nodes = 3, Operations = 300, Clients = 2 };
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    [InlineData("kpaxos")]
+    [InlineData("vpaxos")]
+    [InlineData("wankeeper")]
+    public void Per_object_protocols_keep_the_promises_of_a_key_under_the_swarm(string algorithm)
+    {
+        var coverage = new Coverage();
+        foreach (var report in Runs(algorithm, KeyBug.None).Take(2))
+        {
+            Assert.True(report.Passed, $"seed {report.Options.Seed}: {report.Violation}{report.Undecided}");
+            coverage.Add(report.Coverage);
+        }
+
+        Assert.True(coverage["conditions on a key's revision that held"] > 0);
+    }
+
+    [Theory]
+    [InlineData(KeyBug.DeleteForgetsRevision, KeyRevisionCheck.Title)]
+    [InlineData(KeyBug.PlainWriteKeepsRevision, KeyRevisionCheck.Title)]
+    public void A_planted_bug_is_found(KeyBug bug, string check) =>
+        Assert.Equal(check, Runs("wpaxos", bug).First(static report => !report.Passed).Violation!.Check);
+
+    private static IEnumerable<RunReport> Runs(string algorithm, KeyBug bug) =>
+        Enumerable.Range(1, 10).Select(seed => SimulationRun.Run(
+            ProtocolList.Find(algorithm),
+            Small with { Seed = (ulong)seed, WrapStore = store => new PlantedKeyStore(store, bug) }));
+}
