@@ -54,7 +54,10 @@ public sealed class PaxiCache : IDistributedCache
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
     {
         var keys = KeysOf(key);
-        var found = (await _client.ScanPageAsync(new Scan(KeyRange.Prefix(keys.Folder)), token).ConfigureAwait(false)).Entries;
+
+        // The value and its expiry must be of one instant, which ScanPageAsync does not give without a total order.
+        var folder = new Scan(KeyRange.Prefix(keys.Folder));
+        var found = (await StoreClient.Of(_client).DoAsync<ScanResult>(folder, token).ConfigureAwait(false)).Entries;
         var expiry = found.FirstOrDefault(entry => entry.Key == keys.Expiry);
         try
         {

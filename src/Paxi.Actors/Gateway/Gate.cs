@@ -29,12 +29,18 @@ internal abstract class Gate(Action<IncomingBatch> pass, Action<IncomingBatch, R
 
         /// <summary>To this replica's reader, as <see cref="ReadMode.Any"/>.</summary>
         ReadHere,
+
+        /// <summary>To <see cref="Scan"/>.</summary>
+        Scan,
         Wait,
         Refuse,
     }
 
     /// <summary>What it adds to the status of the gateway.</summary>
     public virtual IEnumerable<KeyValuePair<string, string>> Status => [];
+
+    /// <summary>Takes a command that the gateway answers itself: its block, its sequence number and its body.</summary>
+    public Action<IncomingBatch, long, ReadOnlyMemory<byte>>? Scan { get; init; }
 
     protected ITimeProvider Time => time;
 
@@ -113,6 +119,10 @@ internal abstract class Gate(Action<IncomingBatch> pass, Action<IncomingBatch, R
             {
                 (refusals ??= new ResultBlocks(1)).Begin(reader.Session);
                 refusals.Add(reader.Sequence, status, bytes.Span);
+            }
+            else if (way == Way.Scan)
+            {
+                Scan!(batch, reader.Sequence, bytes);
             }
             else
             {

@@ -55,7 +55,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _copies = protocol.Promises.TakesCopies ? null : new FirstCopies(context.Self, context.OwnStateMachine, context.Random("first copies"));
         _gate = context.Watch is { } watch
             ? new CommandGate(context, watch, this, Context, Take, KeepOut)
-            : new StoreGate(context, protocol, this, Context, Take, KeepOut);
+            : new StoreGate(context, protocol, this, Context, Take, KeepOut) { Scan = TakeScan };
         _quota = context.DefaultQuota is { } quota
             ? new QuotaGate(context, protocol, quota, this, Context, _gate.Take, KeepOut)
             : null;
@@ -67,6 +67,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private RangeScans Scans => field ??= new RangeScans(_context, _replies, this, Context);
 
     public static Props Props(ReplicaContext context, IProtocol protocol, ITransport transport)
     {
@@ -139,6 +141,18 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case Journal.Persisted { Token: ChangeQuota change }:
                 _quota?.Cluster.OnPersisted(change);
                 break;
+            case RangeQuestion question:
+                Scans.Take(question);
+                break;
+            case RangeAnswer answer:
+                Scans.Take(answer);
+                break;
+            case KeysQuery keys:
+                Scans.Take(keys);
+                break;
+            case RangeScans.Due:
+                Scans.OnTimer();
+                break;
             case IGateMessage note:
                 _gate.Take(note);
                 break;
@@ -189,6 +203,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         var next = _keepsClients ? _context.Self : _leader ?? _context.Self;
         _replies.Send(batch.Origin, new ClientReplies(batch.Session, next, 0, _ballot, 0, refusals.Count, refusals.Results));
     }
+
+    private void TakeScan(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command) =>
+        Scans.Take(batch, sequence, command);
 
     private bool Offers(ReadMode mode)
     {

@@ -297,6 +297,11 @@ internal sealed class StoreGate(
             return new(Way.Pass, body);
         }
 
+        if (code == StoreCode.ScanKeys)
+        {
+            return new(Way.Scan, body[^command.Length..]);
+        }
+
         var level = _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command)
             ? FeatureLevel.PerKey
             : StoreBodies.LevelOf(code);
@@ -346,6 +351,11 @@ internal sealed class StoreGate(
         }
 
         var hasTransactions = protocol.Promises.Transactions;
+        if (StoreBodies.CodeOf(command) == StoreCode.ScanKeys && hasTransactions && protocol.KeysRole is not null)
+        {
+            return _hasOneLog ? Encoding.UTF8.GetBytes($"{protocol.Name} has a total order; use a scan") : null;
+        }
+
         return _hasOneLog || (hasTransactions && StoreBodies.IsOnSingleKeys(command)) ? null : StoreRefusals.Body(StoreFault.NoOrder,
             _hasKeyLogs
             ? $"{protocol.Name} has no order of all commands, which this command needs; it offers revisions and "

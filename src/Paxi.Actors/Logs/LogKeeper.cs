@@ -328,12 +328,12 @@ public sealed class LogKeeper : LogStore
     /// <summary>Those of the entries that the learner had not executed when it listed its own.</summary>
     private void ListKeys(KeysQuery query)
     {
-        if (Truncated > query.Executed)
+        if (Truncated > query.Executed && query.Report is not { IsLocal: true })
         {
             query.Refuse("it takes in a snapshot");
         }
 
-        for (var slot = query.Executed + 1; query is { WantsKeys: true, Refusal: null } && slot <= Last; slot++)
+        for (var slot = query.Executed + 1; query is { WantsVotes: true, Refusal: null } && slot <= Last; slot++)
         {
             if (TryGet(slot, out var entry))
             {

@@ -20,6 +20,7 @@ public sealed partial class WireRegistry
         ConsentNote.Register(registry);
         protocol.RegisterMessages(registry);
         QuotaNote.Register(registry);
+        RangeWire.Register(registry);
         return registry;
     }
 }

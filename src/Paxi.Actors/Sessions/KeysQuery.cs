@@ -4,6 +4,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Replicas;
 
@@ -17,6 +18,10 @@ namespace Paxi.Actors.Replicas;
 /// <para>
 /// An answer is a page: it has the keys from <see cref="From"/> up to <see cref="Next"/>. The above holds for each key by itself, so
 /// the pages of a replica may be of different instants.
+/// </para>
+/// <para>
+/// A scan sends the same query with a <see cref="Range"/>. A role may then leave out the keys outside of it, and give
+/// the states of keys too. The keys that are added before a call of <see cref="Needs"/> belong to that call's log.
 /// </para>
 /// </summary>
 /// <param name="wantsKeys">False to learn the quorums alone.</param>
@@ -54,26 +59,52 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
     /// <summary>Why the keys are not all, in one line; null when they are.</summary>
     public string? Refusal { get; private set; }
 
+    /// <summary>The keys that a scan asks for; null for a backup.</summary>
+    public KeyRange? Range => Report?.Scan.Range;
+
+    /// <summary>Whether the keys of writes that this replica has voted for, and not executed, must be added.</summary>
+    public bool WantsVotes => wantsKeys && Report is not { IsLocal: true };
+
+    /// <summary>Set by a replica that lacks even the names of some keys, so that it cannot scan them alone.</summary>
+    public bool NeedsPeers { get; set; }
+
+    /// <summary>
+    /// Set by a protocol whose own commands (<see cref="Batch.OwnSession"/>) change objects: finds a command's object.
+    /// </summary>
+    public Func<ReadOnlyMemory<byte>, ObjectKey>? ObjectOfOwnCommand { get; set; }
+
+    /// <summary>Takes the keys of a scan instead of <see cref="Keys"/>.</summary>
+    internal RangeReport? Report { get; init; }
+
+    /// <summary>The quorums of each log that the query has passed.</summary>
+    internal IReadOnlyList<QuorumSystem> Logs => _quorums;
+
     /// <summary>From the learner of a log to its keeper: up to which slot the keys are there.</summary>
     internal long Executed { get; set; }
-
-    internal bool WantsKeys => wantsKeys;
 
     /// <summary>Whether the answers of these replicas name all keys together.</summary>
     public bool AreEnough(IReadOnlyCollection<ReplicaId> answered) => _quorums.Count > 0 && _quorums.All(quorums => quorums.IsPhase1Quorum(
         answered.Select(quorums.IndexOf).Where(static index => index >= 0).Aggregate(VoteSet.Empty, static (votes, index) => votes.With(index))));
 
     /// <summary>A phase-1 quorum of these must answer.</summary>
-    public void Needs(QuorumSystem quorums) => _quorums.Add(quorums);
+    public void Needs(QuorumSystem quorums)
+    {
+        Report?.EndLog();
+        _quorums.Add(quorums);
+    }
 
     public void Refuse(string reason) => Refusal ??= reason;
 
-    /// <summary>Keeps those that belong to this page.</summary>
+    /// <summary>Keeps those that belong to this page. A scan does not use this log's states of them.</summary>
     public void Add(IEnumerable<ObjectKey> keys)
     {
         foreach (var key in wantsKeys ? keys : [])
         {
-            if (IsOfPage(key))
+            if (Report is not null)
+            {
+                Report.AddName(key, _quorums.Count);
+            }
+            else if (IsOfPage(key))
             {
                 Keys.Add(key);
                 if ((_bytes += key.Length + KeyOverhead) > MaxBytes)
@@ -85,18 +116,30 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
     }
 
     /// <summary>Whether it lies from <see cref="From"/> on, and before <see cref="Next"/>.</summary>
-    public bool IsOfPage(ObjectKey key) => key >= From && (Next is not { } next || key < next);
+    public bool IsOfPage(ObjectKey key) => Report?.Covers(key) ?? (key >= From && (Next is not { } next || key < next));
+
+    /// <summary>For a scan: adds the next key of a log, in ascending order from the start of the range.</summary>
+    /// <param name="machine">Has the key's current state in this log; null to name the key only.</param>
+    /// <returns>False if the page ends before this key.</returns>
+    /// <exception cref="InvalidOperationException">The query has no <see cref="Range"/>.</exception>
+    public bool TryAdd(ObjectKey key, IStateMachine? machine) =>
+        (Report ?? throw new InvalidOperationException("only a scan takes the states of keys"))
+        .TryAdd(key, _quorums.Count, machine is null ? null : IWrappedMachine.StoreWithin(machine));
 
     /// <summary>The keys of the clients' commands in it.</summary>
     public void Add(Batch batch)
     {
-        for (var reader = new BatchReader(batch); wantsKeys && reader.NextBlock();)
+        for (var reader = new BatchReader(batch); WantsVotes && reader.NextBlock();)
         {
             while (reader.NextCommand())
             {
                 if (reader.Session != Batch.OwnSession && !reader.Body.IsEmpty)
                 {
                     AddCommand(reader.Body.Span);
+                }
+                else if (!reader.Body.IsEmpty && Report is not null && ObjectOfOwnCommand is { } objectOf)
+                {
+                    Add([objectOf(reader.Body)]);
                 }
             }
         }
@@ -109,15 +152,24 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
     /// <param name="asker">The sender with which it came.</param>
     public void PassOn(IActorRef asker) => (Refusal is null && _next.TryDequeue(out var role) ? role : asker).Tell(this, asker);
 
-    internal void Add(IStateMachine machine)
+    /// <summary>The keys of a key-value store; any other state machine makes the query refused.</summary>
+    public void Add(IStateMachine machine)
     {
-        if (machine is KeyValueStore { Notification.Revision: 0 } store)
+        var store = IWrappedMachine.StoreWithin(machine);
+        if (store is not { Notification.Revision: 0 })
         {
-            Add(store.Keys());
+            Refuse(store is null ? "its state machine is not the key-value store" : HasRevisions);
+        }
+        else if (Range is { } range)
+        {
+            using var keys = store.Keys(range).GetEnumerator();
+            while (keys.MoveNext() && TryAdd(keys.Current, store))
+            {
+            }
         }
         else
         {
-            Refuse(machine is KeyValueStore ? HasRevisions : "its state machine is not the key-value store");
+            Add(store.Keys());
         }
     }
 

@@ -9,13 +9,16 @@ namespace Paxi.Actors.Clients;
 public partial interface IPaxiClient
 {
     /// <summary>Reads one page of a range. The read is linearizable unless the scan sets another mode.</summary>
+    /// <remarks>Without a total order each entry is linearizable, but the page is not of one instant.</remarks>
     /// <exception cref="StoreRefusedException">
-    /// The revision is compacted or in the future, or the protocol has no revisions.
+    /// The revision is compacted or in the future. Or the protocol has no total order, and the scan uses a revision or
+    /// any order but ascending keys.
     /// </exception>
     Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).DoAsync<ScanResult>(scan, cancellation);
+        StoreClient.Of(this).ScanPageAsync(scan, cancellation);
 
     /// <summary>Reads all entries of a range in key order, page by page, at one revision.</summary>
+    /// <remarks>Without a total order there is no such revision; it returns each key that existed throughout.</remarks>
     /// <param name="revision">
     /// The revision to read at, or 0 for the one that is current when the first page is read.
     /// </param>

@@ -24,7 +24,7 @@ public sealed partial class PaxiClient
 
     /// <inheritdoc/>
     public Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation = default) =>
-        Store.DoAsync<ScanResult>(scan, cancellation);
+        Store.ScanPageAsync(scan, cancellation);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ScanAsync(

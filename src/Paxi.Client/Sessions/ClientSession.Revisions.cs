@@ -49,7 +49,7 @@ internal sealed partial class ClientSession
     /// <summary>Release 0.1.0 does not know the request, and a later one may not know the command in it.</summary>
     private static bool IsOfEarlierRelease(PendingCommand command, ReadOnlySpan<byte> refusal) =>
         refusal.SequenceEqual(StoreRequest.Unknown)
-        || (command.Command is GetRetention or SetRetention or BumpRevision
+        || (command.Command is GetRetention or SetRetention or BumpRevision or ScanKeys
             && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)));
 
     /// <summary>Completes or retries a store command that has left the window.</summary>

@@ -17,6 +17,7 @@ internal sealed class StoreClient
     private readonly Func<Command, CancellationToken, Task<Reply>> _send;
     private readonly CancellationTokenSource _closed = new();
     private readonly long _origin;
+    private readonly RangeReader _ranges;
     private volatile bool _hasSeenRevisions;
     private volatile StoreKind _kind;
 
@@ -26,6 +27,7 @@ internal sealed class StoreClient
         Watches = new WatchPoller(this);
         Leases = new LeaseRenewer(this);
         Waiters = new LocalWaiters(time);
+        _ranges = new RangeReader(this);
     }
 
     public TimeProvider Time { get; }
@@ -192,13 +194,16 @@ internal sealed class StoreClient
         await delay.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>All pages of a scan in the order of keys, at the revision of the first.</summary>
+    public Task<ScanResult> ScanPageAsync(Scan scan, CancellationToken cancellation) =>
+        _ranges.PageAsync(scan, cancellation);
+
+    /// <summary>All pages of a scan in the order of keys, at the revision of the first if there is one.</summary>
     public async IAsyncEnumerable<StoreEntry> ScanAsync(
         Scan scan, [EnumeratorCancellation] CancellationToken cancellation)
     {
         while (true)
         {
-            var page = await DoAsync<ScanResult>(scan, cancellation).ConfigureAwait(false);
+            var page = await ScanPageAsync(scan, cancellation).ConfigureAwait(false);
             foreach (var entry in page.Entries)
             {
                 yield return entry;
@@ -224,7 +229,7 @@ internal sealed class StoreClient
     }
 
     public async Task<long> CountAsync(KeyRange range, CancellationToken cancellation) =>
-        (await DoAsync<ScanResult>(new Scan(range) { CountOnly = true }, cancellation).ConfigureAwait(false)).Count;
+        (await ScanPageAsync(new Scan(range) { CountOnly = true }, cancellation).ConfigureAwait(false)).Count;
 
     public async Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation)
     {

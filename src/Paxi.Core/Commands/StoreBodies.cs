@@ -36,6 +36,9 @@ internal enum StoreCode : byte
 
     /// <summary>A gateway's wrapper around another command; see <see cref="StoreBodies.Keyed"/>.</summary>
     Keyed = 27,
+
+    /// <summary>A gateway answers it, so it is in no log.</summary>
+    ScanKeys = 40,
 }
 
 /// <summary>
@@ -59,6 +62,7 @@ internal static class StoreBodies
         < StoreCode.Begin => StoreCode.None,
         <= StoreCode.Tick and var code => code,
         <= StoreCode.Keyed and var code when body[1..].StartsWith(Signature) => code,
+        StoreCode.ScanKeys when body[1..].StartsWith(Signature) => StoreCode.ScanKeys,
         _ => StoreCode.None,
     };
 
@@ -149,7 +153,7 @@ internal static class StoreBodies
     {
         StoreCode.Scan or StoreCode.ReadChanges or StoreCode.GetLease or StoreCode.ListLeases or StoreCode.Status =>
             true,
-        StoreCode.GetRetention => true,
+        StoreCode.GetRetention or StoreCode.ScanKeys => true,
         StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
         _ => false,
     };
@@ -157,7 +161,7 @@ internal static class StoreBodies
     /// <summary>Whether it changes nothing, whatever the store holds.</summary>
     public static bool IsReadOnly(StoreCommand command) => command switch
     {
-        Scan or ReadChanges or GetLease or ListLeases or GetStoreStatus or GetRetention => true,
+        Scan or ReadChanges or GetLease or ListLeases or GetStoreStatus or GetRetention or ScanKeys => true,
         Conditional conditional => OnlyReads(conditional, 1),
         _ => false,
     };

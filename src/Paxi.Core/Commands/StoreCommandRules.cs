@@ -32,6 +32,9 @@ internal static class StoreCommandRules
                 }
 
                 break;
+            case ScanKeys scan:
+                Check(scan.Range);
+                break;
             case GrantLease grant when grant.TimeToLive > StoreLimits.MaxTimeToLive:
                 throw TooLarge(
                     (long)Math.Ceiling(grant.TimeToLive.TotalSeconds), (long)StoreLimits.MaxTimeToLive.TotalSeconds,

@@ -98,6 +98,11 @@ internal static class StoreCommandWriter
                 Head(writer, StoreCode.GetLease, get.WantsKeys);
                 Numbers(writer, get.Id);
                 break;
+            case ScanKeys scan:
+                writer.Byte((byte)StoreCode.ScanKeys);
+                writer.Raw(StoreBodies.Signature);
+                ScanKeysCodec.Write(scan, writer);
+                break;
             default:
                 var (code, numbers) = OfNumbers(command);
                 writer.Byte((byte)code);

@@ -34,10 +34,15 @@ public record StoreResult
 
 /// <summary>The result of a <see cref="Scan"/>.</summary>
 /// <param name="Count">
-/// The number of keys in the entire range, regardless of the limit and the revision filters.
+/// The number of keys in the entire range, regardless of the limit and the revision filters. A protocol without a total
+/// order gives <see cref="Uncounted"/> if <paramref name="HasMore"/> is true; use <see cref="Scan.CountOnly"/> there.
 /// </param>
 /// <param name="HasMore">Whether entries were left out because of the limit or the page size.</param>
-public sealed record ScanResult(IReadOnlyList<StoreEntry> Entries, long Count, bool HasMore) : StoreResult;
+public sealed record ScanResult(IReadOnlyList<StoreEntry> Entries, long Count, bool HasMore) : StoreResult
+{
+    /// <summary>The <see cref="Count"/> of a page whose range was not counted.</summary>
+    public const long Uncounted = -1;
+}
 
 /// <summary>The result of a <see cref="Put"/>.</summary>
 public sealed record PutResult(StoreEntry? Previous) : StoreResult;

@@ -102,11 +102,25 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             : facts;
 
     /// <summary>Copies of all keys; to be read before the next command.</summary>
-    internal IEnumerable<ObjectKey> Keys()
+    internal IEnumerable<ObjectKey> Keys() => Keys(KeyRange.All);
+
+    /// <summary>Copies of the keys of a range with an end, ascending; to be read before the next command.</summary>
+    internal IEnumerable<ObjectKey> Keys(KeyRange range)
     {
-        for (var walk = _keys.Between([], [], isEndless: true); walk.TryNext(descends: false, out var number);)
+        var walk = _keys.Between(range.Start.Span, range.End.Span, range.IsEndless);
+        while (walk.TryNext(descends: false, out var number))
         {
             yield return new ObjectKey(_keys.KeyOf(number));
+        }
+    }
+
+    /// <summary>Writes a key's numbers and value as a scan's result has them, or nothing if it is absent.</summary>
+    internal void WriteEntry(ObjectKey key, bool keysOnly, WireWriter writer)
+    {
+        if (_keys.Find(key.Span, out var versions) >= 0)
+        {
+            _keyRevisions.Of(key.Span, true).Write(writer);
+            writer.Bytes(keysOnly ? [] : versions.Newest);
         }
     }
 

@@ -14,7 +14,7 @@ internal delegate IAsyncEnumerable<FrozenPage> FrozenSource(
 /// <summary>
 /// Writes the keys of one revision as an <see cref="ExportFile"/>. A range of more than one page comes from a
 /// <see cref="FrozenSource"/>, which needs no history. If that fails, a scan takes over, which works with any replica
-/// for as long as the history has its revision.
+/// for as long as the history has its revision. Without a total order there is only the scan, and the revision is 0.
 /// </summary>
 /// <param name="to">Only its asynchronous methods are used.</param>
 internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, Stream to, bool isSealed)
@@ -28,6 +28,11 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
         if (!first.HasMore)
         {
             await AddAsync(first, cancellation);
+        }
+        else if (first.Revision == 0)
+        {
+            await AddAsync(first, cancellation);
+            await ScanAsync(scan with { Range = scan.Range.After(first.Entries[^1].Key) }, "", cancellation);
         }
         else if (await CopyFrozenAsync(scan, first.Revision, cancellation) is var (rest, problem))
         {
@@ -44,7 +49,14 @@ internal sealed class RevisionExport(IPaxiClient client, FrozenSource frozen, St
     {
         try
         {
-            return await client.ScanPageAsync(scan, cancellation);
+            // A sealed file passes for an etcd snapshot, which is of one instant.
+            var page = await client.ScanPageAsync(scan, cancellation);
+            return page.Revision > 0 || !isSealed ? page : throw new StoreRefusedException(new Reply
+            {
+                Outcome = Outcome.Failed,
+                Error = "the protocol has no order of all commands, which a snapshot of one instant needs",
+                Store = new StoreRefusal(StoreFault.NoOrder, 0),
+            });
         }
         catch (PaxiFailedException refused) when (refused.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {

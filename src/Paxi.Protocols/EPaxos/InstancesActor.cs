@@ -80,12 +80,11 @@ internal sealed class InstancesActor : RoleActor
     /// <summary>Before the learner does: an instance is forgotten here only when the state there has it.</summary>
     private void ListKeys(KeysQuery query)
     {
-        foreach (var state in _parts.Table.Columns.SelectMany(static column => column.States))
+        foreach (var state in query.WantsVotes ? _parts.Table.Columns.SelectMany(static column => column.States) : [])
         {
             query.Add(state.Proposal?.Batch ?? Batch.NoOp);
         }
 
-        query.Needs(_context.Epoch.Majority());
         _context.Role(EPaxosProtocol.Learner).Forward(query);
     }
 

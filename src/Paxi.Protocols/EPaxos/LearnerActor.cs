@@ -100,7 +100,7 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
             case PeerCatchesUp: _snapshots.Stay(); break;
             case Tick: _snapshots.AskAgain(); break;
             case RolesStarted: OnStarted(); break;
-            case KeysQuery keys: _state.ListKeys(keys); keys.PassOn(Sender); break;
+            case KeysQuery keys: ListKeys(keys); break;
             case var _ when _snapshots.Handle(message) || _hasher?.Handle(message) == true: break;
             default: Unhandled(message); break;
         }
@@ -112,6 +112,13 @@ internal sealed class LearnerActor : RoleActor, ILabelledState, IDisposable
     }
 
     private ExecutionGraph GraphBehind(ExecutedSet executed) => new(executed, _context.OwnStateMachine, Apply);
+
+    private void ListKeys(KeysQuery query)
+    {
+        _state.ListKeys(query);
+        query.Needs(_context.Epoch.Majority());
+        query.PassOn(Sender);
+    }
 
     private void OnStarted()
     {

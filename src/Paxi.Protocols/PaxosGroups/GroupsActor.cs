@@ -82,6 +82,8 @@ internal sealed class GroupsActor : UntypedActor
                 (_groups[started.Group].Links, _groups[started.Group].Learner) = (started.Links, started.Context.Role(PaxosRoles.Learner));
                 break;
             case KeysQuery keys:
+                keys.NeedsPeers = Enumerable.Range(0, _map.Count)
+                    .Any(number => !_map.ReplicasOf(number).Contains(_context.Self));
                 Array.ForEach(_groups, one => keys.AlsoAsk(one.Actor));
                 keys.PassOn(Sender);
                 break;

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Zones;
 
@@ -45,7 +46,36 @@ internal sealed class GroupState(GroupTable table, IObjectStateMachine machine, 
         return [];
     }
 
-    public override void ListKeys(KeysQuery query) => query.Add(table.Keys);
+    public override void ListKeys(KeysQuery query)
+    {
+        if (query.Range is not { } range)
+        {
+            query.Add(table.Keys);
+            return;
+        }
+
+        // A step that is decided and not executed here may have taken its object to another group.
+        query.ObjectOfOwnCommand = ObjectOfStep;
+        foreach (var key in table.KeysFrom(new ObjectKey(range.Start.Span)))
+        {
+            var hasState = query.WantsVotes ? table[key].Serves : table[key].Custody != Custody.None;
+            if (hasState)
+            {
+                table.Load(key);
+            }
+
+            if (!query.TryAdd(key, hasState ? machine : null))
+            {
+                return;
+            }
+        }
+    }
+
+    private static ObjectKey ObjectOfStep(ReadOnlyMemory<byte> command)
+    {
+        var reader = new WireReader(command);
+        return ZoneWire.ReadStep(ref reader).Object;
+    }
 
     private static Batch Alone(in BatchReader command) =>
         BatchWriter.Block(command.Session, command.Lowest, [(command.Sequence, command.Body)]);

@@ -87,6 +87,7 @@ internal sealed partial class GroupTable
         private readonly Dictionary<ObjectKey, Entry> _byKey = [];
         private readonly Dictionary<ObjectKey, Row> _rows = [];
         private readonly List<Entry> _entries = [];
+        private readonly SortedSet<ObjectKey> _sorted = [];
         private readonly WireWriter _item = new();
 
         /// <summary>Bytes that the item lacks, or its length while that is not there.</summary>
@@ -123,7 +124,7 @@ internal sealed partial class GroupTable
                 table._objects.CountBytes(-entry.CountedBytes);
             }
 
-            (table._byKey, table._entries) = (_byKey, _entries);
+            (table._byKey, table._entries, table._sorted) = (_byKey, _entries, _sorted);
             _entries.ForEach(table.Count);
             _entries.ForEach(table.NoteResults);
             table._tell(new RowsRestored(table._group, _rows));
@@ -143,6 +144,7 @@ internal sealed partial class GroupTable
 
             entry.Take(row);
             _entries.Add(entry);
+            _sorted.Add(key);
             _rows.Add(key, entry.Row);
             _item.Clear();
         }

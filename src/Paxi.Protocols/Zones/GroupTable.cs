@@ -23,6 +23,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
     private Dictionary<ObjectKey, Entry> _byKey = [];
     private List<Entry> _entries = [];
+    private SortedSet<ObjectKey> _sorted = [];
     private List<(ObjectKey, Row)> _changed = [];
 
     /// <param name="objects">Empty.</param>
@@ -46,6 +47,10 @@ internal sealed partial class GroupTable : IPartedStateMachine
     public long OverheadBytes => 256L * _entries.Count;
 
     public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
+
+    /// <summary>Those of <see cref="Keys"/> from this one on, ascending.</summary>
+    public IEnumerable<ObjectKey> KeysFrom(ObjectKey start) =>
+        _sorted.Count > 0 && start <= _sorted.Max ? _sorted.GetViewBetween(start, _sorted.Max) : [];
 
     public bool Contains(ObjectKey key) => _byKey.ContainsKey(key);
 
@@ -86,13 +91,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
     {
         foreach (var key in keys)
         {
-            var entry = isRead ? _byKey.GetValueOrDefault(key) : Write(key);
-            if (entry?.Stored is { } state)
-            {
-                _objects.ReadObject(key, state.Length == 0 ? _absent : state);
-                entry.Stored = null;
-                Count(entry);
-            }
+            Load(isRead ? _byKey.GetValueOrDefault(key) : Write(key));
         }
 
         _objects.Execute(keys, command, results);
@@ -101,6 +100,9 @@ internal sealed partial class GroupTable : IPartedStateMachine
             NoteResults(_byKey[keys[0]]);
         }
     }
+
+    /// <summary>Gives the state machine the state of an object, unless it has it already.</summary>
+    public void Load(ObjectKey key) => Load(_byKey.GetValueOrDefault(key));
 
     /// <summary>
     /// Only as part of a slot. A replica may write the snapshot of one slot twice, over the parts of the first, so the
@@ -156,6 +158,16 @@ internal sealed partial class GroupTable : IPartedStateMachine
         }
     }
 
+    private void Load(Entry? entry)
+    {
+        if (entry?.Stored is { } state)
+        {
+            _objects.ReadObject(entry.Key, state.Length == 0 ? _absent : state);
+            entry.Stored = null;
+            Count(entry);
+        }
+    }
+
     private Entry Write(ObjectKey key)
     {
         var known = _entries.Count;
@@ -181,6 +193,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         {
             _byKey.Add(key, entry = new Entry(key, _entries.Count) { Row = _rules.FirstRow(_group) });
             _entries.Add(entry);
+            _sorted.Add(key);
         }
 
         _save?.Invoke(entry);

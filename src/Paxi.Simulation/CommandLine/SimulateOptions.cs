@@ -30,7 +30,7 @@ public sealed record SimulateOptions
     /// <summary><c>none</c>, <c>swarm</c>, or names of families with commas between.</summary>
     public string Faults { get; init; } = "swarm";
 
-    /// <summary><c>keys</c> or <c>store</c>: a <see cref="WorkloadKind"/>.</summary>
+    /// <summary><c>keys</c>, <c>store</c> or <c>scans</c>: a <see cref="WorkloadKind"/>.</summary>
     public string Workload { get; init; } = DefaultWorkload;
 
     /// <summary>Prints one JSON object as the last line.</summary>
@@ -86,7 +86,8 @@ public sealed record SimulateOptions
         {
             DefaultWorkload => WorkloadKind.Keys,
             "store" => WorkloadKind.Store,
-            _ => throw new ArgumentException($"--workload {Workload} is unknown; it may be keys or store"),
+            "scans" => WorkloadKind.Scans,
+            _ => throw new ArgumentException($"--workload {Workload} is unknown; it may be keys, store or scans"),
         },
         Serializes = Serializes,
     }.Validated();

@@ -62,6 +62,9 @@ public enum WorkloadKind
     /// Also scans, conditions, leases, watches and locks. Where the protocol has transactions but not one log, conditions on single keys.
     /// </summary>
     Store,
+
+    /// <summary>As <see cref="Keys"/>, and a third of the clients scan. For protocols without a total order.</summary>
+    Scans,
 }
 
 /// <summary>A run of a simulation.</summary>

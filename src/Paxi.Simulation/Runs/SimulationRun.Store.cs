@@ -22,6 +22,12 @@ public sealed partial class SimulationRun
         {
             throw new ArgumentException($"--workload store needs a protocol with transactions, as paxos is; {protocol.Name} has none");
         }
+
+        if (options.Workload == WorkloadKind.Scans && protocol.Promises is not { Transactions: true, OneLog: false })
+        {
+            throw new ArgumentException("--workload scans needs a protocol with transactions and no total order, "
+                + $"such as wpaxos; {protocol.Name} is not one");
+        }
     }
 
     private static bool HasRevisions(IProtocol protocol, RunOptions options) =>

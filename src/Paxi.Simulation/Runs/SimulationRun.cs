@@ -189,6 +189,12 @@ public sealed partial class SimulationRun : IDisposable
         for (var index = 0; index < _workload.Clients; index++)
         {
             var (actor, own) = (actors[index % actors.Count], random.Fork($"client {index}"));
+            if (_options.Workload == WorkloadKind.Scans && index % 3 == 1)
+            {
+                _clients.Add(new Scanner(_workload, _cluster, actor, own, index + 1, MayBegin));
+                continue;
+            }
+
             _clients.Add(_store is not null
                 ? StoreClient.Start(_store, actor, own, index + 1)
                 : new WorkloadClient(_workload, _cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count)));

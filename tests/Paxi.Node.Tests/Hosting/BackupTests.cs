@@ -154,8 +154,29 @@ public sealed class BackupTests
     {
         await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
         await cluster.StartAsync(1, 2);
-        Assert.Matches("^1 paxi export: .*wpaxos has no order.*; paxi backup saves", await RunAsync(cluster, "export"));
+        Assert.Matches(
+            "^1 paxi get: .*a scan cannot read a past revision.* --algorithm paxos",
+            await RunAsync(cluster, "get", "a", "--prefix", "--revision", "1"));
         Assert.Matches("^1 paxi lock: .*wpaxos has no order.* --algorithm paxos", await RunAsync(cluster, "lock", "name"));
+    }
+
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task A_prefix_is_read_exported_and_deleted_without_a_total_order()
+    {
+        await using var cluster = new TestCluster(2, "algorithm = wpaxos\nclient.timeout = 30s\njournal = memory");
+        await cluster.StartAsync(1, 2);
+        foreach (var key in new[] { "a/2", "a/1", "b" })
+        {
+            Assert.StartsWith("0 ", await RunAsync(cluster, "put", key, "v"));
+        }
+
+        Assert.Equal("0 a/1\tv\na/2\tv\n", await RunAsync(cluster, "get", "a/", "--prefix"));
+        Assert.Contains("\"count\":null", await RunAsync(cluster, "get", "a/", "--prefix", "--limit", "1", "--json"));
+        Assert.Matches(
+            "(?s)^0 .*\"revision\":0.*a/1.*a/2.*exported 3, each as it was", await RunAsync(cluster, "export"));
+        Assert.Matches("(?s)^0 deleted 2.*not atomically", await RunAsync(cluster, "delete", "a/", "--prefix"));
+        Assert.Equal("0 1", (await RunAsync(cluster, "get", "", "--prefix", "--count")).Trim());
     }
 
     [Fact]

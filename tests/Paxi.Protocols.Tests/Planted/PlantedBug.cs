@@ -98,7 +98,8 @@ internal static class Runs
 
     /// <summary>As on the command line.</summary>
     public static string Show(RunOptions options) => FormattableString.Invariant(
-        $"--zones {options.Zones} --nodes {ShowNodes(options)} --ops {options.Operations} --clients {options.Clients} --faults {options.Faults}");
+        $"--zones {options.Zones} --nodes {ShowNodes(options)} --ops {options.Operations} --clients {options.Clients} --faults {options.Faults}")
+        + (options.Workload == WorkloadKind.Keys ? "" : $" --workload {options.Workload}".ToLowerInvariant());
 
     private static string ShowNodes(RunOptions options) => string.Join(',', options.ZoneSizes.IsEmpty ? [options.Nodes] : options.ZoneSizes);
 }

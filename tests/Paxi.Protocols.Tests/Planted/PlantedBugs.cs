@@ -12,6 +12,7 @@ internal static class PlantedBugs
         .. AbdBugs.All, .. ChainBugs.All, .. EPaxosBugs.All, .. HPaxosBugs.All, .. SDPaxosBugs.All,
         .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All, .. TransactionBugs.All,
         .. DivergenceBugs.All,
+        .. ScanBugs.All,
     ];
 
     public static PlantedBug Find(string name) => All.Single(bug => bug.Name == name);

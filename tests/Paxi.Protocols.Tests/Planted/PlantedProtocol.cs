@@ -49,6 +49,8 @@ internal sealed class PlantedProtocol : IProtocol
 
     public string ReaderRole => _right.ReaderRole;
 
+    public string? KeysRole => _right.KeysRole;
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings)
     {
         var quorums = _right.CreateQuorums(members, settings);

@@ -21,6 +21,7 @@ internal static class ExportVerbs
             Notes =
             [
                 "JSON Lines: a header, a line for each key, and a last line with their number. Writers go on meanwhile.",
+                "Without a total order, as in wpaxos, there is no such revision: each key is of its own instant.",
                 "An earlier FILE is replaced only by a whole one. Exit status: 0 done, 1 failed, 3 not answered in time.",
             ],
         };
@@ -105,7 +106,10 @@ internal static class ExportVerbs
                 .WriteAsync(new Scan(range) { Timeout = call.Timeout }, cancellation);
             file?.Commit();
             var leased = summary.Leased == 0 ? "" : $"; {summary.Leased} of them with a lease, which an import leaves out";
-            var line = $"exported {summary.Keys} at revision {summary.Revision}{leased}";
+            var when = summary.Revision == 0
+                ? ", each as it was at some instant during the export"
+                : $" at revision {summary.Revision}";
+            var line = $"exported {summary.Keys}{when}{leased}";
             return call.Saved(line, isOutputTaken: path is null, json =>
             {
                 json.WriteNumber("revision", summary.Revision);

@@ -30,6 +30,10 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         {
             return await InPiecesAsync(range);
         }
+        catch (PaxiException fault) when (fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            return await new KeyByKeyDelete(context, call).RunAsync(range);
+        }
 
         return call.Done($"deleted {_deleted}", Write);
     }

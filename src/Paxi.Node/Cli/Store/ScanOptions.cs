@@ -41,7 +41,7 @@ internal sealed class ScanOptions
 
     public static async Task<int> PrintAsync(CliContext context, StoreCall call, Scan scan)
     {
-        var first = await call.DoAsync<ScanResult>(scan);
+        var first = await call.ScanAsync(scan);
         scan = scan with { Revision = scan.Revision == 0 ? first.Revision : scan.Revision };
         if (scan.CountOnly)
         {
@@ -72,7 +72,14 @@ internal sealed class ScanOptions
         void WriteTotals(Utf8JsonWriter json)
         {
             json.WriteNumber("revision", scan.Revision);
-            json.WriteNumber("count", first.Count);
+            if (first.Count == ScanResult.Uncounted)
+            {
+                json.WriteNull("count");
+            }
+            else
+            {
+                json.WriteNumber("count", first.Count);
+            }
         }
     }
 
@@ -86,9 +93,9 @@ internal sealed class ScanOptions
             {
                 Range = scan.Range.After(page.Entries[^1].Key),
                 Limit = Math.Max(0, scan.Limit - page.Entries.Count),
-                Mode = ReadMode.Log,
+                Mode = scan.Revision == 0 ? scan.Mode : ReadMode.Log,
             };
-            page = await call.DoAsync<ScanResult>(scan);
+            page = await call.ScanAsync(scan);
             yield return page.Entries;
         }
     }

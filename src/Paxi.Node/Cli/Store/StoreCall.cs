@@ -84,6 +84,25 @@ internal sealed class StoreCall
         };
     }
 
+    /// <summary>Reads one page, also where the protocol has no total order.</summary>
+    /// <exception cref="PaxiException">It is not done.</exception>
+    public async Task<ScanResult> ScanAsync(Scan scan)
+    {
+        Writes = false;
+        try
+        {
+            return await Client.ScanPageAsync(scan with { Timeout = Timeout }, _cancellation);
+        }
+        catch (OperationCanceledException cancelled) when (cancelled.InnerException is PaxiException fault)
+        {
+            throw fault;
+        }
+    }
+
+    /// <summary>Sends a plain command; the caller reports its outcome.</summary>
+    public Task<Reply> SendAsync(KeyCommand command) =>
+        Client.SendAsync(command with { Timeout = Timeout }, _cancellation);
+
     /// <summary>Prints the text, or with <c>--json</c> the object.</summary>
     /// <param name="text">Null for none.</param>
     public int Done(string? text, Action<Utf8JsonWriter> members)

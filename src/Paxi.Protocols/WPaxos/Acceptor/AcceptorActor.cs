@@ -133,6 +133,10 @@ internal sealed partial class AcceptorActor : RoleActor
                 var known = _table.Find(query.Object);
                 Sender.Tell(new ObjectKnown(query.Object, known.Ballot, known.Decided));
                 break;
+            case KeysQuery { Range: not null } scan:
+                var voted = scan.WantsVotes ? _table.LastVotes(scan.IsOfPage) : [];
+                _context.Role(WPaxosRoles.Learner).Forward(new ScanStates(scan, voted));
+                break;
             case KeysQuery keys:
                 keys.Add(Enumerable.Range(0, _table.Objects).Select(_table.KeyAt));
                 keys.Needs(_context.Quorums);

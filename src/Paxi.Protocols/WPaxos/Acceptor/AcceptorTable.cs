@@ -11,6 +11,9 @@ internal sealed class AcceptorTable
 {
     private readonly ObjectTable<AcceptorRow> _rows = new();
 
+    /// <summary>Of the objects that have votes, in no order; each knows its index here.</summary>
+    private readonly List<ObjectVotes> _voted = [];
+
     public int Objects => _rows.Count;
 
     /// <summary>Votes in memory, over all objects.</summary>
@@ -47,10 +50,31 @@ internal sealed class AcceptorTable
 
     public AcceptorRow Find(ObjectKey key) => _rows.GetValueOrDefault(key);
 
+    /// <summary>The highest slot with a vote, of each such object. It passes over no object without votes.</summary>
+    public List<(ObjectKey Object, long Slot)> LastVotes(Func<ObjectKey, bool> isWanted)
+    {
+        var last = new List<(ObjectKey, long)>();
+        foreach (var votes in _voted)
+        {
+            if (isWanted(votes.Object))
+            {
+                last.Add((votes.Object, votes[votes.Count - 1].Slot));
+            }
+        }
+
+        return last;
+    }
+
     /// <summary>Takes the vote into memory in place of another in that slot, which is above <see cref="AcceptorRow.Truncated"/>.</summary>
     public void Put(ref AcceptorRow row, Place place, Proposal proposal)
     {
-        row.Votes ??= new ObjectVotes();
+        row.Votes ??= new ObjectVotes { Object = place.Object };
+        if (row.Votes.Count == 0)
+        {
+            row.Votes.Index = _voted.Count;
+            _voted.Add(row.Votes);
+        }
+
         var old = row.Votes.Put(new Vote(place.Slot, place.Ballot, proposal));
         var (more, bytes) = (old is null ? 1 : 0, proposal.Size - (old?.Proposal.Size ?? 0));
         (Votes, Bytes) = (Votes + more, Bytes + bytes);
@@ -123,6 +147,12 @@ internal sealed class AcceptorTable
         Votes -= count;
         Settled -= count;
         votes.DropFirst(count);
+        if (count > 0 && votes.Count == 0)
+        {
+            var last = _voted[^1];
+            (_voted[votes.Index], last.Index) = (last, votes.Index);
+            _voted.RemoveAt(_voted.Count - 1);
+        }
     }
 }
 
@@ -202,6 +232,11 @@ internal readonly record struct Vote(long Slot, Ballot Ballot, Proposal Proposal
 internal sealed class ObjectVotes
 {
     private readonly List<Vote> _votes = new(1);
+
+    public ObjectKey Object { get; init; }
+
+    /// <summary>Its place among the table's objects that have votes, while it has any.</summary>
+    public int Index { get; set; }
 
     /// <summary>Whether somebody looks after it until all of it is decided.</summary>
     public bool IsWatched { get; set; }

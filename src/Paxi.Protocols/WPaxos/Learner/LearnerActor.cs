@@ -106,6 +106,9 @@ internal sealed partial class LearnerActor : RoleActor
             case ReadRequests requests:
                 OnRead(requests);
                 break;
+            case ScanStates scan:
+                OnScan(scan);
+                break;
             case Persisted persisted:
                 _checkpointer.OnPersisted(persisted.Token);
                 break;
@@ -333,6 +336,19 @@ internal sealed partial class LearnerActor : RoleActor
 
         // The objects have no slot in common, so there is none to show.
         Gateway.Tell(new Executed(0, Ballot.Zero, 0, _states.Read(requests.Batch)), Self);
+    }
+
+    /// <summary>A tied object may have been written by a transaction that is decided in another object's log.</summary>
+    private void OnScan(ScanStates scan)
+    {
+        var query = scan.Query;
+        query.Add(_context.OwnStateMachine);
+        query.Add(scan.LastVotes
+            .Where(vote => query.IsOfPage(vote.Object) && vote.Slot > _table.Executed(vote.Object))
+            .Select(static vote => vote.Object));
+        query.Add(query.WantsVotes ? _ties.Objects : []);
+        query.Needs(_context.Quorums);
+        query.PassOn(Sender);
     }
 
     private void OnReadsConfirmed(ReadsConfirmed reads)

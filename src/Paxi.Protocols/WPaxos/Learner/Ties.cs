@@ -21,6 +21,8 @@ internal sealed class Ties(
 
     public int Count => _ties.Count;
 
+    public IEnumerable<ObjectKey> Objects => _ties.Keys;
+
     public Share? Of(ObjectKey key) => _ties.GetValueOrDefault(key)?.Share;
 
     /// <param name="share">Null if the object is not tied.</param>

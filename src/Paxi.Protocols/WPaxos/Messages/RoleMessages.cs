@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
@@ -98,3 +99,8 @@ internal sealed record TableKnown(long Objects, ulong Digest) : INoSerialization
 
 /// <summary>Peers → learner: that replica's table is not equal to ours, and has not been for a while. Find out where it is ahead.</summary>
 internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
+
+/// <summary>From the acceptor to the learner, in that order because a vote outlasts its execution.</summary>
+/// <param name="LastVotes">The highest slot with a vote, of each object of the scan's range that has votes.</param>
+internal sealed record ScanStates(KeysQuery Query, IReadOnlyList<(ObjectKey Object, long Slot)> LastVotes)
+    : INoSerializationVerificationNeeded;

@@ -1,0 +1,143 @@
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>Makes the result of a scan from what replicas report, in the form that the client reads.</summary>
+internal static class RangePages
+{
+    /// <summary>The page of this replica alone; null if it lacks the state of a key.</summary>
+    public static WireWriter? Local(RangeReport report)
+    {
+        var (page, claims) = (Begin(), report.Claims);
+        for (var index = 0; index < claims.Count;)
+        {
+            // A later log is that of the replica's zone, which is ahead of the copy in the log of all zones.
+            var (key, state) = (claims[index].Key, default(byte[]));
+            for (; index < claims.Count && claims[index].Key == key; index++)
+            {
+                state = claims[index].State ?? state;
+            }
+
+            if (state is null)
+            {
+                return null;
+            }
+
+            Add(page, key, state);
+        }
+
+        return End(page, report.Next);
+    }
+
+    /// <summary>The page by the rules that <see cref="RangeQuestion"/>'s file gives.</summary>
+    /// <param name="answers">Of a phase-1 quorum of every log.</param>
+    public static WireWriter Complete(IReadOnlyList<RangeAnswer> answers, IReadOnlyList<QuorumSystem> logs, int limit)
+    {
+        var (page, room, next) = (Begin(), new PageRoom(limit), answers.Min(static answer => answer.Next));
+        var cursors = new int[answers.Count];
+        var claims = new List<(ReplicaId From, KeyClaim Claim)>();
+        while (TakeLeast(answers, cursors, claims) is { } key && (next is null || key < next))
+        {
+            if (room.IsFull)
+            {
+                return End(page, key);
+            }
+
+            var state = Agreed(claims, logs);
+            Add(page, key, state);
+            room.Take(key, state);
+        }
+
+        return End(page, next);
+    }
+
+    /// <summary>Fills the list with all claims about the least key that is left.</summary>
+    private static ObjectKey? TakeLeast(
+        IReadOnlyList<RangeAnswer> answers, int[] cursors, List<(ReplicaId, KeyClaim)> claims)
+    {
+        ObjectKey? least = null;
+        for (var index = 0; index < cursors.Length; index++)
+        {
+            if (Current(index) is { } claim && (least is null || claim.Key < least))
+            {
+                least = claim.Key;
+            }
+        }
+
+        claims.Clear();
+        for (var index = 0; index < cursors.Length; index++)
+        {
+            for (; Current(index) is { } claim && claim.Key == least; cursors[index]++)
+            {
+                claims.Add((answers[index].From, claim));
+            }
+        }
+
+        return least;
+
+        KeyClaim? Current(int index) =>
+            cursors[index] < answers[index].Claims.Count ? answers[index].Claims[cursors[index]] : null;
+    }
+
+    /// <summary>The state on which a phase-1 quorum of one log agrees; null if there is none.</summary>
+    private static byte[]? Agreed(List<(ReplicaId From, KeyClaim Claim)> claims, IReadOnlyList<QuorumSystem> logs)
+    {
+        foreach (var (_, candidate) in claims)
+        {
+            if (candidate is not { State: not null, Digest: not null } || candidate.Log >= logs.Count)
+            {
+                continue;
+            }
+
+            var (quorums, votes) = (logs[candidate.Log], VoteSet.Empty);
+            foreach (var (from, claim) in claims)
+            {
+                if (claim.Log == candidate.Log && claim.Digest == candidate.Digest
+                    && quorums.IndexOf(from) is >= 0 and var voter)
+                {
+                    votes = votes.With(voter);
+                }
+            }
+
+            if (quorums.IsPhase1Quorum(votes))
+            {
+                return candidate.State;
+            }
+        }
+
+        return null;
+    }
+
+    private static WireWriter Begin()
+    {
+        // The store's revision: there is none.
+        var page = new WireWriter();
+        page.VarUInt(0);
+        return page;
+    }
+
+    private static void Add(WireWriter page, ObjectKey key, byte[]? state)
+    {
+        if (state is not [])
+        {
+            page.Bool(true);
+            page.Bytes(key.Span);
+            page.Bool(state is not null);
+            page.Raw(state);
+        }
+    }
+
+    private static WireWriter End(WireWriter page, ObjectKey? next)
+    {
+        page.Bool(false);
+        page.Bool(next is not null);
+        if (next is { } key)
+        {
+            page.Bytes(key.Span);
+        }
+
+        return page;
+    }
+}

@@ -1,0 +1,262 @@
+using System.Text;
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>
+/// Answers <see cref="ScanKeys"/> from this replica or from a quorum, and the questions of other gateways.
+/// <see cref="RangeQuestion"/>'s file has the protocol. It keeps nothing between two pages.
+/// </summary>
+/// <param name="actor">The gateway's. Its parent is the replica, which starts a query on its way.</param>
+internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IWithTimers gateway, IActorContext actor)
+{
+    /// <summary>Of each strength, so that complete scans that lack a quorum do not hold up the local ones.</summary>
+    private const int MaxRunning = 16;
+    private const int MaxWaiting = 1024;
+
+    /// <summary>Questions of peers that the roles have not answered yet. Further ones are dropped.</summary>
+    private const int MaxQuestions = 64;
+
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    private readonly (IActorRef Gateway, IActorRef Replica) _actors = (actor.Self, actor.Parent);
+    private readonly ITimeProvider _clock = actor.System.Scheduler;
+    private readonly List<Page> _running = [];
+    private readonly List<Page> _waiting = [];
+    private readonly Dictionary<KeysQuery, RangeQuestion> _questions = [];
+    private ulong _lastId = (ulong)context.Random("range scans").NextInt64();
+
+    /// <summary>A client's command, without the mark of its request.</summary>
+    public void Take(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
+    {
+        var caller = new Caller(batch.Origin, batch.Session, sequence);
+        replies.Expect(batch.Session, batch.Origin);
+        if (ScanKeysCodec.TryRead(command) is not { } scan)
+        {
+            Reply(caller, CommandStatus.Invalid, "the bytes are no command of the key-value store"u8);
+        }
+        else if (_running.Concat(_waiting).FirstOrDefault(page => page.Caller.IsSame(caller)) is { } repeated)
+        {
+            repeated.Caller = caller;
+        }
+        else if (_waiting.Count >= MaxWaiting)
+        {
+            Refuse(caller, $"replica {context.Self} is overloaded with {MaxWaiting} waiting scans; retry later");
+        }
+        else
+        {
+            var deadline = _clock.MonotonicClock + Timeout;
+            _waiting.Add(new Page(++_lastId, scan, deadline) { Caller = caller, IsLocal = batch.Mode == ReadMode.Any });
+            StartWaiting();
+        }
+    }
+
+    public void Take(RangeQuestion question)
+    {
+        if (_questions.Count < MaxQuestions && !_questions.Values.Any(
+            open => open.From == question.From && open.Id == question.Id))
+        {
+            _questions.Add(Query(question.Scan, isLocal: false), question);
+        }
+    }
+
+    /// <summary>The roles have filled it.</summary>
+    public void Take(KeysQuery query)
+    {
+        if (_questions.Remove(query, out var question))
+        {
+            if (query.Refusal is null)
+            {
+                context.Links.Send(question.From, AnswerOf(query, question.Id, question.From));
+            }
+        }
+        else if (_running.Find(page => page.Query == query) is { } page)
+        {
+            TakeOwn(page, query);
+        }
+    }
+
+    public void Take(RangeAnswer answer)
+    {
+        if (_running.Find(page => page.Id == answer.Id) is { } page && answer.Epoch == context.Epoch.Number
+            && !page.HasAnswerOf(answer.From))
+        {
+            page.Answers.Add(answer);
+            EndIfComplete(page);
+        }
+    }
+
+    /// <summary>Asks again, and refuses what has taken too long.</summary>
+    public void OnTimer()
+    {
+        var now = _clock.MonotonicClock;
+        foreach (var page in _running.Concat(_waiting).Where(page => page.Deadline <= now).ToArray())
+        {
+            Refuse(page.Caller, Obstacle(page));
+            _running.Remove(page);
+            _waiting.Remove(page);
+        }
+
+        foreach (var page in _running.Where(page => now - page.AskedAt >= RetryInterval))
+        {
+            Ask(page);
+        }
+
+        StartWaiting();
+        if (_running.Count == 0)
+        {
+            gateway.Timers.Cancel(Due.Instance);
+        }
+    }
+
+    private void StartWaiting()
+    {
+        var local = _running.Count(static page => page.IsLocal);
+        for (var index = 0; index < _waiting.Count && _running.Count < 2 * MaxRunning;)
+        {
+            var page = _waiting[index];
+            if ((page.IsLocal ? local : _running.Count - local) >= MaxRunning)
+            {
+                index++;
+                continue;
+            }
+
+            local += page.IsLocal ? 1 : 0;
+            _waiting.RemoveAt(index);
+            _running.Add(page);
+            Ask(page);
+        }
+
+        if (_running.Count > 0 && !gateway.Timers.IsTimerActive(Due.Instance))
+        {
+            gateway.Timers.StartPeriodicTimer(Due.Instance, Due.Instance, RetryInterval / 2);
+        }
+    }
+
+    /// <summary>Asks those who have not answered.</summary>
+    private void Ask(Page page)
+    {
+        page.AskedAt = _clock.MonotonicClock;
+        page.Query ??= Query(page.Scan, page.IsLocal);
+
+        // Without an identity a voter may be of 0.1.0, which counts each question as a fault.
+        foreach (var voter in page.IsLocal || context.Epoch.Identity is null ? [] : Silent(page))
+        {
+            context.Links.Send(voter, new RangeQuestion(context.Self, page.Id, page.Scan));
+        }
+    }
+
+    private KeysQuery Query(ScanKeys scan, bool isLocal)
+    {
+        var query = new KeysQuery(wantsKeys: true) { Report = new RangeReport(scan, isLocal) };
+        _actors.Replica.Tell(query, _actors.Gateway);
+        return query;
+    }
+
+    private void TakeOwn(Page page, KeysQuery query)
+    {
+        page.Refusal = query.Refusal;
+        if (query.Refusal is not null)
+        {
+            page.Query = null;
+        }
+        else if (!page.IsLocal)
+        {
+            page.Answers.Add(AnswerOf(query, page.Id, context.Self));
+            EndIfComplete(page);
+        }
+        else if (!query.NeedsPeers && RangePages.Local(query.Report!) is { } result)
+        {
+            End(page, result.WrittenSpan);
+        }
+        else
+        {
+            (page.IsLocal, page.Query) = (false, null);
+            _running.Remove(page);
+            _waiting.Insert(0, page);
+            StartWaiting();
+        }
+    }
+
+    private RangeAnswer AnswerOf(KeysQuery query, ulong id, ReplicaId asker)
+    {
+        // A member of a log has the states itself.
+        var needsStates = query.Logs.Select(log => asker == context.Self || log.IndexOf(asker) < 0).ToArray();
+        var claims = query.Report!.Claims.ConvertAll(
+            claim => claim.WithDigest() with { State = needsStates[claim.Log] ? claim.State : null });
+        return new RangeAnswer(context.Self, id, context.Epoch.Number, claims, query.Report.Next);
+    }
+
+    private void EndIfComplete(Page page)
+    {
+        if (page.HasAnswerOf(context.Self) && page.Query!.AreEnough([.. page.Answers.Select(answer => answer.From)]))
+        {
+            End(page, RangePages.Complete(page.Answers, page.Query.Logs, page.Scan.Limit).WrittenSpan);
+        }
+    }
+
+    private void End(Page page, ReadOnlySpan<byte> result)
+    {
+        Reply(page.Caller, CommandStatus.Done, result);
+        _running.Remove(page);
+        StartWaiting();
+    }
+
+    private IEnumerable<ReplicaId> Silent(Page page) =>
+        context.Members.Where(voter => voter != context.Self && !page.HasAnswerOf(voter));
+
+    private string Obstacle(Page page) =>
+        page.IsLocal || !page.HasAnswerOf(context.Self)
+            ? $"the scan timed out at replica {context.Self}: {page.Refusal ?? "it is overloaded"}; retry later"
+            : "the scan timed out: it needs a phase-1 quorum, and there is no answer from "
+                + $"{string.Join(", ", Silent(page))} (down, out of reach, or of a release before 0.3.0)";
+
+    private void Refuse(Caller caller, string reason) =>
+        Reply(caller, CommandStatus.Refused, Encoding.UTF8.GetBytes(reason));
+
+    private void Reply(Caller caller, CommandStatus status, ReadOnlySpan<byte> body)
+    {
+        var results = new ResultBlocks(1);
+        results.Begin(caller.Session);
+        results.Add(caller.Sequence, status, body);
+        var block = results.ToBlocks()[0];
+        replies.Send(
+            caller.Origin, new ClientReplies(caller.Session, context.Self, 0, Ballot.Zero, 0, 1, block.Results));
+    }
+
+    /// <summary>It is time for <see cref="OnTimer"/>.</summary>
+    public sealed record Due : INoSerializationVerificationNeeded
+    {
+        public static readonly Due Instance = new();
+    }
+
+    private readonly record struct Caller(Origin Origin, ulong Session, long Sequence)
+    {
+        public bool IsSame(Caller other) => Session == other.Session && Sequence == other.Sequence;
+    }
+
+    /// <summary>A page that a client waits for.</summary>
+    private sealed record Page(ulong Id, ScanKeys Scan, TimeSpan Deadline)
+    {
+        public Caller Caller { get; set; }
+
+        public bool IsLocal { get; set; }
+
+        public TimeSpan AskedAt { get; set; }
+
+        /// <summary>This replica's own. It must not be read until it is back from the roles.</summary>
+        public KeysQuery? Query { get; set; }
+
+        /// <summary>Why the roles did not fill the last query.</summary>
+        public string? Refusal { get; set; }
+
+        public List<RangeAnswer> Answers { get; } = [];
+
+        public bool HasAnswerOf(ReplicaId replica) => Answers.Exists(answer => answer.From == replica);
+    }
+}

@@ -1,0 +1,142 @@
+using System.Runtime.CompilerServices;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>Executes a <see cref="Scan"/>. Without a total order, it uses <see cref="ScanKeys"/>.</summary>
+internal sealed class RangeReader(StoreClient store)
+{
+    /// <summary>Each may bring a value of 1 MiB.</summary>
+    private const int ReadsAtOnce = 64;
+
+    private volatile bool _hasNoOrder;
+
+    public async Task<ScanResult> PageAsync(Scan scan, CancellationToken cancellation)
+    {
+        if (!_hasNoOrder || scan.Range.IsSingle)
+        {
+            try
+            {
+                return await store.DoAsync<ScanResult>(scan, cancellation).ConfigureAwait(false);
+            }
+            catch (StoreRefusedException refused) when (refused.Fault == StoreFault.NoOrder && !scan.Range.IsSingle)
+            {
+                _hasNoOrder = true;
+            }
+        }
+
+        Check(scan);
+        return scan.CountOnly
+            ? await CountAsync(scan, cancellation).ConfigureAwait(false)
+            : await ReadAsync(scan, cancellation).ConfigureAwait(false);
+    }
+
+    private static void Check(Scan scan)
+    {
+        var bounds = scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision | scan.MaxCreateRevision;
+        var unsupported = scan.Revision != 0 ? "read a past revision"
+            : bounds != 0 ? "filter by revision"
+            : scan.SortBy != EntryField.Key ? "be sorted by anything but the key"
+            : scan.Descending ? "be sorted in descending order" : null;
+        if (unsupported is not null)
+        {
+            throw StoreRefusedException.Of(StoreFault.NoOrder,
+                $"a scan cannot {unsupported}, because the protocol has no order of all commands; "
+                + "it can read the current keys in ascending order (docs/per-object-store.md)");
+        }
+
+        if (scan.Limit < 0)
+        {
+            throw StoreClient.Fault(Replies.Failed("the limit and the revisions of a scan are 0 or more"));
+        }
+    }
+
+    private async Task<ScanResult> CountAsync(Scan scan, CancellationToken cancellation)
+    {
+        scan = scan with { KeysOnly = true, Limit = 0 };
+        for (var count = 0L; ;)
+        {
+            var page = await ReadAsync(scan, cancellation).ConfigureAwait(false);
+            count += page.Entries.Count;
+            if (!page.HasMore)
+            {
+                return new ScanResult([], count, HasMore: false);
+            }
+
+            scan = scan with { Range = scan.Range.After(page.Entries[^1].Key) };
+        }
+    }
+
+    /// <summary>Reads until there is an entry or the range ends, since callers go on behind the last entry.</summary>
+    private async Task<ScanResult> ReadAsync(Scan scan, CancellationToken cancellation)
+    {
+        var limit = scan.Limit is 0 or > ScanKeys.MaxKeys ? ScanKeys.MaxKeys : (int)scan.Limit;
+        var command = new ScanKeys(scan.Range)
+        {
+            Limit = limit,
+            KeysOnly = scan.KeysOnly,
+            Mode = scan.Mode,
+            Timeout = scan.Timeout,
+            HasPriority = scan.HasPriority,
+        };
+        var (entries, bytes) = (new List<StoreEntry>(), 0L);
+        while (true)
+        {
+            var page = await store.DoAsync<KeyPage>(command, cancellation).ConfigureAwait(false);
+            await foreach (var entry in EntriesAsync(scan, page, cancellation).ConfigureAwait(false))
+            {
+                if (entries.Count == limit || bytes >= StoreLimits.PageBytes)
+                {
+                    return new ScanResult(entries, ScanResult.Uncounted, HasMore: true);
+                }
+
+                entries.Add(entry);
+                bytes += entry.Value.Length;
+            }
+
+            if (page.Rest is not { } rest)
+            {
+                return new ScanResult(entries, entries.Count, HasMore: false);
+            }
+
+            if (entries.Count > 0)
+            {
+                return new ScanResult(entries, ScanResult.Uncounted, HasMore: true);
+            }
+
+            // Some protocols list deleted keys too. A small limit would pass over them a few at a time.
+            command = command with { Range = rest, Limit = Math.Min(4 * command.Limit, ScanKeys.MaxKeys) };
+        }
+    }
+
+    /// <summary>The keys that are present; those without an entry are read, several at a time.</summary>
+    private async IAsyncEnumerable<StoreEntry> EntriesAsync(
+        Scan scan, KeyPage page, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var unread = new Queue<string>(page.Keys.Where(static key => key.Entry is null).Select(static key => key.Key));
+        var read = new Queue<StoreEntry?>();
+        foreach (var (_, listed) in page.Keys)
+        {
+            if (listed is null && read.Count == 0)
+            {
+                var reads = Enumerable.Range(0, Math.Min(ReadsAtOnce, unread.Count))
+                    .Select(_ => ReadKeyAsync(scan, unread.Dequeue(), cancellation));
+                read = new Queue<StoreEntry?>(await Task.WhenAll(reads).ConfigureAwait(false));
+            }
+
+            if ((listed ?? read.Dequeue()) is { } entry)
+            {
+                yield return entry;
+            }
+        }
+    }
+
+    private async Task<StoreEntry?> ReadKeyAsync(Scan scan, string key, CancellationToken cancellation)
+    {
+        var get = new Scan(KeyRange.Of(key)) { KeysOnly = scan.KeysOnly };
+        var command = new Conditional([], [get], []) { Mode = scan.Mode, Timeout = scan.Timeout };
+        var result = await store.DoAsync<ConditionalResult>(command, cancellation).ConfigureAwait(false);
+        return ((ScanResult)result.Results[0]).Entries is [var entry] ? entry : null;
+    }
+}

@@ -1,0 +1,31 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.Revisions;
+
+/// <summary>
+/// Reads one page of a range where the protocol has no total order: a <see cref="KeyPage"/>. The gateway answers it, so
+/// it never enters a log. In the mode <c>Any</c> the page is local and may be stale; otherwise it is complete.
+/// </summary>
+internal sealed record ScanKeys(KeyRange Range) : StoreCommand
+{
+    /// <summary>The most keys of any page, which bounds how long a role is busy with it.</summary>
+    public const int MaxKeys = 4096;
+
+    /// <summary>A page ends with the key that takes it past this size.</summary>
+    public const int PageBytes = 512 << 10;
+
+    /// <summary>The most keys of this page, from 1 to <see cref="MaxKeys"/>.</summary>
+    public int Limit { get; init; } = MaxKeys;
+
+    /// <summary>Entries without their values.</summary>
+    public bool KeysOnly { get; init; }
+}
+
+/// <summary>A key of a <see cref="KeyPage"/>.</summary>
+/// <param name="Entry">Null if the key may be present or absent, so that the client must read it by itself.</param>
+internal readonly record struct PageKey(string Key, StoreEntry? Entry);
+
+/// <summary>The result of <see cref="ScanKeys"/>. A page may be empty although more follow.</summary>
+/// <param name="Keys">In ascending order. A key of the page's part of the range that is not listed is absent.</param>
+/// <param name="Rest">The part of the range that follows the page; null after the last page.</param>
+internal sealed record KeyPage(IReadOnlyList<PageKey> Keys, KeyRange? Rest) : StoreResult;

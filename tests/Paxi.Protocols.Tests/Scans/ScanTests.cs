@@ -1,0 +1,249 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Protocols.Tests.StoreGates;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.Scans;
+
+/// <summary>Scans on protocols without a total order, by the real client code on a simulated cluster.</summary>
+public sealed class ScanTests
+{
+    private static readonly KeyRange Jobs = KeyRange.Prefix("jobs/");
+    private static readonly ReplicaId Asked = new(1, 1);
+
+    public static TheoryData<string, string> Protocols => new()
+    {
+        { "wpaxos", "" },
+        { "wpaxos", "steal.adaptive = off" },
+        { "m2paxos", "" },
+        { "kpaxos", "" },
+        { "vpaxos", "" },
+        { "wankeeper", "" },
+        { "paxos_groups", "" },
+        { "paxos_groups", "group-size = 3" },
+        { "epaxos", "" },
+    };
+
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task Pages_have_the_keys_of_all_zones_in_order(string algorithm, string settings)
+    {
+        using var store = Filled(algorithm, settings);
+        var reader = Reader(store);
+        string[] expected = [.. Enumerable.Range(0, 12).Where(number => number is not (3 or 4)).Select(Job)];
+        foreach (var mode in new[] { ReadMode.Log, ReadMode.Any })
+        {
+            var scan = new Scan(Jobs) { Mode = mode, Limit = 3 };
+            var entries = await reader.ScanAsync(scan, default).ToListAsync();
+            Assert.Equal(expected.Select(key => (key, $"of {key}")), entries.Select(entry => (entry.Key, entry.Text)));
+
+            var first = await reader.ScanPageAsync(scan with { KeysOnly = true }, default);
+            Assert.Equal((3, true, ScanResult.Uncounted), (first.Entries.Count, first.HasMore, first.Count));
+            Assert.Equal(0, first.Revision);
+            Assert.All(first.Entries, entry => Assert.True(entry.Value.IsEmpty));
+        }
+
+        Assert.Equal(10, await reader.CountAsync(Jobs, default));
+        Assert.Equal(12, await reader.CountAsync(KeyRange.All, default));
+        Assert.Equal(2, await reader.CountAsync(KeyRange.Between(Job(2), Job(6)), default));
+        Assert.Equal(0, await reader.CountAsync(KeyRange.Prefix("z"), default));
+        store.AssertSound();
+    }
+
+    [Theory]
+    [InlineData("wpaxos", "")]
+    [InlineData("wpaxos", "steal.adaptive = off")]
+    [InlineData("m2paxos", "")]
+    [InlineData("vpaxos", "steal.adaptive = off")]
+    [InlineData("wankeeper", "")]
+    public async Task Keys_at_rest_keep_their_owners(string algorithm, string settings)
+    {
+        using var store = Filled(algorithm, settings);
+        var (before, reader) = (Owners(), Reader(store));
+        for (var round = 0; round < 10; round++)
+        {
+            var scan = new Scan(Jobs) { Mode = round % 2 == 0 ? ReadMode.Log : ReadMode.Any };
+            Assert.Equal(10, (await reader.ScanPageAsync(scan, default)).Count);
+        }
+
+        store.Advance(1);
+        Assert.Contains(before, owner => owner?.Zone is 2 or 3);
+        Assert.Equal(before, Owners());
+
+        ReplicaId?[] Owners() =>
+            [.. Enumerable.Range(0, 12).Select(key => store.Cluster.OwnerOf(Asked, new ObjectKey(Job(key)))!.Owner)];
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("wankeeper")]
+    [InlineData("paxos_groups")]
+    [InlineData("epaxos")]
+    public async Task A_replica_that_is_cut_off_scans_locally_and_refuses_a_complete_scan(string algorithm)
+    {
+        using var store = Filled(algorithm, "");
+        var reader = Reader(store);
+        Assert.Equal(10, await reader.CountAsync(Jobs, default));
+        foreach (var peer in store.Cluster.Replicas.Remove(Asked))
+        {
+            store.Cluster.Node(peer).Crash();
+        }
+
+        Assert.Equal(10, (await reader.ScanPageAsync(new Scan(Jobs) { Mode = ReadMode.Any }, default)).Count);
+        var refused = await Assert.ThrowsAsync<PaxiFailedException>(() => reader.CountAsync(Jobs, default));
+        Assert.Contains("needs a phase-1 quorum, and there is no answer from 1.2, 1.3, 2.1", refused.Message);
+    }
+
+    [Fact]
+    public async Task A_complete_scan_has_a_write_that_has_just_ended_in_another_zone()
+    {
+        using var store = Filled("wpaxos", "");
+        var (writer, reader) = (ClientIn(store, 3), Reader(store));
+        for (var round = 0; round < 5; round++)
+        {
+            Set(writer, Job(2), $"round {round}");
+            Assert.Equal($"round {round}", (await reader.ScanPageAsync(new Scan(Jobs), default)).Entries[2].Text);
+        }
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("vpaxos")]
+    [InlineData("wankeeper")]
+    public async Task Entries_have_the_revisions_of_their_keys(string algorithm)
+    {
+        using var store = Filled(algorithm, "");
+        var reader = Reader(store);
+        store.Do<PutResult>(new Put(Job(1), "once"u8.ToArray()));
+        var written = store.Do<PutResult>(new Put(Job(1), "twice"u8.ToArray())).Revision;
+        foreach (var mode in new[] { ReadMode.Log, ReadMode.Log, ReadMode.Any })
+        {
+            var entries = (await reader.ScanPageAsync(new Scan(Jobs) { Mode = mode }, default)).Entries;
+            Assert.Equal((0, written, 3), (entries[0].ModRevision, entries[1].ModRevision, entries[1].Version));
+            store.Advance(2);
+        }
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("vpaxos")]
+    [InlineData("epaxos")]
+    public async Task Large_values_make_short_pages(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, new ClusterOptions { Zones = 2, Nodes = 1 });
+        var writer = ClientIn(store, 2);
+        for (var key = 0; key < 5; key++)
+        {
+            Set(writer, Job(key), new string('v', KeyValueStore.MaxValueBytes));
+        }
+
+        var reader = Reader(store);
+        Assert.True((await reader.ScanPageAsync(new Scan(Jobs), default)).HasMore);
+        var entries = await reader.ScanAsync(new Scan(Jobs), default).ToListAsync();
+        Assert.Equal(Enumerable.Repeat(KeyValueStore.MaxValueBytes, 5), entries.Select(entry => entry.Value.Length));
+    }
+
+    [Fact]
+    public async Task What_needs_a_total_order_is_refused()
+    {
+        using var store = new StoreCluster("wpaxos");
+        var (scan, reader) = (new Scan(Jobs), Reader(store));
+        Scan[] scans =
+        [
+            scan with { Revision = 1 }, scan with { SortBy = EntryField.ModRevision }, scan with { Descending = true },
+            scan with { MinModRevision = 2 }, scan with { MaxCreateRevision = 2, CountOnly = true },
+        ];
+        foreach (var refused in scans)
+        {
+            var fault = await Assert.ThrowsAsync<StoreRefusedException>(() => reader.ScanPageAsync(refused, default));
+            Assert.Equal(StoreFault.NoOrder, fault.Fault);
+            Assert.Contains("a scan cannot", fault.Message);
+        }
+
+        // Clients of 0.2.0 detect the protocol this way.
+        store.Refused(scan, StoreFault.NoOrder);
+        Assert.Contains("no command", store.Client.Execute(new ScanKeys(Jobs) { Limit = 0 }).Error);
+    }
+
+    [Fact]
+    public async Task A_protocol_without_transactions_refuses_scans()
+    {
+        using var store = new StoreCluster("abd");
+        var fault = await Assert.ThrowsAsync<StoreRefusedException>(() => Reader(store).CountAsync(Jobs, default));
+        Assert.Equal(StoreFault.NoOrder, fault.Fault);
+    }
+
+    [Fact]
+    public void More_pages_than_run_at_a_time_wait_for_their_turn()
+    {
+        using var store = Filled("wpaxos", "");
+        var (client, counts) = (ClientIn(store, 1), new List<int?>());
+        for (var page = 0; page < 200; page++)
+        {
+            var scan = new ScanKeys(Jobs) { Mode = page % 2 == 0 ? ReadMode.Log : ReadMode.Any };
+            client.Send(scan, reply => counts.Add((reply.Store as KeyPage)?.Keys.Count));
+        }
+
+        store.Advance(1);
+        Assert.Equal(Enumerable.Repeat<int?>(10, 200), counts);
+    }
+
+    [Theory]
+    [InlineData("wpaxos", 4)]
+    [InlineData("m2paxos", 1)]
+    [InlineData("kpaxos", 1)]
+    [InlineData("vpaxos", 2)]
+    [InlineData("wankeeper", 2)]
+    [InlineData("paxos_groups", 1)]
+    [InlineData("epaxos", 1)]
+    [Trait("Category", "swarm")]
+    public void Scans_survive_the_swarm(string algorithm, ulong seeds)
+    {
+        var options = new RunOptions { Workload = WorkloadKind.Scans, Zones = 3, Operations = 200, Clients = 6 };
+        for (var seed = 1UL; seed <= seeds; seed++)
+        {
+            var report = SimulationRun.Run(ProtocolList.Find(algorithm), options with { Seed = seed });
+            Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
+            Assert.InRange(report.Coverage["complete pages"], 1, long.MaxValue);
+        }
+    }
+
+    private static string Job(int number) => FormattableString.Invariant($"jobs/{number:00}");
+
+    /// <summary>Each zone has written a third of twelve jobs, and two of them are deleted.</summary>
+    private static StoreCluster Filled(string algorithm, string settings)
+    {
+        var store = new StoreCluster(algorithm, new ClusterOptions { Zones = 3, Nodes = 3, Settings = settings });
+        SimulatedClient[] writers = [ClientIn(store, 1), ClientIn(store, 2), ClientIn(store, 3)];
+        for (var write = 0; write < 12 * 4; write++)
+        {
+            // Several times in a row, so that wankeeper grants the token.
+            Set(writers[write / 4 % 3], Job(write / 4), $"of {Job(write / 4)}");
+        }
+
+        Set(writers[0], "jobs", "before the prefix");
+        Set(writers[1], "jobs0", "behind the prefix");
+        Assert.Equal(Outcome.Done, writers[0].Execute(new Delete(Job(3))).Outcome);
+        Assert.Equal(Outcome.Done, writers[1].Execute(new Delete(Job(4))).Outcome);
+        store.Advance(2);
+        return store;
+    }
+
+    private static void Set(SimulatedClient client, string key, string value) =>
+        Assert.Equal(Outcome.Done, client.Execute(new Set(key, Encoding.UTF8.GetBytes(value))).Outcome);
+
+    private static SimulatedClient ClientIn(StoreCluster store, int zone) =>
+        store.Cluster.AddClient([new ReplicaId((ushort)zone, 1)], zone: zone);
+
+    private static StoreClient Reader(StoreCluster store)
+    {
+        var client = ClientIn(store, Asked.Zone);
+        return new StoreClient((command, _) => Task.FromResult(client.Execute(command)), TimeProvider.System);
+    }
+}
