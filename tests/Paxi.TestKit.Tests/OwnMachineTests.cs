@@ -119,9 +119,9 @@ public sealed class OwnMachineTests
         Assert.Equal(beginsFirst, suite.Violation is null);
     }
 
-    private static (OwnMachineCheck, CheckSuite) NewCheck()
+    private static (CustomMachineCheck, CheckSuite) NewCheck()
     {
-        var check = new OwnMachineCheck(new Bank(), null);
+        var check = new CustomMachineCheck(new Bank(), null);
         return (check, new CheckSuite([check], () => TimeSpan.Zero));
     }
 

@@ -22,7 +22,7 @@ namespace Paxi.Actors.Hosting;
 public sealed partial class PaxiExtension : IExtension
 {
     private readonly ExtendedActorSystem _system;
-    private readonly GuestActors _actors;
+    private readonly EmbeddedActors _actors;
     private readonly Lock _gate = new();
     private readonly Lazy<PaxiSettings> _settings;
     private readonly Lazy<AkkaTransport> _transport;
@@ -33,7 +33,7 @@ public sealed partial class PaxiExtension : IExtension
 
     internal PaxiExtension(ExtendedActorSystem system)
     {
-        (_system, _actors) = (system, new GuestActors(system));
+        (_system, _actors) = (system, new EmbeddedActors(system));
         _self = system.Settings.Setup.Get<ReplicaSetup>() is { HasValue: true } setup ? setup.Value.Self : null;
         // Not the section akka: what the system runs with is settled, and must be seen as it is.
         system.Settings.InjectTopLevelFallback(Reference.Under("paxi", Reference.Section()));
@@ -173,7 +173,7 @@ public sealed partial class PaxiExtension : IExtension
         catch (InvalidActorNameException fault)
         {
             throw new ConfigurationException(
-                $"the application has actors where the other replicas look for this one: /user/{GuestActors.Name} must be free, "
+                $"the application has actors where the other replicas look for this one: /user/{EmbeddedActors.Name} must be free, "
                 + $"or else /user/{ReplicaHandle.LinksName} and /user/{ReplicaHandle.ReplicaName}", fault);
         }
     }

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Journal;
 /// first fault is kept, and ends every later commit.
 /// </summary>
 /// <remarks>
-/// What the end of a commit causes, the thread does itself, in a turn (<see cref="ThreadTurn"/>) that lasts until there is the
+/// What the end of a commit causes, the thread does itself, in a turn (<see cref="InlineExecution"/>) that lasts until there is the
 /// next one to write: so a lone vote goes from the disk to the socket without a wake-up. Whatever runs in that turn may read or
 /// close this journal or another one. So nobody waits for the thread: who needs the queue empty writes it.
 /// </remarks>
@@ -64,7 +64,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
                 _queue.Enqueue(new Entry(writes, done));
                 if (isOwnThread)
                 {
-                    ThreadTurn.CutShort();
+                    InlineExecution.CutShort();
                 }
                 else
                 {
@@ -109,7 +109,7 @@ internal sealed class JournalWriter : IDisposable, IRunnable
     {
         while (Wait())
         {
-            ThreadTurn.Run(this);
+            InlineExecution.Run(this);
             if (_unsettled && JournalClock.SecondsSince(_unsettledSince) >= SettleSeconds)
             {
                 Settle();

@@ -7,7 +7,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     private readonly Dictionary<Type, Entry> _byType = [];
     private readonly Entry?[] _byTag = new Entry?[256];
     private readonly List<Type> _cold = [];
-    private readonly ColdTypes _coldTypes = new();
+    private readonly ControlMessageTypes _coldTypes = new();
     private readonly Lazy<HyperionCodec> _codec;
 
     public WireRegistry() => _codec = new Lazy<HyperionCodec>(() => new HyperionCodec(_coldTypes));
@@ -17,7 +17,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     internal sealed record Entry(Type Type, byte Tag, string Role, Action<IWireMessage, WireWriter>? Encode, Decode? Decode);
 
     /// <summary>The types that travel by Hyperion, in the order of their registration.</summary>
-    public IReadOnlyList<Type> ColdTypes => _cold;
+    public IReadOnlyList<Type> ControlMessageTypes => _cold;
 
     /// <summary>Every registered type, with its tag; 0 for a cold one.</summary>
     public IEnumerable<(Type Type, byte Tag)> Types => _byType.Values.Select(entry => (entry.Type, entry.Tag));

@@ -20,7 +20,7 @@ internal static class BlockingCall
     private static Call? t_call;
 
     /// <summary>Inline work that the thread does for other actors must never block, even inside a call.</summary>
-    internal static bool IsActive => t_call is not null && !ThreadTurn.IsRunning;
+    internal static bool IsActive => t_call is not null && !InlineExecution.IsRunning;
 
     /// <summary>Blocks until the call has completed, and throws what it throws.</summary>
     public static void Run(Func<Task> call) => Start(call, null).GetAwaiter().GetResult();

@@ -275,7 +275,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
         catch (WireFormatException fault)
         {
-            _log.Warning("an answer from replica {0} cannot be read: {1}", replies.Leader, fault.Message);
+            _log.Warning("a reply from replica {0} is malformed: {1}", replies.Leader, fault.Message);
         }
     }
 
@@ -367,8 +367,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
-        public string? Obstacle =>
-            Security.RemoteAccess.Find(context.System) is { } access ? access.Obstacle ?? access.Unreached : null;
+        public string? ConnectionError =>
+            Security.RemoteAccess.Find(context.System) is { } access ? access.ConnectionError ?? access.Unreached : null;
 
         public bool IsClusterReplaced => client._transport is AkkaTransport { IsClusterReplaced: true };
 

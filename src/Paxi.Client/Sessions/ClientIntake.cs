@@ -69,7 +69,7 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     void IThreadPoolWorkItem.Execute()
     {
         _noContext ??= ExecutionContext.Capture();
-        ThreadTurn.Run(this);
+        InlineExecution.Run(this);
     }
 
     void IRunnable.Run() => client.Tell(this, ActorRefs.NoSender);
@@ -103,14 +103,14 @@ internal sealed class ClientIntake(IActorRef client, bool yields = false)
     {
         // A caller that runs inline, as a scheduler's action does, may block on its reply. The actor must not be queued
         // behind it on the same thread.
-        if (!yields || !(Thread.CurrentThread.IsThreadPoolThread || ThreadTurn.IsRunning))
+        if (!yields || !(Thread.CurrentThread.IsThreadPoolThread || InlineExecution.IsRunning))
         {
             client.Tell(this, ActorRefs.NoSender);
         }
-        else if (_isLone && _noContext is { } none && !ThreadTurn.IsRunning
+        else if (_isLone && _noContext is { } none && !InlineExecution.IsRunning
             && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default)
         {
-            ExecutionContext.Run(none, static intake => ThreadTurn.RunInCall((IRunnable)intake!), this);
+            ExecutionContext.Run(none, static intake => InlineExecution.RunInCall((IRunnable)intake!), this);
         }
         else
         {

@@ -243,7 +243,7 @@ internal sealed partial class ClientSession
     /// </summary>
     private Reply Ending(PendingCommand command, string reason)
     {
-        var why = (command.Denial ?? _sink.Obstacle) is { } obstacle ? $"; {obstacle}" : "";
+        var why = (command.Denial ?? _sink.ConnectionError) is { } error ? $"; {error}" : "";
         why += _sink.IsClusterReplaced ? $". {Remoting.ClusterPin.Replaced}" : "";
         return command.Copies == 0
             ? Replies.Failed($"{reason} before it was sent{why}")
@@ -420,7 +420,7 @@ internal sealed partial class ClientSession
 internal interface IRequestSink
 {
     /// <summary>Why replicas may not be answering, as far as the transport knows.</summary>
-    string? Obstacle => null;
+    string? ConnectionError => null;
 
     /// <summary>Whether most of the client's addresses lead to another cluster than its own.</summary>
     bool IsClusterReplaced => false;

@@ -12,22 +12,25 @@ using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>What Akka is told: one place for nodes and for clients from outside. The file's own section <c>akka</c> goes in front of all of it.</summary>
+/// <summary>
+/// Builds the Akka configuration of nodes and of standalone clients. The section <c>akka</c> of the configuration file
+/// overrides all of it.
+/// </summary>
 public static class SystemConfiguration
 {
     /// <summary>
-    /// Of a frame of Akka.Remote, at least: it holds every message of Paxi. The largest is a chunk of votes or of
-    /// decided commands, which ends with the one that takes it past 512 KiB; that may be the block of a client with a
-    /// command of <see cref="BatchReader.MaxCommandBytes"/>, 3 MiB. What is left, half a MiB, is for the heads of the
-    /// commands in it and for what Akka writes around it.
+    /// The smallest Akka.Remote frame size, in bytes, that holds every Paxi message. The largest message is a chunk of
+    /// votes or decided commands. A chunk ends with the entry that takes it past 512 KiB, which may be a block with a
+    /// command of <see cref="BatchReader.MaxCommandBytes"/> (3 MiB). The remaining half MiB is for the headers of the
+    /// commands and for Akka's own framing.
     /// </summary>
-    public const int MaxFrameBytes = FrameSize.Least;
+    public const int MaxFrameBytes = FrameSize.MinBytes;
 
     /// <summary>
-    /// For systems in which there is nobody but Paxi: what is on no list is refused, in and out. Akka finds the
-    /// serializer of an incoming message by its number, so whatever would make a type that the sender names is replaced
-    /// by one that refuses under the same number. It goes in front of Akka's own reference; an application that takes
-    /// Paxi in keeps its serializers.
+    /// Makes an actor system that runs only Paxi reject every message that is not on an allowlist, in both directions.
+    /// Akka selects the serializer of an incoming message by its ID, so each serializer that would instantiate a type
+    /// chosen by the sender is replaced by a rejecting one with the same ID. It overrides Akka's reference
+    /// configuration. An application that embeds Paxi keeps its own serializers.
     /// </summary>
     public static Config ListedMessagesOnly { get; } = ConfigurationFactory.ParseString("""
         akka.actor.serializers {
@@ -37,11 +40,13 @@ public static class SystemConfiguration
         """);
 
     /// <summary>
-    /// For a client's actor system of any name: remoting on a free port of <paramref name="host"/>, no cluster. Make the transport with
-    /// <c>new AkkaTransport(system, settings)</c>.
+    /// The configuration of a client's actor system: remoting on a free port of <paramref name="host"/>, without a
+    /// cluster. The system may have any name. Create the transport with <c>new AkkaTransport(system, settings)</c>.
     /// </summary>
     /// <param name="host">An address of this machine that the replicas can reach.</param>
-    /// <exception cref="ConfigurationException">As <see cref="Check"/>; or addresses, TLS and transport do not go together.</exception>
+    /// <exception cref="ConfigurationException">
+    /// See <see cref="Check"/>. Also thrown if the addresses, TLS and the transport are inconsistent.
+    /// </exception>
     public static Config Client(PaxiSettings settings, string host = "127.0.0.1") => Secured(settings, isReplica: false)
         .WithFallback(ConfigurationFactory.ParseString($$"""
             akka.actor.provider = remote
@@ -53,9 +58,10 @@ public static class SystemConfiguration
         .WithFallback(Reference.Whole);
 
     /// <summary>
-    /// For a node, without what differs from node to node (host, port, roles, seeds). Behind it belongs nothing but Akka's own reference.
+    /// The configuration of a node, without the values that differ between nodes (host, port, roles and seeds). Its
+    /// only fallback should be Akka's reference configuration.
     /// </summary>
-    /// <exception cref="ConfigurationException">As <see cref="CheckNode"/>.</exception>
+    /// <exception cref="ConfigurationException">See <see cref="CheckNode"/>.</exception>
     public static Config Node(PaxiSettings settings) => Secured(settings, isReplica: true)
         .WithFallback(Reference.Under("paxi", settings.Section))
         .WithFallback(ConfigurationFactory.ParseString(Cluster))
@@ -63,8 +69,10 @@ public static class SystemConfiguration
         .WithFallback(ListedMessagesOnly)
         .WithFallback(Reference.Whole);
 
-    /// <summary>The settings, whose own section <c>akka</c> leaves room for every message.</summary>
-    /// <exception cref="ConfigurationException">Its frames are too small: the one line to show.</exception>
+    /// <summary>
+    /// Checks that the frame size in the section <c>akka</c> fits every message, and returns the settings.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The frame size is too small.</exception>
     public static PaxiSettings Check(PaxiSettings settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -72,31 +80,42 @@ public static class SystemConfiguration
         return settings;
     }
 
-    /// <summary>What <see cref="Node"/> would refuse, before anything is started.</summary>
+    /// <summary>Runs the checks of <see cref="Node"/> without starting anything.</summary>
     /// <exception cref="ConfigurationException">
-    /// As <see cref="Check"/>; or addresses, TLS, rules of access and transport do not go together.
+    /// See <see cref="Check"/>. Also thrown if the addresses, TLS, the access rules and the transport are inconsistent.
     /// </exception>
     public static void CheckNode(PaxiSettings settings) => TransportCheck.Check(Check(settings), isReplica: true);
 
-    /// <summary>What gives <c>paxi.tls</c> to Akka's own transport, where the settings choose that one; else null.</summary>
+    /// <summary>
+    /// The setup that passes <c>paxi.tls</c> to Akka's DotNetty transport, or null if the settings do not use that
+    /// transport with TLS.
+    /// </summary>
     public static DotNettySslSetup? TlsSetup(PaxiSettings settings) =>
         TransportCheck.IsOnAkkas(Check(settings)) ? settings.Tls?.ForAkkasTransport() : null;
 
-    /// <summary>For <c>ActorSystem.Create</c>: a configuration that was made of these settings, with <see cref="TlsSetup"/>.</summary>
+    /// <summary>
+    /// Combines a configuration that was built from these settings with <see cref="TlsSetup"/>, for
+    /// <c>ActorSystem.Create</c>.
+    /// </summary>
     public static ActorSystemSetup Setup(PaxiSettings settings, Config config)
     {
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config));
         return TlsSetup(settings) is { } tls ? setup.And(tls) : setup;
     }
 
-    /// <summary>Whether the host is a literal IPv6 address, with or without brackets: the transport must be told to look among those.</summary>
+    /// <summary>
+    /// Returns <c>on</c> if the host is an IPv6 literal, with or without brackets, and otherwise <c>off</c>. This is
+    /// the value for the transport's <c>dns-use-ipv6</c>.
+    /// </summary>
     public static string UsesIpv6(string host) =>
         IPAddress.TryParse(host.Trim('[', ']'), out var ip) && ip.AddressFamily == AddressFamily.InterNetworkV6 ? "on" : "off";
 
     private static bool ListensOnAll(PaxiSettings settings) =>
         !settings.Akka.IsEmpty && settings.Akka.GetString($"{TransportCheck.Section}.hostname") is "0.0.0.0" or "::" or "[::]";
 
-    /// <summary>The file's section <c>akka</c>, with what the transport needs to know of certificates, rules and the token.</summary>
+    /// <summary>
+    /// The file's section <c>akka</c>, plus the certificates, access rules and token that the transport needs.
+    /// </summary>
     private static Config Secured(PaxiSettings settings, bool isReplica)
     {
         TransportCheck.Check(Check(settings), isReplica);
@@ -108,7 +127,7 @@ public static class SystemConfiguration
 
         if (settings.Access.OwnToken is { } token)
         {
-            // Its file is not read again: it may be a pipe.
+            // The token file is not read again, because it may be a pipe.
             parts.Add(ConfigurationFactory.ParseString($$"""
                 paxi.access { token = "", token-file = "" }
                 {{TransportCheck.Section}}.{{Trust.TokenKey}} = "{{Convert.ToBase64String(Encoding.ASCII.GetBytes(token))}}"
@@ -118,7 +137,8 @@ public static class SystemConfiguration
         var isSecured = parts.Count > 0 || settings.Access.IsOn;
         if (settings.Section.GetString("client.dispatcher.type") == "Dispatcher")
         {
-            // The pool, as that says; in a system of Paxi's own it may share turns with the remoting and the roles.
+            // The default is the thread pool. In Paxi's own actor systems the client may also run inline with the
+            // remoting and the roles.
             parts.Add(ConfigurationFactory.ParseString(
                 "paxi.client.dispatcher.type = \"Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting\""));
         }
@@ -137,16 +157,17 @@ public static class SystemConfiguration
         $"{TransportCheck.Section}.transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"");
 
     /// <summary>
-    /// A peer that is down is tried again after 200 to 1,000 ms: what is sent in between is lost, which the protocols bear, and the wait bounds how
-    /// long a peer that came back is missed. Two connections for each peer look twice in this timeout whether to acknowledge system messages: at Akka's 300 ms
-    /// that is most of an idle replica's timers. It stays below the 2 s after which unacknowledged ones are sent again.
-    /// The connection timeout bounds Akka's handshake too: on a busy host one that takes seconds must not fail, since what follows may leave one direction
-    /// between two replicas dead for as long as both run. Where nobody listens a connection is refused at once, and
-    /// where packets are lost our transport tries another one each second.
-    /// A connection that brings nothing for 16 s is given up: after an outage TCP would be silent for as long again.
-    /// With our transport on Linux the kernel sees that in seconds, and tells it from a peer that is merely busy; on
-    /// other systems, and with Akka's own transport, this is what ends it. It bounds the handshake too, so it is no
-    /// shorter than the connection timeout.
+    /// A peer that is down is retried after 200 to 1,000 ms. Messages sent in between are lost, which the protocols
+    /// tolerate, and the delay bounds how long a recovered peer goes unnoticed. Each of the two connections per peer
+    /// checks twice per piggyback timeout whether to acknowledge system messages. At Akka's default of 300 ms, that
+    /// would be most of an idle replica's timers. The value stays below the 2 s after which unacknowledged messages are
+    /// resent. The connection timeout also bounds Akka's handshake. On a busy host a handshake that takes seconds must
+    /// not fail, because that can leave one direction between two replicas dead for as long as both run. A connection
+    /// to a closed port is refused at once, and if packets are lost, Paxi's transport starts another attempt each
+    /// second. A connection that receives nothing for 16 s is closed, because TCP's backoff would keep it silent long
+    /// after an outage. Paxi's transport on Linux detects this within seconds and can distinguish it from a busy peer.
+    /// Elsewhere, and with Akka's transport, this timeout closes the connection. It bounds the handshake too, so it is
+    /// no shorter than the connection timeout.
     /// </summary>
     private static readonly string Shared = string.Create(CultureInfo.InvariantCulture, $$"""
         akka {
@@ -178,9 +199,10 @@ public static class SystemConfiguration
         """);
 
     /// <summary>
-    /// The cluster tells who is where; it decides nothing. Being downed ends no process, and cuts no connection, or a partition would
-    /// cost replicas whose quorums are intact; <c>EntryActor</c> alone downs, so that who returns gets in. No number of members is waited for: that setting holds for
-    /// ever, not only at the start. Suspicion between replicas is the protocol's business, so the cluster's own heartbeats can be slow.
+    /// Akka.Cluster only reports which nodes are where, and decides nothing. A downed node keeps its process and its
+    /// connections, because a partition would otherwise stop replicas whose quorums are intact. Only <c>EntryActor</c>
+    /// downs nodes, so that a returning node can join. There is no minimum number of members, because that setting also
+    /// applies after the start. The protocols detect failures themselves, so the cluster's heartbeats can be slow.
     /// </summary>
     private const string Cluster = """
         akka {

@@ -8,8 +8,8 @@ using Paxi.Actors.Security;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// Whether addresses, TLS, rules of access and transport go together. What does not would time out without a word, or look
-/// protected and be open.
+/// Checks that the addresses, TLS, the access rules and the transport are consistent. An inconsistent setup would time
+/// out silently, or appear protected while it is open.
 /// </summary>
 internal static class TransportCheck
 {
@@ -17,13 +17,15 @@ internal static class TransportCheck
 
     private const string Ours = $"{Section}.transport-class = \"Paxi.Actors.Remoting.SocketTransport, Paxi.Actors\"";
 
-    /// <summary>Whether a program of Paxi's with these settings runs on Akka's transport: its file says so, or has Akka's TLS alone.</summary>
+    /// <summary>
+    /// Whether these settings select Akka's DotNetty transport, either explicitly or by configuring only Akka's TLS.
+    /// </summary>
     public static bool IsOnAkkas(PaxiSettings settings) => !settings.Akka.IsEmpty && settings.Akka.HasPath($"{Section}.transport-class")
         ? !NamesOurs(settings.Akka)
         : settings.Tls is null && ReplicaAddresses.HasAkkasTls(settings.Akka);
 
-    /// <summary>For a program of Paxi's, before its actor system starts.</summary>
-    /// <exception cref="ConfigurationException">The one line to show.</exception>
+    /// <summary>Checks the settings of one of Paxi's programs, before its actor system starts.</summary>
+    /// <exception cref="ConfigurationException">The settings are inconsistent.</exception>
     public static void Check(PaxiSettings settings, bool isReplica)
     {
         RequireScheme(settings, settings.Tls is not null || ReplicaAddresses.HasAkkasTls(settings.Akka));
@@ -35,7 +37,7 @@ internal static class TransportCheck
         }
     }
 
-    /// <summary>For an application's actor system, which runs.</summary>
+    /// <summary>Checks the running actor system of an application.</summary>
     /// <inheritdoc cref="Check(PaxiSettings, bool)"/>
     public static void Check(ExtendedActorSystem system, PaxiSettings settings, bool isReplica)
     {
@@ -78,7 +80,7 @@ internal static class TransportCheck
             && (config.GetBoolean($"{Section}.ssl.suppress-validation") || !config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)))
         {
             system.Log.Warning(
-                "{0}.ssl checks no certificate of who dials (suppress-validation, require-mutual-authentication): everybody may do everything",
+                "{0}.ssl does not check the certificates of inbound peers (suppress-validation, require-mutual-authentication), so every peer has full access",
                 Section);
         }
     }
@@ -106,7 +108,9 @@ internal static class TransportCheck
         }
     }
 
-    /// <summary>A client may have the replicas' rules in its file; they are not its own to enforce.</summary>
+    /// <summary>
+    /// A client's file may contain the replicas' access rules. The client does not have to enforce them.
+    /// </summary>
     private static void RequireNoRules(PaxiSettings settings, bool isReplica)
     {
         if (isReplica ? settings.Access.IsOn : settings.Access.OwnToken is not null)

@@ -6,7 +6,7 @@ namespace Paxi.Actors.Configuration;
 /// <summary>The setting <c>paxi.client.cluster-id</c>.</summary>
 internal static class ClusterIdSetting
 {
-    /// <summary>Behind <c>paxi.</c></summary>
+    /// <summary>The key, relative to <c>paxi</c>.</summary>
     public const string Key = "client.cluster-id";
 
     public const string MayBe = "first-seen, any or a cluster ID of 16 hexadecimal digits";

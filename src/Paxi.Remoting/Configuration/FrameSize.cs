@@ -4,8 +4,8 @@ using Akka.Configuration;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// Whether the frames of Akka.Remote hold what Paxi sends. Akka discards a message that its frame does not hold, at
-/// every try, and whoever waits for it waits for ever; so a size that is too small is an error at the start.
+/// Checks that Akka.Remote's frames can hold Paxi's messages. Akka discards an oversized message on every attempt, so
+/// its receiver would wait forever. A frame size that is too small is therefore an error at startup.
 /// </summary>
 internal static class FrameSize
 {
@@ -13,19 +13,20 @@ internal static class FrameSize
     public const int EnvelopeBytes = 1 << 20;
 
     /// <summary>The smallest frame size in bytes that holds every message.</summary>
-    public const int Least = 4 * EnvelopeBytes;
+    public const int MinBytes = 4 * EnvelopeBytes;
 
     private const string Transports = "akka.remote.enabled-transports";
     private const string UsualTransport = "akka.remote.dot-netty.tcp";
 
     private static readonly string Bound = string.Create(CultureInfo.InvariantCulture,
-        $"it must be at least {Least >> 20}m ({Least} bytes), or messages of Paxi are lost");
+        $"it must be at least {MinBytes >> 20}m ({MinBytes} bytes), or messages of Paxi are lost");
 
-    /// <param name="config">Of an actor system that runs or is to be started. One without remoting has no frames, and
-    /// passes.</param>
-    /// <param name="source">Where that stands, for the error.</param>
+    /// <param name="config">
+    /// The configuration of an actor system. One without remoting has no frames and passes.
+    /// </param>
+    /// <param name="source">Where the configuration came from, for the error message.</param>
     /// <exception cref="ConfigurationException">
-    /// Of a transport that is in use: one line with the key, its value and what it must be.
+    /// A transport in use has too small a frame size. The message names the key, its value and the minimum.
     /// </exception>
     public static void Check(Config config, string source)
     {
@@ -35,7 +36,7 @@ internal static class FrameSize
         }
     }
 
-    /// <summary>What <see cref="Check"/> would say; null when the frames are large enough.</summary>
+    /// <summary>The error that <see cref="Check"/> would throw, or null if the frames are large enough.</summary>
     public static string? Fault(Config config, string source)
     {
         foreach (var transport in config.HasPath(Transports) ? config.GetStringList(Transports) : [UsualTransport])
@@ -54,7 +55,7 @@ internal static class FrameSize
     {
         try
         {
-            return config.GetByteSize(key) >= Least;
+            return config.GetByteSize(key) >= MinBytes;
         }
         catch (Exception fault)
             when (fault is FormatException or OverflowException or Akka.Configuration.ConfigurationException)

@@ -3,7 +3,9 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>What a node sets for itself when it takes the rest from a deployment, by <see cref="SharedSettings"/>.</summary>
+/// <summary>
+/// The machine-local settings of a node that gets its <see cref="SharedSettings"/> from a running cluster.
+/// </summary>
 public sealed class MachineSettings
 {
     private MachineSettings(HoconFile? file, SettingsOverrides overrides, string source)
@@ -32,12 +34,16 @@ public sealed class MachineSettings
 
     internal IReadOnlyList<string> Warnings { get; } = [];
 
-    /// <summary>The token, the rules and the certificates of these settings, and nothing else of them.</summary>
+    /// <summary>Takes only the token, the access rules and the certificates from the given settings.</summary>
     public static MachineSettings Of(PaxiSettings settings) => new(settings ?? throw new ArgumentNullException(nameof(settings)));
 
-    /// <param name="configPath">A file whose replicas, if it lists any, are passed over; null for no file.</param>
-    /// <param name="overrides">Go in front of the file.</param>
-    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    /// <param name="configPath">
+    /// The configuration file, or null for none. Any replicas that it lists are ignored.
+    /// </param>
+    /// <param name="overrides">Values that override the file.</param>
+    /// <exception cref="ConfigurationException">
+    /// The configuration is invalid. The message is one line for the user.
+    /// </exception>
     public static MachineSettings Load(string? configPath, SettingsOverrides overrides)
     {
         ArgumentNullException.ThrowIfNull(overrides);

@@ -3,10 +3,13 @@ using Akka.Configuration;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>Reads settings from the section <c>paxi</c>. What is out of range throws <see cref="ArgumentException"/> with the one line to show: the key, what it is, what it may be.</summary>
+/// <summary>
+/// Reads settings from the section <c>paxi</c>. A value that is out of range throws <see cref="ArgumentException"/>
+/// with one line that names the key, the value and the allowed values.
+/// </summary>
 public static class OptionReader
 {
-    /// <summary>A whole number.</summary>
+    /// <summary>Reads an integer.</summary>
     public static int Whole(Config paxi, string key, int least, int most)
     {
         var text = paxi.GetString(key) ?? "";
@@ -16,7 +19,7 @@ public static class OptionReader
                 $"paxi.{key} = {text}; it may be a whole number from {least} to {most}"));
     }
 
-    /// <summary>Bytes.</summary>
+    /// <summary>Reads a size in bytes.</summary>
     public static long Size(Config paxi, string key, long least, long most)
     {
         var value = Read(paxi, key, static (config, path) => config.GetByteSize(path) ?? -1, "a size as in 256k");
@@ -26,7 +29,7 @@ public static class OptionReader
                 $"paxi.{key} = {paxi.GetString(key)}; it may be from {least} to {most} bytes"));
     }
 
-    /// <summary>A time; the bounds are milliseconds.</summary>
+    /// <summary>Reads a duration. The bounds are in milliseconds.</summary>
     public static TimeSpan Span(Config paxi, string key, int least, int most)
     {
         var value = Read(paxi, key, static (config, path) => config.GetTimeSpan(path, allowInfinite: false), "a time as in 100ms");
@@ -36,14 +39,14 @@ public static class OptionReader
                 $"paxi.{key} = {paxi.GetString(key)}; it may be from {least} ms to {most} ms"));
     }
 
-    /// <summary>One of a few words.</summary>
+    /// <summary>Reads one of the given words.</summary>
     public static string Word(Config paxi, string key, params ReadOnlySpan<string> words)
     {
         var text = paxi.GetString(key) ?? "";
         return words.Contains(text) ? text : throw new ArgumentException($"paxi.{key} = {text}; it may be {string.Join(", ", words.ToArray())}");
     }
 
-    /// <summary>A number with a fraction.</summary>
+    /// <summary>Reads a floating-point number.</summary>
     public static double Number(Config paxi, string key, double least, double most)
     {
         var text = paxi.GetString(key) ?? "";

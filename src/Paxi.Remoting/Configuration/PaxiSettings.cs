@@ -5,49 +5,62 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>A deployment: the configuration file, checked, with the command line's words in front and the defaults behind.</summary>
+/// <summary>
+/// The validated configuration of a cluster: the file, overridden by the command line, with the defaults as fallback.
+/// </summary>
 public sealed record PaxiSettings
 {
-    /// <summary>What a node's actor system is called; a part of every address.</summary>
+    /// <summary>The name of a node's actor system, which is part of every address.</summary>
     public const string SystemName = "paxi";
 
     /// <summary>The file that is read when none is named, in the current directory.</summary>
     public const string DefaultFile = "cluster.hocon";
 
-    /// <summary>The file it came from, or that there was none; for messages.</summary>
+    /// <summary>The name of the configuration file, or a note that there was none. It is used in messages.</summary>
     public required string Source { get; init; }
 
-    /// <summary>The protocol's name; whether there is one of that name is not checked here.</summary>
+    /// <summary>The name of the protocol. Whether such a protocol exists is not checked here.</summary>
     public required string Algorithm { get; init; }
 
-    /// <summary>The replicas, in the order in which they are listed; the first is the seed. They are the voters at the first start; from then on the journal knows who votes.</summary>
+    /// <summary>
+    /// The replicas, in the order in which they are listed. The first is the seed node. They are the voters when the
+    /// cluster is bootstrapped. After that, the journal records who votes.
+    /// </summary>
     public required ImmutableArray<ReplicaAddress> Replicas { get; init; }
 
     /// <summary>Whether faults may be injected.</summary>
     public required bool Admin { get; init; }
 
-    /// <summary>Who may do what here, and the token that this process shows. Never handed out.</summary>
+    /// <summary>
+    /// The access rules of this machine, and the token with which this process authenticates. They are never sent to
+    /// other nodes.
+    /// </summary>
     public Security.AccessRules Access { get; init; } = Security.AccessRules.Off;
 
     /// <summary>Whether the journals survive the process.</summary>
     public required JournalKind Journal { get; init; }
 
-    /// <summary>Absolute; a replica's journal is in <c>DIR/ZONE.NODE</c>.</summary>
+    /// <summary>The absolute path of the data directory. A replica's journal is in <c>DIR/ZONE.NODE</c>.</summary>
     public required string DataDirectory { get; init; }
 
-    /// <summary>How a read is answered that does not say.</summary>
+    /// <summary>The default read mode.</summary>
     public required ReadMode ReadMode { get; init; }
 
-    /// <summary>The section <c>paxi</c> with its defaults; for the protocol, the kernel and <c>ClientSettings.Create</c>.</summary>
+    /// <summary>
+    /// The section <c>paxi</c> with its defaults, for the protocol, the kernel and <c>ClientSettings.Create</c>.
+    /// </summary>
     public required Config Section { get; init; }
 
-    /// <summary>The file's own section <c>akka</c>, as <c>akka { … }</c>; goes in front of what a node or client sets. Empty when there is none.</summary>
+    /// <summary>
+    /// The file's section <c>akka</c>, as <c>akka { … }</c>, or an empty configuration. It overrides what a node or
+    /// client sets.
+    /// </summary>
     public required Config Akka { get; init; }
 
     /// <summary>The files of the section <c>paxi.tls</c>; null when TLS is off.</summary>
     public Security.TlsFiles? Tls { get; init; }
 
-    /// <summary>What the command line said, so that a message about a value can name where it came from.</summary>
+    /// <summary>The command-line overrides, so that a message about a value can name its source.</summary>
     public required SettingsOverrides Overrides { get; init; }
 
     /// <summary>
@@ -56,22 +69,33 @@ public sealed record PaxiSettings
     /// </summary>
     public IReadOnlyList<string> Warnings { get; internal init; } = [];
 
-    /// <summary>In the order in which they are listed.</summary>
+    /// <summary>The replica IDs, in the order in which they are listed.</summary>
     public ImmutableArray<ReplicaId> Ids => [.. Replicas.Select(replica => replica.Id)];
 
-    /// <summary>Where nodes look for the cluster, in order. Only the first may found it, so all nodes must have the same list.</summary>
+    /// <summary>
+    /// The seed nodes of Akka.Cluster, in order. Only the first may form a new cluster, so all nodes must have the same
+    /// list.
+    /// </summary>
     public ImmutableArray<Address> Seeds => [.. Replicas.Select(replica => replica.Remote)];
 
     /// <summary>
-    /// Whom a client asks, in turn: that replica, the others of its zone, then the rest. Where objects have owners, the
-    /// zone that is asked is where they go.
+    /// The order in which a client tries the replicas: the given one, the others of its zone, and then the rest. In
+    /// protocols with owners, objects move to the zone that is asked.
     /// </summary>
     public ImmutableArray<ReplicaId> IdsFrom(ReplicaId first) =>
         [first, .. Ids.Where(id => id != first).OrderBy(id => id.Zone != first.Zone)];
 
-    /// <summary>Reads and checks all that can be checked without knowing the protocol; nothing is started or written.</summary>
-    /// <param name="configPath">The file; null for <see cref="DefaultFile"/>, which need not be there when the command line gives zones and nodes.</param>
-    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    /// <summary>
+    /// Reads the configuration and validates everything that does not depend on the protocol. Nothing is started or
+    /// written.
+    /// </summary>
+    /// <param name="configPath">
+    /// The file, or null for <see cref="DefaultFile"/>. The default file need not exist if the command line gives zones
+    /// and nodes.
+    /// </param>
+    /// <exception cref="ConfigurationException">
+    /// The configuration is invalid. The message is one line for the user.
+    /// </exception>
     public static PaxiSettings Load(string? configPath, SettingsOverrides overrides) => SettingsLoader.Load(configPath, overrides);
 
     /// <summary>Like <see cref="Load"/>, for a configuration that is given as text.</summary>
@@ -83,17 +107,22 @@ public sealed record PaxiSettings
         SettingsLoader.Parse(source, text, overrides);
 
     /// <summary>
-    /// From the section <c>paxi</c> of an actor system that embeds a replica or a client. Its own name and the names of the replicas' systems are free.
+    /// Reads the section <c>paxi</c> of an actor system that embeds a replica or a client. That system and the
+    /// replicas' systems may have any names.
     /// </summary>
-    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    /// <exception cref="ConfigurationException">
+    /// The configuration is invalid. The message is one line for the user.
+    /// </exception>
     public static PaxiSettings Of(ActorSystem system) => SettingsLoader.Of(system);
 
-    /// <summary>The address of a node that the command line names.</summary>
-    /// <param name="option">As <c>--join</c>, for the message.</param>
+    /// <summary>Parses the address of a node from the command line.</summary>
+    /// <param name="option">The option, such as <c>--join</c>, for the error message.</param>
     /// <exception cref="ConfigurationException">It is not of the form <c>akka.tcp://paxi@HOST:PORT</c>.</exception>
     public static Address ParseAddress(string option, string text) => ReplicaAddresses.ParseRemote($"{option} {text}", text, null);
 
-    /// <exception cref="ConfigurationException">No such replica; the line lists those there are.</exception>
+    /// <exception cref="ConfigurationException">
+    /// There is no such replica. The message lists the existing ones.
+    /// </exception>
     public ReplicaAddress Find(ReplicaId id)
     {
         foreach (var replica in Replicas)
@@ -108,13 +137,13 @@ public sealed record PaxiSettings
     }
 }
 
-/// <summary>A replica and where it is.</summary>
-/// <param name="Id">Its name.</param>
+/// <summary>A replica and its addresses.</summary>
+/// <param name="Id">The replica ID.</param>
 /// <param name="Remote">Where its actor system listens.</param>
 /// <param name="Rest">Where it serves REST; null when it does not.</param>
 public sealed record ReplicaAddress(ReplicaId Id, Address Remote, Uri? Rest)
 {
-    /// <summary>Where it serves the gRPC interface of etcd; null when it does not.</summary>
+    /// <summary>Where it serves etcd's gRPC API, or null if it does not.</summary>
     public Uri? Etcd { get; init; }
 }
 

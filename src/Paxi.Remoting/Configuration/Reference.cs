@@ -10,17 +10,20 @@ public static class Reference
         ConfigurationFactory.FromResource("Paxi.Remoting.reference.conf", typeof(Reference).Assembly));
 
     /// <summary>
-    /// The whole file: the section <c>paxi</c> and what Akka needs to know of it. Behind an application's own
-    /// configuration it changes nothing for the application's messages.
+    /// The entire file: the section <c>paxi</c> and the Akka settings that it needs. As a fallback of an application's
+    /// configuration, it does not affect the application's messages.
     /// </summary>
     public static Config Whole => Parsed.Value;
 
-    /// <summary>The section <c>paxi</c> with <paramref name="overrides"/> in front (the content of a section <c>paxi</c>).</summary>
+    /// <summary>
+    /// The default section <c>paxi</c>, overridden by <paramref name="overrides"/>, which is the content of such a
+    /// section.
+    /// </summary>
     public static Config Section(Config? overrides = null) => overrides is null || overrides.IsEmpty
         ? Whole.GetConfig("paxi")
         : overrides.WithFallback(Whole.GetConfig("paxi"));
 
-    /// <summary>The same content one level deeper, behind <paramref name="key"/>.</summary>
+    /// <summary>Nests the content under <paramref name="key"/>.</summary>
     public static Config Under(string key, Config content)
     {
         if (content.IsEmpty)

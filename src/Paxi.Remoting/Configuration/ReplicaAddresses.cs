@@ -8,20 +8,25 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>The sections <c>address</c>, <c>http-address</c> and <c>etcd-address</c>: who the replicas are and where.</summary>
+/// <summary>
+/// Reads the sections <c>address</c>, <c>http-address</c> and <c>etcd-address</c>, which list the replicas and their
+/// addresses.
+/// </summary>
 internal static class ReplicaAddresses
 {
     /// <summary>Akka's name for its protocol over TCP.</summary>
     public const string Plain = "akka.tcp";
 
-    /// <summary>And over TLS.</summary>
+    /// <summary>Akka's name for its protocol over TLS.</summary>
     public const string Secure = "akka.ssl.tcp";
 
     private const string Form = $"{Plain}://{PaxiSettings.SystemName}@HOST:PORT";
 
     /// <summary>In the order of <c>address</c>.</summary>
-    /// <param name="anySystem">Whether the actor systems may be called otherwise than a node's.</param>
-    /// <exception cref="ConfigurationException">A wrong id or address, two replicas at one place, a REST address of nobody.</exception>
+    /// <param name="anySystem">Whether the actor systems may have another name than a node's.</param>
+    /// <exception cref="ConfigurationException">
+    /// An ID or address is invalid, two replicas share an address, or a REST address belongs to no replica.
+    /// </exception>
     public static ImmutableArray<ReplicaAddress> Read(HoconFile file, bool anySystem = false)
     {
         var taken = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
@@ -63,8 +68,11 @@ internal static class ReplicaAddresses
         }
     }
 
-    /// <summary>With the interface of etcd at that port and the next ones: on each replica's own host, with TLS where it has that.</summary>
-    /// <exception cref="ConfigurationException">There are not so many ports.</exception>
+    /// <summary>
+    /// Gives the replicas etcd addresses on consecutive ports. Each uses the replica's own host, and TLS if the replica
+    /// does.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The ports would be out of range.</exception>
     public static ImmutableArray<ReplicaAddress> WithEtcd(ImmutableArray<ReplicaAddress> replicas, int firstPort)
     {
         var last = ushort.MaxValue + 1 - replicas.Length;
@@ -92,7 +100,9 @@ internal static class ReplicaAddresses
                        new Uri(string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{8080 + ((zone - 1) * nodes) + node - 1}")))];
     }
 
-    /// <summary>The same places under the schemes that the sections <c>paxi</c> and <c>akka</c> of a file ask for.</summary>
+    /// <summary>
+    /// Switches the addresses to the TLS schemes if the sections <c>paxi</c> and <c>akka</c> enable TLS.
+    /// </summary>
     public static ImmutableArray<ReplicaAddress> Secured(ImmutableArray<ReplicaAddress> replicas, Config section, Config akka)
     {
         var tls = TlsPaths.Of(section);
@@ -109,7 +119,7 @@ internal static class ReplicaAddresses
     /// <summary>An address of a node's actor system, as in the configuration or behind <c>--join</c>.</summary>
     /// <param name="key">Key and value as written, for the message.</param>
     /// <param name="where">The file and line, or null.</param>
-    /// <param name="anySystem">Whether the actor system may be called otherwise than a node's.</param>
+    /// <param name="anySystem">Whether the actor system may have another name than a node's.</param>
     public static Address ParseRemote(string key, string text, string? where, bool anySystem = false)
     {
         Address address;
@@ -151,7 +161,7 @@ internal static class ReplicaAddresses
         return uri;
     }
 
-    /// <summary>What is null is not there: so a file drops what it has from one that it includes.</summary>
+    /// <summary>Null entries are skipped, so that a file can remove replicas that an included file lists.</summary>
     private static IEnumerable<(ReplicaId Id, string Text)> Section(HoconFile file, string name)
     {
         if (!file.Content.HasPath($"paxi.{name}") || HoconValues.IsNull(file.Content.GetValue($"paxi.{name}")))

@@ -4,7 +4,7 @@ using Akka.Configuration.Hocon;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>What kind of value a key takes, taken from the form of its default, and how far it may go.</summary>
+/// <summary>The type and range of a setting's value. The type is inferred from the setting's default.</summary>
 internal sealed partial class SettingKind
 {
     private readonly Func<string, bool> _accepts;
@@ -21,15 +21,17 @@ internal sealed partial class SettingKind
     /// <summary>The value of <see cref="QuotaKey"/> that derives the quota from the available memory.</summary>
     public const string Auto = "auto";
 
-    /// <summary>Akka's; it takes any other word for one of these.</summary>
+    /// <summary>Akka's log levels. Akka itself would silently accept any other word.</summary>
     public static SettingKind LogLevel { get; } = OneOf(["DEBUG", "INFO", "WARNING", "ERROR", "OFF"], StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>In words, behind "may be".</summary>
+    /// <summary>A description of the allowed values, to follow "may be" in a message.</summary>
     public string MayBe { get; }
 
     public bool Accepts(string text) => _accepts(text);
 
-    /// <summary>A text that it accepts, as every version of Paxi does: <c>2s</c> for <c>2 seconds</c>.</summary>
+    /// <summary>
+    /// Normalizes an accepted text to a form that every release accepts, such as <c>2s</c> for <c>2 seconds</c>.
+    /// </summary>
     public string Shortest(string text) => _shortest?.Invoke(text) ?? text;
 
     /// <summary>Reads a size from 1 byte to 1 PiB.</summary>
@@ -40,7 +42,7 @@ internal sealed partial class SettingKind
     }
 
     /// <param name="name">The key's last segment: one that ends in <c>bytes</c> is a size.</param>
-    /// <param name="path">The key behind <c>paxi.</c></param>
+    /// <param name="path">The key, relative to <c>paxi</c>.</param>
     /// <param name="standard">The default's text.</param>
     public static SettingKind Of(string path, string name, string standard)
     {
@@ -61,7 +63,7 @@ internal sealed partial class SettingKind
 
         if (path.StartsWith("tls.", StringComparison.Ordinal))
         {
-            // Every text is right, so no password is ever shown as a wrong one.
+            // Any text is accepted, so that no password ever appears in an error message.
             return new SettingKind("a text", static _ => true);
         }
 
@@ -114,7 +116,7 @@ internal sealed partial class SettingKind
     private static readonly SettingKind BytesOrZero = new(
         "a size from 0 to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 0 and <= 1 << 30, ShortSize);
 
-    /// <summary>Times and sizes for which nothing at all is a choice.</summary>
+    /// <summary>The durations and sizes that may be zero.</summary>
     private static readonly string[] MayBeZero =
     [
         "lease.duration", "batch.pace", "snapshot.retain-bytes", "snapshot.verify-interval",

@@ -3,20 +3,26 @@ using Akka.Configuration.Hocon;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>Compares a file's section <c>paxi</c> with the reference configuration: every key must be known there, and its value of the kind and range.</summary>
+/// <summary>
+/// Validates a file's section <c>paxi</c> against the reference configuration. Every key must exist there, and its
+/// value must have the right type and range.
+/// </summary>
 internal static class SettingsCheck
 {
-    /// <summary>Sections whose keys are ids of replicas, Akka's own, or checked by who reads them: a protocol, the rules of access.</summary>
+    /// <summary>
+    /// Sections whose keys are not checked here: they are replica IDs, belong to Akka, or are checked by the protocol
+    /// or the access rules.
+    /// </summary>
     private static readonly string[] OpenSections =
         ["address", "http-address", "etcd-address", "dispatcher", "client.dispatcher", "protocol", "access"];
 
-    /// <summary>Those that null empties; the others have defaults, and need them.</summary>
+    /// <summary>The sections that may be set to null. The others need their defaults.</summary>
     private static readonly string[] ReplicaSections = ["address", "http-address", "etcd-address"];
 
     /// <summary>The sections of a file.</summary>
     private static readonly string[] TopSections = ["paxi", "akka"];
 
-    /// <summary>Of Akka's section, whose other keys are Akka's affair.</summary>
+    /// <summary>The only keys of the section <c>akka</c> that are checked here.</summary>
     private static readonly string[] LogLevelKeys = ["loglevel", "stdout-loglevel"];
 
     /// <exception cref="ConfigurationException">The first key that is unknown or wrong: its name, what it may be, where.</exception>
@@ -60,10 +66,12 @@ internal static class SettingsCheck
         }
     }
 
-    /// <summary>The first key of a section that is unknown, or whose value is none that it may have; null when all are right.</summary>
+    /// <summary>
+    /// Finds the first key of a section that is unknown or has an invalid value. Returns null if there is none.
+    /// </summary>
     /// <param name="written">The section.</param>
     /// <param name="reference">Every key that it may have, with its default.</param>
-    /// <param name="prefix">Of the section's keys, behind <c>paxi.</c>, with a dot at its end.</param>
+    /// <param name="prefix">The path of the section relative to <c>paxi</c>, ending with a dot.</param>
     public static SettingFault? FindFault(HoconObject written, HoconObject reference, string prefix)
     {
         foreach (var (key, value) in written.Items)
@@ -94,7 +102,7 @@ internal static class SettingsCheck
     }
 
     /// <summary>A value from the command line, held to the same rules.</summary>
-    /// <param name="path">The key behind <c>paxi.</c></param>
+    /// <param name="path">The key, relative to <c>paxi</c>.</param>
     /// <param name="option">As written on the command line.</param>
     public static void CheckOption(string path, string option, string text)
     {

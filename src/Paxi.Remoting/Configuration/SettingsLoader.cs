@@ -9,7 +9,7 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>From file and command line to <see cref="PaxiSettings"/>.</summary>
+/// <summary>Builds <see cref="PaxiSettings"/> from a file and the command line.</summary>
 internal static class SettingsLoader
 {
     /// <summary>Sections whose keys Akka reads.</summary>
@@ -46,7 +46,7 @@ internal static class SettingsLoader
         return CreateFromFile(path, listed, section, akka, overrides) with { Warnings = [.. file.Warnings] };
     }
 
-    /// <summary>The file, checked but for its replicas.</summary>
+    /// <summary>Reads and validates a file, except for its replica addresses.</summary>
     public static HoconFile Read(string path)
     {
         if (path.Length == 0)
@@ -89,7 +89,9 @@ internal static class SettingsLoader
             SettingsOverrides.None);
     }
 
-    /// <summary>Akka takes null for a value and fails on it somewhere; as everywhere in HOCON it means that the key is not there.</summary>
+    /// <summary>
+    /// Removes null values. In HOCON they mean that the key is absent, but Akka would treat them as values and fail.
+    /// </summary>
     private static void DropNulls(HoconObject? section)
     {
         foreach (var (key, value) in section?.Items.ToArray() ?? [])
@@ -152,7 +154,9 @@ internal static class SettingsLoader
     }
 
     /// <param name="section">The section <c>paxi</c> with its defaults.</param>
-    /// <param name="access">Where it was read before: a token's file may be a pipe, which tells it once.</param>
+    /// <param name="access">
+    /// The access rules if they were already read. A token file may be a pipe, which can be read only once.
+    /// </param>
     private static PaxiSettings Create(
         string source, ImmutableArray<ReplicaAddress> replicas, Config section, Config akka, SettingsOverrides overrides,
         AccessRules? access = null) => new()
@@ -183,7 +187,7 @@ internal static class SettingsLoader
             : ConfigurationFactory.ParseString(front).WithFallback(written));
     }
 
-    /// <summary>What goes in front of the file's section.</summary>
+    /// <summary>The HOCON text that overrides the file's section.</summary>
     private static string Front(ImmutableArray<ReplicaAddress> replicas, SettingsOverrides overrides)
     {
         var text = new StringBuilder();

@@ -1,9 +1,11 @@
 namespace Paxi.Actors.Configuration;
 
-/// <summary>What the command line puts in front of the configuration file; null leaves the file's word.</summary>
+/// <summary>
+/// Command-line values that override the configuration file. A null property leaves the file's value in effect.
+/// </summary>
 public sealed record SettingsOverrides
 {
-    /// <summary>The command line says nothing.</summary>
+    /// <summary>No overrides.</summary>
     public static readonly SettingsOverrides None = new();
 
     /// <summary><c>--algorithm A</c></summary>
@@ -18,13 +20,16 @@ public sealed record SettingsOverrides
     /// <summary><c>--data DIR</c></summary>
     public string? Data { get; init; }
 
-    /// <summary><c>--token-file FILE</c>: holds the token that this process shows.</summary>
+    /// <summary><c>--token-file FILE</c>: the file with the token that this process authenticates with.</summary>
     public string? TokenFile { get; init; }
 
     /// <summary><c>--authority FILE</c>: for <c>paxi.tls.authority</c>.</summary>
     public string? Authority { get; init; }
 
-    /// <summary><c>--certificate FILE</c>: for <c>paxi.tls.certificate</c>; the file's key does not go with it.</summary>
+    /// <summary>
+    /// <c>--certificate FILE</c>: overrides <c>paxi.tls.certificate</c>. The key named in the configuration file is
+    /// then not used.
+    /// </summary>
     public string? Certificate { get; init; }
 
     /// <summary><c>--key FILE</c>: for <c>paxi.tls.key</c>.</summary>
@@ -36,6 +41,8 @@ public sealed record SettingsOverrides
     /// <summary><c>--nodes N</c>: replicas in each zone.</summary>
     public int? Nodes { get; init; }
 
-    /// <summary><c>--etcd-port PORT</c>: the replicas serve the interface of etcd at this port and the next ones, in their order.</summary>
+    /// <summary>
+    /// <c>--etcd-port PORT</c>: the replicas serve etcd's API on consecutive ports, starting with this one.
+    /// </summary>
     public int? EtcdPort { get; init; }
 }

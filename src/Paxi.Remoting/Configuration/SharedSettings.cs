@@ -5,14 +5,14 @@ using Akka.Configuration.Hocon;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// The settings that belong to a deployment and not to one of its machines, as pairs of a key behind <c>paxi.</c> and a
-/// text. They never pass a parser of HOCON, so they can include no file and read no variable.
+/// The cluster-wide settings, as opposed to machine-local ones, as pairs of a key relative to <c>paxi</c> and a text.
+/// They are never parsed as HOCON, so they cannot include files or read environment variables.
 /// </summary>
 public static class SharedSettings
 {
     private const string Protocols = "protocol.";
 
-    /// <summary>Keys and sections. One that is added to the reference stays on its machine until it is here.</summary>
+    /// <summary>The shared keys and sections. A new setting is machine-local until it is listed here.</summary>
     private static readonly string[] Shared =
     [
         "algorithm", "admin", "read", "protocol", "quorum", "grid", "steal", "partition", "groups", "group-size",
@@ -22,7 +22,7 @@ public static class SharedSettings
 
     private static readonly Dictionary<string, string> Defaults = Leaves("", Reference.Section().Root).ToDictionary();
 
-    /// <summary>Whether a key behind <c>paxi.</c> is handed out and taken.</summary>
+    /// <summary>Whether a key, relative to <c>paxi</c>, is shared with joining nodes.</summary>
     public static bool IsShared(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
@@ -31,12 +31,19 @@ public static class SharedSettings
         return Shared.Contains(segments[0]) && segments is not (["client", "dispatcher", ..] or ["store", "quota"]);
     }
 
-    /// <summary>Whether this version has that key; those of a protocol are checked when it is to run.</summary>
+    /// <summary>
+    /// Whether this release knows the key. The keys of a protocol are checked when that protocol starts.
+    /// </summary>
     public static bool IsKnown(string key) =>
         Defaults.ContainsKey(key) || key.StartsWith(Protocols, StringComparison.Ordinal);
 
-    /// <summary>Those that differ from their defaults, so that a version with fewer keys can take them.</summary>
-    /// <param name="protocol">The section below <c>paxi.protocol</c> that is in use; nobody checked the others.</param>
+    /// <summary>
+    /// The shared settings that differ from their defaults. Leaving out the rest lets a release with fewer keys accept
+    /// them.
+    /// </summary>
+    /// <param name="protocol">
+    /// The section of <c>paxi.protocol</c> that is in use. The others were not validated.
+    /// </param>
     public static ImmutableSortedDictionary<string, string> Of(PaxiSettings settings, string protocol)
     {
         ArgumentNullException.ThrowIfNull(settings);
@@ -49,12 +56,16 @@ public static class SharedSettings
             .ToImmutableSortedDictionary(StringComparer.Ordinal);
     }
 
-    /// <summary>Settings from what a deployment has handed out; keys that belong to a machine are passed over.</summary>
-    /// <param name="source">Who handed them out, for messages.</param>
-    /// <param name="replicas">At least one.</param>
-    /// <param name="shared">As from <see cref="Of"/>.</param>
-    /// <param name="own">This machine's settings, which go in front; null for none.</param>
-    /// <exception cref="ConfigurationException">A key is unknown or a value wrong: the one line to print.</exception>
+    /// <summary>
+    /// Builds settings from those that a cluster has shared. Machine-local keys among them are ignored.
+    /// </summary>
+    /// <param name="source">The node that shared them, for messages.</param>
+    /// <param name="replicas">The replicas, at least one.</param>
+    /// <param name="shared">The shared settings, as returned by <see cref="Of"/>.</param>
+    /// <param name="own">This machine's settings, which take precedence, or null for none.</param>
+    /// <exception cref="ConfigurationException">
+    /// A key is unknown or a value is invalid. The message is one line for the user.
+    /// </exception>
     public static PaxiSettings Create(
         string source, ImmutableArray<ReplicaAddress> replicas, IEnumerable<KeyValuePair<string, string>> shared,
         MachineSettings? own = null)

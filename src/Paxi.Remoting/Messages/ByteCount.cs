@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Links;
 
-/// <summary>Told by whoever serializes an envelope how many bytes that made. Thread-safe.</summary>
+/// <summary>Counts the bytes of serialized envelopes. Thread-safe.</summary>
 internal class ByteCount
 {
     private long _sum;

@@ -3,12 +3,14 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// A fault that a person or a test injects into a replica's links, as Paxi's Crash, Drop, Slow and Flaky. It ends by itself after
-/// <see cref="For"/>; zero or less means until it is replaced.
+/// A fault that an operator or a test injects into a replica's links: a crash, or dropped, slow or flaky messages. It
+/// ends after <see cref="For"/>. With zero or less, it lasts until it is replaced.
 /// </summary>
 public abstract record Fault(TimeSpan For);
 
-/// <summary>The replica's roles stop and lose what was not synced; after the time they start again from the journal.</summary>
+/// <summary>
+/// The replica's roles stop and lose everything that was not synced. Afterwards they restart from the journal.
+/// </summary>
 public sealed record CrashFault(TimeSpan For) : Fault(For);
 
 /// <summary>Nothing that this replica sends reaches <paramref name="To"/>.</summary>
@@ -23,5 +25,5 @@ public sealed record FlakyFault(ReplicaId To, double Probability, TimeSpan For) 
 /// <summary>Asks the replica to inject a fault; answered with <see cref="FaultInjected"/>.</summary>
 public sealed record InjectFault(Fault Fault) : IAdminMessage;
 
-/// <summary>The fault is in force.</summary>
+/// <summary>Confirms that the fault is in effect.</summary>
 public sealed record FaultInjected(Fault Fault) : IColdMessage;

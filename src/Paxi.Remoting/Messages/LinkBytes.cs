@@ -3,20 +3,19 @@ using Paxi.Actors.Remoting;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// The bytes of one link: how many left, serialized, and how many are on their way out of this process. Akka.Remote
-/// keeps whatever a peer that is slow, silent or away does not take, without bound, so the links give it no more than
-/// this count allows.
+/// Counts the bytes of one link: those that were serialized, and those still queued in this process. Akka.Remote
+/// buffers without limit for a slow or unreachable peer, so the links use this count for backpressure.
 /// </summary>
 /// <remarks>
-/// Envelopes leave in the order in which they were handed over. So one that is through, whether it was serialized or
-/// discarded, stands for all before it, and nothing that Akka loses on the way stays in the count for good.
-/// Thread-safe; one thread at a time hands over.
+/// Envelopes leave in the order in which they were handed to Akka. When one is serialized or discarded, all earlier
+/// ones are gone too, so an envelope that Akka loses does not stay in the count forever. Thread-safe, but only one
+/// thread at a time may hand over envelopes.
 /// </remarks>
 internal sealed class LinkBytes : ByteCount
 {
     /// <summary>
-    /// Whose envelope this thread has serialized last. Akka gives its bytes to the connection next, on the same thread,
-    /// without a word of whose they are.
+    /// The link whose envelope this thread serialized last. Akka passes the bytes to the connection next, on the same
+    /// thread, without saying which link they belong to.
     /// </summary>
     [ThreadStatic]
     private static LinkBytes? t_serialized;
@@ -26,8 +25,8 @@ internal sealed class LinkBytes : ByteCount
     private volatile UnsentBytes? _unsent;
 
     /// <summary>
-    /// Held by Akka.Remote, by the messages' own estimates, or waiting for the socket. What the kernel has taken is not
-    /// in it.
+    /// The bytes that Akka.Remote holds (estimated) or that wait for the socket. The operating system's buffers are not
+    /// included.
     /// </summary>
     public long Queued
     {
@@ -48,12 +47,12 @@ internal sealed class LinkBytes : ByteCount
         }
     }
 
-    /// <summary>So many more are Akka's.</summary>
-    /// <returns>What <see cref="Pass"/> is told when they are through; above 0.</returns>
+    /// <summary>Records that this many more bytes were handed to Akka.</summary>
+    /// <returns>A positive mark, to give to <see cref="Pass"/> when Akka no longer holds them.</returns>
     public long Hand(int bytes) => Interlocked.Add(ref _handed, Math.Max(1, bytes));
 
-    /// <summary>What was handed over up to here is with Akka no longer.</summary>
-    /// <returns>False when that was known.</returns>
+    /// <summary>Records that Akka no longer holds anything up to the mark.</summary>
+    /// <returns>False if this was already known.</returns>
     public bool Pass(long mark)
     {
         var through = Interlocked.Read(ref _through);
@@ -71,15 +70,15 @@ internal sealed class LinkBytes : ByteCount
         return false;
     }
 
-    /// <summary>The peer is elsewhere: what is under way to its old place no longer counts.</summary>
-    public void StartAnew()
+    /// <summary>Forgets the queued bytes, because the peer has a new address.</summary>
+    public void Reset()
     {
         Pass(Interlocked.Read(ref _handed));
         _unsent = null;
     }
 
-    /// <summary>An envelope became so many bytes, and goes to the connection now.</summary>
-    /// <param name="mark">Of <see cref="Hand"/>; 0 for one that was never Akka's.</param>
+    /// <summary>Records that an envelope was serialized and goes to the connection now.</summary>
+    /// <param name="mark">The mark from <see cref="Hand"/>, or 0 if the envelope was never handed to Akka.</param>
     public void Serialized(long mark, int bytes)
     {
         t_serialized = this;

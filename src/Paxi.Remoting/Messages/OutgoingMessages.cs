@@ -3,7 +3,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
 
-/// <summary>What is queued for a peer and leaves as one envelope; on its way it tells the link how far it is.</summary>
+/// <summary>
+/// The messages queued for a peer, which leave as one envelope. It reports the envelope's progress to the link's byte
+/// count.
+/// </summary>
 internal sealed class OutgoingMessages(LinkBytes link) : ByteCount, IReadOnlyList<IWireMessage>
 {
     private const int UsualCount = 4;
@@ -31,13 +34,13 @@ internal sealed class OutgoingMessages(LinkBytes link) : ByteCount, IReadOnlyLis
         Bytes += message.SizeHint;
     }
 
-    /// <summary>The envelope is Akka's from here on.</summary>
+    /// <summary>Records that the envelope was handed to Akka.</summary>
     public void Hand() => _mark = link.Hand(Bytes);
 
-    /// <summary>Akka has given it up.</summary>
+    /// <summary>Records that Akka has discarded the envelope.</summary>
     public void Discard() => link.Pass(_mark);
 
-    /// <summary>It became so many bytes, which go to the connection now.</summary>
+    /// <summary>Records that the envelope was serialized and goes to the connection now.</summary>
     public override void Add(int bytes) => link.Serialized(_mark, bytes);
 
     public IEnumerator<IWireMessage> GetEnumerator()

@@ -1,6 +1,8 @@
 namespace Paxi.Actors.Remoting;
 
-/// <summary>How many bytes wait in a connection for its socket; 0 from its end on.</summary>
+/// <summary>
+/// How many bytes a connection has not written to its socket yet. It is 0 once the connection closes.
+/// </summary>
 internal sealed class UnsentBytes
 {
     private volatile int _value;

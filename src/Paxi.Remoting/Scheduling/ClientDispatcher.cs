@@ -4,25 +4,26 @@ using Akka.Dispatch;
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// For client actors, which never wait. What belongs to a turn (<see cref="ThreadTurn"/>) is done on its thread, so the thread
-/// that reads an answer ends the command. Anything else begins a turn on the thread pool, so the thread that takes a command
-/// writes it to the socket. Of their callers' code they run only what awaits <c>PaxiClient.SendInlineAsync</c>.
+/// The dispatcher of client actors, which never block. Work that arises during <see cref="InlineExecution"/> stays on
+/// that thread, so the thread that reads a reply also completes the command. Other work starts an inline run on the
+/// thread pool, so the thread that takes a command also writes it to the socket. The only application code that runs
+/// here is what awaits <c>PaxiClient.SendInlineAsync</c>.
 /// </summary>
 internal sealed class ClientDispatcher : MessageDispatcher
 {
-    /// <param name="throughput">Messages of one actor at a time.</param>
+    /// <param name="throughput">How many messages of one actor are processed in a row.</param>
     public ClientDispatcher(MessageDispatcherConfigurator configurator, int throughput)
         : base(configurator) => Throughput = throughput;
 
     protected override void ExecuteTask(IRunnable run)
     {
-        if (ThreadTurn.IsRunning)
+        if (InlineExecution.IsRunning)
         {
-            ThreadTurn.Run(run);
+            InlineExecution.Run(run);
         }
         else
         {
-            ThreadTurn.RunOnPool(run);
+            InlineExecution.RunOnPool(run);
         }
     }
 
@@ -33,8 +34,8 @@ internal sealed class ClientDispatcher : MessageDispatcher
 }
 
 /// <summary>
-/// For <c>type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is <c>throughput</c>.
-/// Where an <c>executor</c> is chosen, it gives Akka's own dispatcher with that.
+/// For <c>type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"</c>. Its only setting is
+/// <c>throughput</c>. If an <c>executor</c> is configured, Akka's own dispatcher is used with that executor.
 /// </summary>
 public sealed class ClientDispatcherConfigurator : MessageDispatcherConfigurator
 {

@@ -6,23 +6,24 @@ using Akka.Event;
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// A scheduler for nodes and clients: one thread that sleeps until the next deadline. Akka's own wheel turns a hundred times a second whether there is
-/// anything to do or not, which is most of what an idle replica costs, and makes 10 ms of every shorter delay; this one wakes when something is due, to
-/// the millisecond. What a timer causes in the roles and the remoting this thread does itself, in a turn (<see cref="ThreadTurn"/>). Its time goes on while
-/// the machine is suspended (<see cref="MachineClock"/>): what fell due meanwhile fires when the machine goes on.
+/// A scheduler with one thread that sleeps until the next deadline, with millisecond precision. Akka's timer wheel
+/// ticks a hundred times a second even when idle, which would be most of an idle replica's CPU time and would round
+/// short delays up to 10 ms. This thread runs the work that a timer causes in the roles and the remoting inline
+/// (<see cref="InlineExecution"/>). Its clock keeps running while the machine is suspended
+/// (<see cref="MachineClock"/>), so overdue timers fire when the machine resumes.
 /// </summary>
 public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimeProvider, IDisposable
 {
-    /// <summary>Below this many, entries that were cancelled may lie until they would be due.</summary>
+    /// <summary>Below this queue size, cancelled entries may stay until they would be due.</summary>
     private const int SmallQueue = 1024;
 
     /// <summary>
-    /// The system's own waits stand still with the machine: a sleep until the deadline would go on for what was left of it before. A replica's timers come more often than this, so
-    /// it wakes nobody but idle clients.
+    /// The operating system's waits pause while the machine is suspended, so one long sleep would overshoot the
+    /// deadline. A replica's timers fire more often than this, so the limit only wakes idle clients.
     /// </summary>
     private const long LongestSleep = TimeSpan.TicksPerSecond / 4;
 
-    private static readonly TimeSpan JoinPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(2);
 
     private readonly object _gate = new();
     private readonly PriorityQueue<Entry, (long Due, long Order)> _queue = new();
@@ -33,7 +34,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     private int _sweepAt = SmallQueue;
     private bool _stopped;
 
-    /// <summary>Made by Akka, from the key <c>akka.scheduler.implementation</c>.</summary>
+    /// <summary>Called by Akka for the key <c>akka.scheduler.implementation</c>.</summary>
     public DeadlineScheduler(Config config, ILoggingAdapter log) : this(config, log, static () => MachineClock.Ticks)
     {
     }
@@ -52,7 +53,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
 
     protected override DateTimeOffset TimeNow => DateTimeOffset.UtcNow;
 
-    /// <summary>How much is scheduled, with what was cancelled and not swept yet.</summary>
+    /// <summary>The number of scheduled entries, including cancelled ones that were not removed yet.</summary>
     public int Waiting
     {
         get
@@ -64,7 +65,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
         }
     }
 
-    /// <summary>What is not due yet is dropped, as is what comes later.</summary>
+    /// <summary>Stops the scheduler. Pending and later entries are dropped.</summary>
     public void Dispose()
     {
         lock (_gate)
@@ -76,25 +77,25 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
 
         if (Thread.CurrentThread != _thread)
         {
-            _thread.Join(JoinPatience);
+            _thread.Join(JoinTimeout);
         }
     }
 
     protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Add(delay, TimeSpan.Zero, new Telling(receiver, message, sender), cancelable);
+        Add(delay, TimeSpan.Zero, new TellWork(receiver, message, sender), cancelable);
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
-        Add(initialDelay, interval, new Telling(receiver, message, sender), cancelable);
+        Add(initialDelay, interval, new TellWork(receiver, message, sender), cancelable);
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
-        Add(delay, TimeSpan.Zero, new Acting(action), cancelable);
+        Add(delay, TimeSpan.Zero, new ActionWork(action), cancelable);
 
     protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, action, cancelable);
 
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
-        Add(initialDelay, interval, new Acting(action), cancelable);
+        Add(initialDelay, interval, new ActionWork(action), cancelable);
 
     protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Add(initialDelay, interval, action, cancelable);
@@ -131,7 +132,9 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
         }
     }
 
-    /// <summary>Each time the queue has doubled since the last sweep, so that an entry is looked at a bounded number of times.</summary>
+    /// <summary>
+    /// Removes cancelled entries. It runs whenever the queue has doubled, so the amortized cost per entry is constant.
+    /// </summary>
     private void SweepCancelled()
     {
         var live = _queue.UnorderedItems.Where(static item => item.Element.Cancelable is not { IsCancellationRequested: true }).ToArray();
@@ -142,14 +145,16 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
 
     private void Run()
     {
-        var firing = new Acting(FireDue);
+        var firing = new ActionWork(FireDue);
         while (TakeDue())
         {
-            ThreadTurn.Run(firing);
+            InlineExecution.Run(firing);
         }
     }
 
-    /// <summary>What it causes comes behind all of it, so messages of the same moment leave together.</summary>
+    /// <summary>
+    /// Fires all due timers before the work that they cause, so that simultaneous messages are sent together.
+    /// </summary>
     private void FireDue()
     {
         foreach (var entry in _due)
@@ -173,7 +178,8 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
                     _due.Add(_queue.Dequeue());
                     if (entry.Interval > 0 && entry.Cancelable is not { IsCancellationRequested: true })
                     {
-                        // At a fixed rate, but what was missed (a process that stood still) is not made up for.
+                        // Timers repeat at a fixed rate, but runs that were missed while the process was paused are
+                        // skipped.
                         entry.NextDue = Math.Max(entry.Due + entry.Interval, now + 1);
                     }
                 }
@@ -237,14 +243,14 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
         public long NextDue { get; set; }
     }
 
-    private sealed class Telling(ICanTell receiver, object message, IActorRef sender) : IRunnable
+    private sealed class TellWork(ICanTell receiver, object message, IActorRef sender) : IRunnable
     {
         public void Run() => receiver.Tell(message, sender);
 
         public void Execute() => Run();
     }
 
-    private sealed class Acting(Action action) : IRunnable
+    private sealed class ActionWork(Action action) : IRunnable
     {
         public void Run() => action();
 

@@ -4,9 +4,10 @@ using System.Runtime.InteropServices;
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// A monotonic clock that goes on while the machine is suspended: who slept through the end of a lease must not believe in it. <see cref="Stopwatch"/> does so on Windows only. On Linux this is
-/// CLOCK_BOOTTIME, on macOS CLOCK_MONOTONIC_RAW, which counts the sleep there; elsewhere, and where the system lacks it, it is <see cref="Stopwatch"/>. No such clock sees that a hypervisor has stopped the
-/// machine, unless that tells it.
+/// A monotonic clock that keeps running while the machine is suspended, so that a process which slept through the end
+/// of a lease notices it. <see cref="Stopwatch"/> does this only on Windows. This class uses CLOCK_BOOTTIME on Linux,
+/// CLOCK_MONOTONIC_RAW on macOS, and otherwise <see cref="Stopwatch"/>. None of them sees a pause by a hypervisor
+/// unless the hypervisor reports it.
 /// </summary>
 internal static class MachineClock
 {
@@ -35,7 +36,9 @@ internal static class MachineClock
         }
     }
 
-    /// <summary>The kernel answers in the process itself, in some tens of nanoseconds, so the collector can wait for it.</summary>
+    /// <summary>
+    /// The call takes tens of nanoseconds and does not enter the kernel, so it can skip the GC transition.
+    /// </summary>
     [DllImport("libc", EntryPoint = "clock_gettime")]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
     [SuppressGCTransition]

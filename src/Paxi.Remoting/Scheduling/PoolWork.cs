@@ -29,7 +29,7 @@ internal static class PoolWork
         {
             Ready.Set();
 
-            // The standby thread may be busy with the rest of a turn, which can run an application's state machine.
+            // The standby thread may be busy with inline work, which can include an application's state machine.
             if (Interlocked.Exchange(ref s_isHelperQueued, 1) == 0)
             {
                 ThreadPool.UnsafeQueueUserWorkItem(static _ => Help(), 0, preferLocal: false);

@@ -4,20 +4,21 @@ using Akka.Dispatch;
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// For the actors of Akka.Remote, which take messages apart and put them together and never wait. What belongs to a turn (<see cref="ThreadTurn"/>) is done on its thread; anything else is done
-/// on the thread pool. So the two ends of a message's way through a replica cost no wake-up of a thread.
+/// The dispatcher of Akka.Remote's actors, which only encode and decode messages and never block. Work that arises
+/// during <see cref="InlineExecution"/> stays on that thread, and other work runs on the thread pool. Receiving and
+/// sending a message therefore needs no context switch.
 /// </summary>
 public sealed class RemotingDispatcher : MessageDispatcher
 {
-    /// <param name="throughput">Messages of one actor at a time.</param>
+    /// <param name="throughput">How many messages of one actor are processed in a row.</param>
     public RemotingDispatcher(MessageDispatcherConfigurator configurator, int throughput)
         : base(configurator) => Throughput = throughput;
 
     protected override void ExecuteTask(IRunnable run)
     {
-        if (ThreadTurn.IsRunning)
+        if (InlineExecution.IsRunning)
         {
-            ThreadTurn.Run(run);
+            InlineExecution.Run(run);
         }
         else
         {

@@ -4,26 +4,26 @@ using Akka.Actor;
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// What has come for the roles of an actor system and waits in their mailboxes, by the messages' own estimates. While it is too much nothing more is read from the sockets: a replica that is slower than its peers then has the
-/// rest in their kernels and links, which are bounded, and not in its own memory.
+/// The estimated bytes in the mailboxes of an actor system's roles. While it exceeds the limit, the sockets are not
+/// read. This backpressure keeps the backlog of a slow replica in its peers' bounded buffers instead of its own memory.
 /// </summary>
 internal sealed class RoleBacklog : IExtension
 {
-    /// <summary>In longs; twice what most processors have, because they fetch lines in pairs.</summary>
+    /// <summary>The stripe distance in longs. It is two cache lines, because processors fetch lines in pairs.</summary>
     private const int Line = 16;
 
     /// <summary>
-    /// A cache line each, so that cores which add at the same time do not take it from each other. A power of two, and no more
-    /// than needed: each read from a socket looks at all.
+    /// The counter is striped to avoid contention between cores. The number is a power of two and as small as possible,
+    /// because each socket read sums all stripes.
     /// </summary>
     private static readonly int Stripes = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Min(Environment.ProcessorCount, 16));
 
-    /// <summary>Only their sum means anything: what one core adds another one takes away.</summary>
+    /// <summary>Only the sum is meaningful, because one core may subtract what another has added.</summary>
     private readonly long[] _stripes = new long[(Stripes + 1) * Line];
     private long _pauses;
 
-    /// <summary>Past it sockets wait.</summary>
-    public long MostBytes { get; set; } = 64 << 20;
+    /// <summary>Above this size, the sockets are not read.</summary>
+    public long MaxBytes { get; set; } = 64 << 20;
 
     public long Bytes
     {
@@ -39,7 +39,7 @@ internal sealed class RoleBacklog : IExtension
         }
     }
 
-    /// <summary>How often a connection found too much.</summary>
+    /// <summary>How often a connection paused because of the backlog.</summary>
     public long Pauses => Interlocked.Read(ref _pauses);
 
     public static RoleBacklog Of(ActorSystem system) => system.WithExtension<RoleBacklog, Provider>();
@@ -52,10 +52,10 @@ internal sealed class RoleBacklog : IExtension
         }
     }
 
-    /// <summary>Whether a connection is to look again later.</summary>
+    /// <summary>Whether a connection should pause and check again later.</summary>
     public bool IsTooMuch()
     {
-        if (Bytes <= MostBytes)
+        if (Bytes <= MaxBytes)
         {
             return false;
         }

@@ -6,19 +6,24 @@ using Akka.Dispatch;
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// For the roles of a replica: one actor at a time, so a hop between roles costs no wake-up of a thread. While there is nothing to do, the thread that brings a message, from a
-/// socket, the disk or a timer, does what the message causes (<see cref="ThreadTurn"/>), so that a lone message wakes nobody. Whatever comes from elsewhere, and whatever is too much for a turn, is done by
-/// a thread of its own; under load, therefore, sockets and roles go on side by side.
+/// The dispatcher of a replica's roles. It runs one actor at a time, so a message between roles needs no context
+/// switch. When it is idle, the thread that delivers a message from a socket, the disk or a timer runs the resulting
+/// work inline (<see cref="InlineExecution"/>). All other work, and work that exceeds the inline limit, runs on a
+/// dedicated thread, so under load the sockets and the roles run in parallel.
 /// </summary>
 public sealed class RoleDispatcher : MessageDispatcher, IRunnable
 {
-    /// <summary>Mailboxes in a row on a thread that brings a message.</summary>
-    private const int LongestTurn = 32;
+    /// <summary>How many mailboxes in a row run inline on the thread that delivers a message.</summary>
+    private const int MaxInlineMailboxes = 32;
 
-    /// <summary>How often the own thread looks again before it sleeps: what it sent is often answered at once.</summary>
-    private const int Looks = 35;
+    /// <summary>
+    /// How often the dedicated thread spins before it sleeps. Its messages are often answered at once.
+    /// </summary>
+    private const int SpinCount = 35;
 
-    /// <summary>Shorter runs of a mailbox are not counted: the clock that costs next to nothing does not tell them, and they stop nobody.</summary>
+    /// <summary>
+    /// Shorter mailbox runs are not recorded. They are harmless, and the cheap clock is too coarse to measure them.
+    /// </summary>
     private const int StallMilliseconds = 20;
 
     private static readonly Histogram<double> Stalls =
@@ -28,23 +33,28 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     private readonly object _gate = new();
     private readonly string _name;
 
-    /// <summary>Mailboxes that wait or run. Whoever takes it from zero to one sees to it that all are run.</summary>
+    /// <summary>
+    /// The mailboxes that are queued or running. The thread that raises it from 0 to 1 must see that all are run.
+    /// </summary>
     private int _count;
 
-    /// <summary>One while a caller has left them to the pool. That may be starved, so whoever brings more takes them over.</summary>
+    /// <summary>
+    /// 1 while a caller has left the mailboxes to the thread pool. The pool may be starved, so the next thread that
+    /// brings work takes them over.
+    /// </summary>
     private int _isLeftToPool;
 
     private bool _isThreadNeeded;
     private bool _hasThread;
     private bool _isShutDown;
 
-    /// <param name="throughput">Messages of one actor at a time.</param>
+    /// <param name="throughput">How many messages of one actor are processed in a row.</param>
     public RoleDispatcher(MessageDispatcherConfigurator configurator, string name, int throughput)
         : base(configurator) => (_name, Throughput) = (name, throughput);
 
-    void IRunnable.Run() => Drain(LongestTurn);
+    void IRunnable.Run() => Drain(MaxInlineMailboxes);
 
-    void IThreadPoolWorkItem.Execute() => Drain(LongestTurn);
+    void IThreadPoolWorkItem.Execute() => Drain(MaxInlineMailboxes);
 
     protected override void ExecuteTask(IRunnable run)
     {
@@ -54,14 +64,14 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
             return;
         }
 
-        if (ThreadTurn.IsInCall)
+        if (InlineExecution.IsInCall)
         {
             Volatile.Write(ref _isLeftToPool, 1);
             ThreadPool.UnsafeQueueUserWorkItem(static roles => roles.RunIfLeft(), this, preferLocal: false);
         }
-        else if (ThreadTurn.IsRunning)
+        else if (InlineExecution.IsRunning)
         {
-            ThreadTurn.Run(this);
+            InlineExecution.Run(this);
         }
         else
         {
@@ -85,17 +95,19 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     {
         if (TakeOver())
         {
-            ThreadTurn.Run(this);
+            InlineExecution.Run(this);
         }
     }
 
-    /// <summary>Runs what waits, up to <paramref name="most"/> of it; if more is left, the own thread goes on.</summary>
-    private void Drain(int most)
+    /// <summary>
+    /// Runs up to <paramref name="max"/> queued mailboxes. The dedicated thread runs any that are left.
+    /// </summary>
+    private void Drain(int max)
     {
         var begun = Environment.TickCount64;
-        for (var done = 0; done < most; done++)
+        for (var done = 0; done < max; done++)
         {
-            // It is there: whoever counts has put it in before.
+            // The queue is not empty, because a mailbox is enqueued before it is counted.
             _queue.TryDequeue(out var next);
             next!.Run();
             var took = Environment.TickCount64 - begun;
@@ -110,7 +122,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
                 return;
             }
 
-            if (ThreadTurn.IsCutShort)
+            if (InlineExecution.IsCutShort)
             {
                 break;
             }
@@ -148,7 +160,7 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     private bool Wait()
     {
         var spin = new SpinWait();
-        while (!Volatile.Read(ref _isThreadNeeded) && spin.Count < Looks)
+        while (!Volatile.Read(ref _isThreadNeeded) && spin.Count < SpinCount)
         {
             spin.SpinOnce(sleep1Threshold: -1);
         }

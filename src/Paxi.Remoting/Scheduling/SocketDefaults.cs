@@ -1,11 +1,16 @@
 namespace Paxi.Actors.Scheduling;
 
 /// <summary>
-/// What the libraries below Akka.Remote read from the environment, and nowhere else, when the process first waits for a socket.
+/// Sets environment variables that the libraries below Akka.Remote read once, when the process first uses a socket.
 /// <list type="bullet">
-/// <item>What ends on a socket is told by the thread that waits for the sockets, not by one of the pool: a wake-up less for each message.</item>
-/// <item>DotNetty, which carries Akka.Remote where TLS is asked for, does not look for buffers that nobody gives back: it takes a stack trace for each hundredth buffer, to name the code
-/// that forgot one, and that code is Akka's.</item>
+/// <item>
+/// Socket operations complete on the thread that polls the sockets instead of the thread pool, which saves a context
+/// switch per message.
+/// </item>
+/// <item>
+/// DotNetty's leak detection is off. It takes a stack trace for every hundredth buffer, and could only find leaks in
+/// Akka's code.
+/// </item>
 /// </list>
 /// </summary>
 public static class SocketDefaults
@@ -17,8 +22,10 @@ public static class SocketDefaults
     internal static bool CompletesInline => Environment.GetEnvironmentVariable(InlineCompletions) == "1";
 
     /// <summary>
-    /// Called at the start of a program whose sockets are Akka.Remote's and Kestrel's. Of these Kestrel does no work where a socket's operation ends, and our transport a bounded turn of it
-    /// that never waits (<see cref="ThreadTurn"/>). Elsewhere it may hurt: code that blocks after awaiting a socket blocks all sockets. What the environment says already, stays.
+    /// Call this at the start of a program whose only sockets are Akka.Remote's and Kestrel's. Kestrel does no work on
+    /// the completing thread, and Paxi's transport does only bounded, non-blocking work
+    /// (<see cref="InlineExecution"/>). In other programs it can be harmful, because code that blocks after awaiting a
+    /// socket then blocks all sockets. Variables that are already set are kept.
     /// </summary>
     public static void Prefer()
     {

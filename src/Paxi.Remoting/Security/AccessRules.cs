@@ -9,15 +9,15 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Security;
 
 /// <summary>
-/// Who may do what on this machine: the section <c>paxi.access</c>. Of the users' tokens it keeps the SHA-256 alone.
-/// It never changes, so any thread may use it.
+/// The users and permissions of this machine, from the section <c>paxi.access</c>. Only the SHA-256 hashes of the
+/// users' tokens are kept. It is immutable and thread-safe.
 /// </summary>
 public sealed class AccessRules
 {
-    /// <summary>The variable of the environment that holds the own token; it goes in front of the configuration.</summary>
+    /// <summary>The environment variable with this process's token. It overrides the configuration.</summary>
     public const string TokenVariable = "PAXI_TOKEN";
 
-    /// <summary>Of a token, in characters; they are visible ASCII.</summary>
+    /// <summary>The maximum length of a token, which consists of visible ASCII characters.</summary>
     public const int MaxTokenLength = 1024;
 
     private const string CommonName = "2.5.4.3";
@@ -31,30 +31,35 @@ public sealed class AccessRules
         OwnToken = ownToken;
     }
 
-    /// <summary>Everybody may do everything, and there is no token to show.</summary>
+    /// <summary>No access control: every caller has all permissions, and this process has no token.</summary>
     public static AccessRules Off { get; } = new([], Rights.All, null);
 
-    /// <summary>Whether users are named. If not, everybody may do everything.</summary>
+    /// <summary>Whether any users are defined. If not, every caller has all permissions.</summary>
     public bool IsOn => !_users.IsEmpty;
 
-    /// <summary>Whoever shows neither a token nor the certificate of a user.</summary>
+    /// <summary>The caller that presents neither a token nor a user's certificate.</summary>
     public Caller Anonymous { get; }
 
-    /// <summary>What this process shows to replicas; null when it has none. A secret: never print it.</summary>
+    /// <summary>
+    /// The token with which this process authenticates to replicas, or null. It is a secret, so never print it.
+    /// </summary>
     public string? OwnToken { get; }
 
-    /// <summary>From a section <c>paxi</c>, the files that it names and <see cref="TokenVariable"/>.</summary>
+    /// <summary>
+    /// Reads the rules from a section <c>paxi</c>, the files that it names, and <see cref="TokenVariable"/>.
+    /// </summary>
     /// <param name="section">The content of <c>paxi</c>, with or without its defaults.</param>
     /// <param name="source">Where it came from, for messages.</param>
-    /// <exception cref="ConfigurationException">The one line to print; it holds no token.</exception>
+    /// <exception cref="ConfigurationException">The section is invalid. The message never contains a token.</exception>
     public static AccessRules Read(Config section, string source) =>
         new AccessSection(section, source).Read(null, Environment.GetEnvironmentVariable(TokenVariable));
 
     /// <summary>
-    /// For a replica before it listens. A client may use the replicas' file without being able to read the tokens of
-    /// others, so a user's <c>token-file</c> that cannot be read is no error until here; that user is nobody.
+    /// Checks that all users' token files could be read. A replica calls it before it listens. Until then an unreadable
+    /// <c>token-file</c> is no error, because a client may use the replicas' configuration without access to other
+    /// users' tokens.
     /// </summary>
-    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    /// <exception cref="ConfigurationException">A token file could not be read.</exception>
     public void RequireTokens()
     {
         if (_users.FirstOrDefault(static user => user.Fault is not null) is { Fault: { } fault })
@@ -63,10 +68,17 @@ public sealed class AccessRules
         }
     }
 
-    /// <summary>A token decides where there is one, else the certificate. The time it takes tells nothing of a token.</summary>
+    /// <summary>
+    /// Authenticates a caller by its token or, if it has none, by its certificate. Tokens are compared in constant
+    /// time.
+    /// </summary>
     /// <param name="token">Null or empty for none.</param>
-    /// <param name="verifiedCertificate">One that the authority vouches for and whose key the caller has; null for none.</param>
-    /// <returns>Null for a token that nobody has; <see cref="Anonymous"/> for a certificate that is no user's.</returns>
+    /// <param name="verifiedCertificate">
+    /// A certificate that the CA has signed and whose key the caller holds, or null.
+    /// </param>
+    /// <returns>
+    /// The caller. Null for an unknown token, and <see cref="Anonymous"/> for a certificate that belongs to no user.
+    /// </returns>
     public Caller? Identify(string? token, X509Certificate2? verifiedCertificate) =>
         !IsOn ? Anonymous
         : !string.IsNullOrEmpty(token) ? ByToken(token)
@@ -101,7 +113,10 @@ public sealed class AccessRules
         return _users.FirstOrDefault(user => user.Certificates.Any(names.Contains))?.Caller ?? Anonymous;
     }
 
-    /// <summary>Not by GetNameInfo, which takes a unit or a mail address for the name where there is no common one.</summary>
+    /// <summary>
+    /// GetNameInfo is not used, because without a common name it falls back to an organizational unit or a mail
+    /// address.
+    /// </summary>
     private static HashSet<string> NamesOf(X509Certificate2 certificate)
     {
         try
@@ -121,8 +136,8 @@ public sealed class AccessRules
 }
 
 /// <summary>An entry of <c>paxi.access.users</c>.</summary>
-/// <param name="Caller">Who it is.</param>
-/// <param name="Digest">Of its token; null when it has none.</param>
+/// <param name="Caller">The user's name and permissions.</param>
+/// <param name="Digest">The hash of the user's token, or null if it has none.</param>
 /// <param name="Certificates">Common names and DNS names.</param>
 /// <param name="Fault">Why its token could not be read.</param>
 internal sealed record AccessUser(Caller Caller, byte[]? Digest, ImmutableArray<string> Certificates, string? Fault);

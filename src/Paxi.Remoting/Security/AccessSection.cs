@@ -8,7 +8,10 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;
 
-/// <summary>Reads and checks <c>paxi.access</c>. No message repeats a value but a file's name: any may be a token.</summary>
+/// <summary>
+/// Reads and validates <c>paxi.access</c>. Error messages quote no value except file names, because any value may be a
+/// token.
+/// </summary>
 internal sealed partial class AccessSection(Config section, string source)
 {
     private const string Root = "paxi.access";
@@ -28,9 +31,9 @@ internal sealed partial class AccessSection(Config section, string source)
 
     private static readonly string TokenForm = $"a token has 1 to {AccessRules.MaxTokenLength} visible ASCII characters";
 
-    /// <param name="tokenFile">Of the command line; it goes in front of the variable.</param>
+    /// <param name="tokenFile">The token file from the command line. It overrides the variable.</param>
     /// <param name="variable">The value of <see cref="AccessRules.TokenVariable"/>.</param>
-    /// <exception cref="ConfigurationException">The one line to print.</exception>
+    /// <exception cref="ConfigurationException">The section is invalid.</exception>
     public AccessRules Read(string? tokenFile, string? variable)
     {
         var access = Entries(Root, section.HasPath("access") ? section.GetValue("access") : null, Keys);
@@ -143,7 +146,7 @@ internal sealed partial class AccessSection(Config section, string source)
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            // Who mistakes the key has written the token for the name.
+            // A missing file's name is not shown, because the user may have written the token itself there.
             throw new ConfigurationException(File.Exists(path) ? $"{what} {path} cannot be read{where}" : $"{what} names no file{where}");
         }
     }

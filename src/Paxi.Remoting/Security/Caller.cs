@@ -1,24 +1,24 @@
 namespace Paxi.Actors.Security;
 
-/// <summary>Who asks, and what it may do.</summary>
+/// <summary>The identity and permissions of a caller.</summary>
 /// <param name="Name">A user of <c>paxi.access.users</c>, or <see cref="AnonymousName"/>; never a secret.</param>
-/// <param name="Rights">Its own and those that everybody has.</param>
+/// <param name="Rights">The caller's own permissions, and those that every caller has.</param>
 public sealed record Caller(string Name, Rights Rights)
 {
-    /// <summary>Of a caller that shows neither a token nor the certificate of a user.</summary>
+    /// <summary>The name of a caller that presents neither a token nor a user's certificate.</summary>
     public const string AnonymousName = "anonymous";
 
     private const int MaxSubjectLength = 100;
 
-    /// <summary>Whether it has all of these rights.</summary>
+    /// <summary>Whether the caller has all of these permissions.</summary>
     public bool May(Rights rights) => (Rights & rights) == rights;
 
-    /// <summary>The line for a caller that lacks some of these rights; it names those.</summary>
+    /// <summary>The error message that names which of these permissions the caller lacks.</summary>
     public string Refusal(Rights needed) => Refusal(needed, null);
 
-    /// <summary>The same line; for an anonymous caller it names the certificate that is no user's.</summary>
-    /// <param name="needed">The rights.</param>
-    /// <param name="subject">Of the valid certificate that it has shown; null for none.</param>
+    /// <summary>The same message. For an anonymous caller it also names the certificate that matched no user.</summary>
+    /// <param name="needed">The required permissions.</param>
+    /// <param name="subject">The subject of the valid certificate that the caller presented, or null.</param>
     public string Refusal(Rights needed, string? subject) =>
         $"{Name} lacks the right {(needed & ~Rights).ToString().ToLowerInvariant()}"
         + (Name != AnonymousName ? $" (paxi.access.users.{Name}.may)"

@@ -28,7 +28,7 @@ internal static class CertificateReader
         var own = WithKey(paths, chain[0], paths.Key is null ? text : Decode(content.Key));
         if (OperatingSystem.IsWindows())
         {
-            // Its TLS takes no key that is in memory alone.
+            // TLS on Windows cannot use a key that exists only in memory.
             own = X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null);
         }
 
@@ -40,7 +40,7 @@ internal static class CertificateReader
     {
         var (all, text) = (new X509Certificate2Collection(), Decode(bytes));
         all.ImportFromPem(text);
-        // What is begun and not ended is passed over without a word.
+        // ImportFromPem silently skips a truncated certificate.
         return all.Count > 0 && all.Count == text.AsSpan().Count("-----BEGIN CERTIFICATE")
             ? all
             : throw new CryptographicException(

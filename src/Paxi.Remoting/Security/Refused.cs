@@ -3,14 +3,16 @@ using System.Diagnostics.Metrics;
 namespace Paxi.Actors.Security;
 
 /// <summary>
-/// Counts the peers that a port turns away, as <c>paxi.security.refused</c> of the meter <c>Paxi</c>, and names each once:
-/// who keeps trying must fill neither the log nor the memory. Thread-safe.
+/// Counts the peers that a port rejects, in the metric <c>paxi.security.refused</c> of the meter <c>Paxi</c>. Each peer
+/// is logged once, so that one which keeps trying fills neither the log nor the memory. Thread-safe.
 /// </summary>
-/// <param name="port">Which one, for the lines and the tag <c>port</c>: <c>remote</c>, <c>rest</c> or <c>etcd</c>.</param>
-/// <param name="say">Takes a line for the log.</param>
+/// <param name="port">
+/// The port's name in the log and in the tag <c>port</c>: <c>remote</c>, <c>rest</c> or <c>etcd</c>.
+/// </param>
+/// <param name="say">Writes a line to the log.</param>
 public sealed class Refused(string port, Action<string> say)
 {
-    /// <summary>How many are named; later ones are counted only.</summary>
+    /// <summary>How many peers are logged. Later ones are only counted.</summary>
     public const int MaxNames = 256;
 
     /// <summary>The value of the tag <c>port</c> for Akka.Remote.</summary>
@@ -26,12 +28,14 @@ public sealed class Refused(string port, Action<string> say)
     private readonly HashSet<(string Peer, string Kind)> _named = [];
     private long _count;
 
-    /// <summary>How many times since it was made.</summary>
+    /// <summary>The number of rejections so far.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    /// <summary>Counts, and names the peer unless it was named for this kind of reason.</summary>
-    /// <param name="peer">Its address without the port, which is another each time.</param>
-    /// <param name="reason">Why, as a part of a line; it may hold what the peer sent, but no secret.</param>
+    /// <summary>Counts a rejection, and logs it unless this peer was already logged for this kind of reason.</summary>
+    /// <param name="peer">The peer's address without the port, which changes with each connection.</param>
+    /// <param name="reason">
+    /// The reason, as part of a log line. It may quote the peer, but must contain no secret.
+    /// </param>
     /// <param name="kind">One of a few fixed words, the tag <c>reason</c>: <c>certificate</c>, <c>token</c>, <c>rights</c>, <c>limit</c>.</param>
     public void Report(string peer, string reason, string kind = "certificate")
     {
@@ -57,6 +61,9 @@ public sealed class Refused(string port, Action<string> say)
         }
     }
 
-    /// <summary>What came from outside must neither break the lines of the log nor steer a terminal.</summary>
+    /// <summary>
+    /// Truncates untrusted text and removes control characters, so that it cannot forge log lines or control a
+    /// terminal.
+    /// </summary>
     internal static string Line(string text) => string.Concat(text.Take(MaxLength).Select(static one => char.IsControl(one) ? ' ' : one));
 }

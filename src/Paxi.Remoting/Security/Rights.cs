@@ -1,6 +1,6 @@
 namespace Paxi.Actors.Security;
 
-/// <summary>What a caller may do. In a configuration and in messages they are written in lower case.</summary>
+/// <summary>The permissions of a caller. They are written in lower case in the configuration and in messages.</summary>
 [Flags]
 public enum Rights
 {
@@ -14,17 +14,17 @@ public enum Rights
     Write = 2,
 
     /// <summary>
-    /// Change who votes, as far as <c>paxi.epochs.changes</c> lets. With <see cref="Write"/>, also change the store's
-    /// retention and bump its revision.
+    /// Change the membership, as far as <c>paxi.epochs.changes</c> allows. With <see cref="Write"/>, also change the
+    /// store's retention and bump its revision.
     /// </summary>
     Members = 4,
 
     /// <summary>Inject faults, where <c>paxi.admin</c> is on.</summary>
     Faults = 8,
 
-    /// <summary>Be a replica. That is full trust: whoever is given it has all other rights, too.</summary>
+    /// <summary>Act as a replica. This is full trust, and includes all other permissions.</summary>
     Replicate = 16,
 
-    /// <summary>Every right.</summary>
+    /// <summary>All permissions.</summary>
     All = Read | Write | Members | Faults | Replicate,
 }

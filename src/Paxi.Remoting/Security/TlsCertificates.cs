@@ -5,7 +5,10 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Security;
 
-/// <summary>What the files of <see cref="TlsFiles"/> held at one time. Nothing is disposed: connections may still use it.</summary>
+/// <summary>
+/// The parsed content of the <see cref="TlsFiles"/> at one time. It is never disposed of, because connections may still
+/// use it.
+/// </summary>
 /// <param name="Own">This machine's certificate with its key and chain; null when none is named.</param>
 /// <param name="Authority">
 /// The trusted CAs; null for the system's. If it has a root, only its roots are trust anchors, and the others help to
@@ -15,7 +18,7 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
 {
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain;
 
-    /// <exception cref="ConfigurationException">A file holds something else, or a part of it.</exception>
+    /// <exception cref="ConfigurationException">A file has the wrong content or is truncated.</exception>
     public static TlsCertificates Parse(TlsPaths paths, TlsContent content) => new(
         paths.Certificate is null ? null : Parsed(
             $"certificate = {paths.Certificate}", "a PEM chain whose key is paxi.tls.key, or PKCS#12, with its paxi.tls.password",
@@ -24,11 +27,11 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
             $"authority = {paths.Authority}", "certificates as PEM",
             () => CertificateReader.ReadPem(content.Authority)));
 
-    /// <summary>Why a peer's certificate is not trusted, as a part of a line; null when it is trusted.</summary>
+    /// <summary>Why a peer's certificate is not trusted, as part of a message, or null if it is trusted.</summary>
     /// <param name="chain">Built with <see cref="Policy"/>.</param>
     /// <param name="errors">What the platform found.</param>
-    /// <param name="host">That was dialled.</param>
-    public string? Objection(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
+    /// <param name="host">The host that was dialled.</param>
+    public string? ValidationError(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, string? host)
     {
         if (certificate is null)
         {
@@ -60,7 +63,7 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
             : $"is not valid ({status})");
     }
 
-    /// <summary>Nothing is fetched: a stranger's certificate could name any address for that.</summary>
+    /// <summary>Nothing is downloaded, because an untrusted certificate could name any URL.</summary>
     public X509ChainPolicy Policy()
     {
         var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };

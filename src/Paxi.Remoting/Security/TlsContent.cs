@@ -4,7 +4,10 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;
 
-/// <summary>The section <c>paxi.tls</c>; what is not set is null. No record, which would print the password.</summary>
+/// <summary>
+/// The section <c>paxi.tls</c>, with null for unset values. It is not a record, because a record would print the
+/// password.
+/// </summary>
 internal sealed class TlsPaths
 {
     public string? Certificate { get; private init; }
@@ -42,7 +45,10 @@ internal sealed class TlsPaths
     public Config ToConfig() => ToConfig(Certificate, Key, Password, Authority);
 }
 
-/// <summary>The bytes of the files; none for a file that is not named. Times of change say too little: files are swapped by links.</summary>
+/// <summary>
+/// The bytes of the files, empty for a file that is not configured. Modification times are not enough to detect a
+/// change, because files may be swapped through symbolic links.
+/// </summary>
 internal sealed class TlsContent(byte[] certificate, byte[] key, byte[] authority)
 {
     private const int MaxBytes = 1 << 20;

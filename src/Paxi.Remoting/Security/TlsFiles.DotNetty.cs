@@ -16,8 +16,9 @@ public sealed partial class TlsFiles
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
 
     /// <summary>
-    /// For an actor system on Akka's own transport with <c>enable-ssl = on</c>. Peers are checked as on Paxi's, against the
-    /// authority as its file is at that time. The own certificate stays what it is now: Akka takes no other while it runs.
+    /// The setup for an actor system on Akka's DotNetty transport with <c>enable-ssl = on</c>. As on Paxi's transport,
+    /// peers are checked against the current content of the CA file. This machine's certificate is fixed, because Akka
+    /// cannot replace it while it runs.
     /// </summary>
     /// <exception cref="ConfigurationException">The certificate or the authority is not named.</exception>
     public DotNettySslSetup ForAkkasTransport()
@@ -28,15 +29,15 @@ public sealed partial class TlsFiles
 
         bool IsValid(X509Certificate2? certificate, X509Chain? sent, string peer, SslPolicyErrors errors, ILoggingAdapter log)
         {
-            // Akka names whom it dials by its address, and who has dialled by its end of the connection.
+            // Akka identifies an outbound peer by its address, and an inbound peer by its endpoint.
             var host = peer.Contains("://", StringComparison.Ordinal) ? Address.Parse(peer).Host : null;
-            if (Objection(Current(line => log.Warning("{0}", line)), certificate, sent, host) is not { } objection)
+            if (ValidationError(Current(line => log.Warning("{0}", line)), certificate, sent, host) is not { } validationError)
             {
                 return true;
             }
 
             LazyInitializer.EnsureInitialized(ref refused, () => new Refused(Refused.RemotePort, line => log.Warning("{0}", line)))
-                .Report(host ?? HostOf(peer), objection);
+                .Report(host ?? HostOf(peer), validationError);
             return false;
         }
     }
@@ -55,12 +56,12 @@ public sealed partial class TlsFiles
     private static string HostOf(string peer) => !IPEndPoint.TryParse(peer, out var end) ? peer
         : (end.Address.IsIPv4MappedToIPv6 ? end.Address.MapToIPv4() : end.Address).ToString();
 
-    /// <summary>Null for a certificate that is valid.</summary>
-    /// <param name="now">With the authority.</param>
-    /// <param name="certificate">The peer's.</param>
-    /// <param name="sent">Has those that came with it.</param>
-    /// <param name="host">That was dialled; null when the peer has dialled.</param>
-    private static string? Objection(TlsCertificates now, X509Certificate2? certificate, X509Chain? sent, string? host)
+    /// <summary>Why a certificate is invalid, or null if it is valid.</summary>
+    /// <param name="now">The current certificates, including the CA.</param>
+    /// <param name="certificate">The peer's certificate.</param>
+    /// <param name="sent">A chain with the other certificates that the peer sent.</param>
+    /// <param name="host">The host that was dialled, or null for an inbound connection.</param>
+    private static string? ValidationError(TlsCertificates now, X509Certificate2? certificate, X509Chain? sent, string? host)
     {
         using var chain = new X509Chain { ChainPolicy = now.Policy() };
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(host is null ? ClientUse : ServerUse));
@@ -73,6 +74,6 @@ public sealed partial class TlsFiles
             errors |= SslPolicyErrors.RemoteCertificateNameMismatch;
         }
 
-        return now.Objection(certificate, chain, errors, host);
+        return now.ValidationError(certificate, chain, errors, host);
     }
 }

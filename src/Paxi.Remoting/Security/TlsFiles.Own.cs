@@ -3,32 +3,34 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Paxi.Actors.Security;
 
-/// <content>The own certificate as peers see it.</content>
+/// <content>Checks this machine's certificate as its peers would.</content>
 public sealed partial class TlsFiles
 {
-    private (TlsCertificates? Files, string? Objection) _judged;
+    private (TlsCertificates? Files, string? ValidationError) _lastChecked;
 
     /// <summary>
-    /// Reads the files, and judges the own certificate as a replica with the same authority would: as a server's and as a client's.
-    /// It stays in use whatever is found, since peers may believe another authority.
+    /// Reads the files and validates this machine's certificate for server and client use, as a replica with the same
+    /// CA would. The certificate stays in use regardless, because peers may trust another CA.
     /// </summary>
-    /// <param name="hosts">At which this machine is dialled.</param>
-    /// <returns>The line to log; null when nothing is wrong, or the call before has found the same in the same files.</returns>
+    /// <param name="hosts">The host names by which peers reach this machine.</param>
+    /// <returns>
+    /// A warning to log. Null if nothing is wrong, or if the previous call found the same problem in the same files.
+    /// </returns>
     public string? NewOwnWarning(IEnumerable<string> hosts)
     {
         ArgumentNullException.ThrowIfNull(hosts);
         var now = Current();
-        var objection = OwnObjection(now, hosts);
+        var validationError = OwnValidationError(now, hosts);
         lock (_gate)
         {
-            var isKnown = ReferenceEquals(_judged.Files, now) && _judged.Objection == objection;
-            _judged = (now, objection);
-            return isKnown || objection is null ? null
-                : $"paxi.tls.certificate = {_paths.Certificate}: peers with this authority will refuse this replica: {Refused.Line(objection)}";
+            var isKnown = ReferenceEquals(_lastChecked.Files, now) && _lastChecked.ValidationError == validationError;
+            _lastChecked = (now, validationError);
+            return isKnown || validationError is null ? null
+                : $"paxi.tls.certificate = {_paths.Certificate}: peers with this authority will refuse this replica: {Refused.Line(validationError)}";
         }
     }
 
-    private static string? OwnObjection(TlsCertificates now, IEnumerable<string> hosts)
+    private static string? OwnValidationError(TlsCertificates now, IEnumerable<string> hosts)
     {
         if (now is not { Own: { } own, Authority: not null })
         {
@@ -39,9 +41,9 @@ public sealed partial class TlsFiles
         sent.ChainPolicy.ExtraStore.AddRange(own.IntermediateCertificates.ToArray());
         try
         {
-            return Objection(now, own.TargetCertificate, sent, null) ?? hosts
+            return ValidationError(now, own.TargetCertificate, sent, null) ?? hosts
                 .Where(static host => Uri.CheckHostName(host) != UriHostNameType.Unknown)
-                .Select(host => Objection(now, own.TargetCertificate, sent, host)).FirstOrDefault(static one => one is not null);
+                .Select(host => ValidationError(now, own.TargetCertificate, sent, host)).FirstOrDefault(static one => one is not null);
         }
         catch (Exception fault) when (fault is CryptographicException or ArgumentException)
         {

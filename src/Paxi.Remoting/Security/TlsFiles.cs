@@ -6,9 +6,9 @@ using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 namespace Paxi.Actors.Security;
 
 /// <summary>
-/// The files of the section <c>paxi.tls</c>: this machine's certificate, and the authority whose certificates it believes.
-/// They are read for every connection, so a new one uses what they hold then. While they hold something that cannot be
-/// used, the last that could stays in use. Thread-safe.
+/// The files of the section <c>paxi.tls</c>: this machine's certificate, and the certificate authority (CA) that it
+/// trusts. They are read for every new connection, so they can be rotated without a restart. While they are unusable,
+/// the last usable content stays in effect. Thread-safe.
 /// </summary>
 public sealed partial class TlsFiles
 {
@@ -25,28 +25,33 @@ public sealed partial class TlsFiles
         _certificates = TlsCertificates.Parse(paths, _content);
     }
 
-    /// <summary>One line when the files have changed to something that cannot be used; once for each such state.</summary>
+    /// <summary>Raised with a message when the files have become unusable, once for each distinct problem.</summary>
     public event Action<string>? Unusable;
 
-    /// <summary>Whether this machine has a certificate to show; without one it can only dial.</summary>
+    /// <summary>Whether this machine has a certificate. Without one it can only make outbound connections.</summary>
     public bool HasCertificate => _paths.Certificate is not null;
 
-    /// <summary>Whether an authority is named. Without one servers are checked against the system's, and clients not at all.</summary>
+    /// <summary>
+    /// Whether a CA is configured. Without one, servers are checked against the system's CAs, and clients are not
+    /// checked.
+    /// </summary>
     public bool HasAuthority => _paths.Authority is not null;
 
     /// <summary>The section that names these files, as <c>paxi.tls { … }</c>.</summary>
     internal Config Section => _paths.ToConfig();
 
     /// <summary>Reads the files that a section <c>paxi</c> names; null when it names neither a certificate nor an authority.</summary>
-    /// <exception cref="ConfigurationException">A file is missing or holds something else: the one line to show.</exception>
+    /// <exception cref="ConfigurationException">
+    /// A file is missing or has the wrong content. The message is one line for the user.
+    /// </exception>
     public static TlsFiles? Of(Config? section) => TlsPaths.Of(section) is { } paths ? new TlsFiles(paths) : null;
 
     /// <summary>
-    /// For one connection that was accepted. Where an authority is named the client is asked for a certificate, and one that
-    /// it shows must be valid: after the handshake the peer's certificate is a verified one, or null.
+    /// The options for one inbound connection. If a CA is configured, the client is asked for a certificate, and any
+    /// that it presents must be valid. After the handshake the peer's certificate is therefore either verified or null.
     /// </summary>
-    /// <param name="requireClientCertificate">Whether a client that shows none is refused.</param>
-    /// <param name="refused">Told why, when the peer's certificate is refused.</param>
+    /// <param name="requireClientCertificate">Whether to reject a client without a certificate.</param>
+    /// <param name="refused">Called with the reason if the peer's certificate is rejected.</param>
     /// <exception cref="ConfigurationException">No certificate is named, or no authority to check the required one against.</exception>
     public SslServerAuthenticationOptions ServerOptions(bool requireClientCertificate, Action<string>? refused = null)
     {
@@ -63,18 +68,20 @@ public sealed partial class TlsFiles
             ServerCertificateContext = now.Own,
             ClientCertificateRequired = now.Authority is not null,
             CertificateChainPolicy = now.Policy(),
-            // A session that is taken up again would outlive a change of the files.
+            // A resumed session would outlive a change of the files.
             AllowTlsResume = false,
             AllowRenegotiation = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                 (certificate is null && !requireClientCertificate)
-                || Accepts(now.Objection(certificate, chain, errors, null), refused),
+                || Accepts(now.ValidationError(certificate, chain, errors, null), refused),
         };
     }
 
-    /// <summary>For one connection that is dialled: the server's certificate must be valid and name that host.</summary>
-    /// <param name="host">A name or an address, one of IPv6 with or without brackets.</param>
-    /// <param name="refused">Told why, when the peer's certificate is refused.</param>
+    /// <summary>
+    /// The options for one outbound connection. The server's certificate must be valid and name the host.
+    /// </summary>
+    /// <param name="host">A host name or an IP address. An IPv6 address may have brackets.</param>
+    /// <param name="refused">Called with the reason if the peer's certificate is rejected.</param>
     public SslClientAuthenticationOptions ClientOptions(string host, Action<string>? refused = null)
     {
         ArgumentNullException.ThrowIfNull(host);
@@ -87,7 +94,7 @@ public sealed partial class TlsFiles
             AllowTlsResume = false,
             AllowRenegotiation = false,
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                Accepts(now.Objection(certificate, chain, errors, host), refused),
+                Accepts(now.ValidationError(certificate, chain, errors, host), refused),
         };
     }
 
@@ -106,7 +113,7 @@ public sealed partial class TlsFiles
     }
 
     /// <summary>What the files hold now, or held when they were last usable.</summary>
-    /// <param name="say">Told what <see cref="Unusable"/> is.</param>
+    /// <param name="say">Receives the same message as <see cref="Unusable"/>.</param>
     internal TlsCertificates Current(Action<string>? say = null)
     {
         string problem;
@@ -118,7 +125,7 @@ public sealed partial class TlsFiles
                 var content = TlsContent.Read(_paths);
                 if (!content.IsSameAs(_content))
                 {
-                    // Before it is parsed: what is wrong is not parsed again for every connection.
+                    // Stored before parsing, so that invalid content is not parsed again for every connection.
                     _content = content;
                     _certificates = TlsCertificates.Parse(_paths, content);
                     _problem = null;
@@ -141,13 +148,13 @@ public sealed partial class TlsFiles
         return kept;
     }
 
-    private static bool Accepts(string? objection, Action<string>? refused)
+    private static bool Accepts(string? validationError, Action<string>? refused)
     {
-        if (objection is not null)
+        if (validationError is not null)
         {
-            refused?.Invoke(objection);
+            refused?.Invoke(validationError);
         }
 
-        return objection is null;
+        return validationError is null;
     }
 }

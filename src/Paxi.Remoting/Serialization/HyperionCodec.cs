@@ -9,20 +9,21 @@ using Paxi.Actors.Configuration;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Hyperion over a closed list of types. What comes in is first compared with the shape of its type, see <see cref="ColdScanner"/>; only then does Hyperion
-/// read it, with a filter that knows no other type. Thread-safe.
+/// Hyperion restricted to an allowlist of types. Incoming bytes are first validated by
+/// <see cref="ControlMessageScanner"/>. Only then does Hyperion read them, with a filter that allows no other type.
+/// Thread-safe.
 /// </summary>
 internal sealed class HyperionCodec
 {
-    /// <summary>A cold message is small; more is refused on both sides.</summary>
+    /// <summary>The maximum size of a control-plane message. Both the sender and the receiver enforce it.</summary>
     public const int MaxBytes = 1 << 20;
 
     private readonly Serializer _serializer;
-    private readonly ColdScanner _scanner;
+    private readonly ControlMessageScanner _scanner;
     private readonly Dictionary<Type, string> _localNames;
     private readonly Dictionary<Type, string> _wireNames;
 
-    public HyperionCodec(ColdTypes types)
+    public HyperionCodec(ControlMessageTypes types)
     {
         var filter = new Filter();
         _serializer = new Serializer(new SerializerOptions(
@@ -44,7 +45,7 @@ internal sealed class HyperionCodec
             lists[name] = type;
         }
 
-        _scanner = new ColdScanner(types.Objects, lists);
+        _scanner = new ControlMessageScanner(types.Objects, lists);
     }
 
     /// <exception cref="WireFormatException">The message is not on the list, or too big.</exception>
@@ -108,7 +109,10 @@ internal sealed class HyperionCodec
         return writer.ToArray();
     }
 
-    /// <summary>How Hyperion spells this type on the wire; asked of it, since it does not tell how it shortens names.</summary>
+    /// <summary>
+    /// Hyperion's name for this type on the wire. It is taken from Hyperion's output, because its rules for shortening
+    /// names are not exposed.
+    /// </summary>
     private string NameOf(Type type)
     {
         const int header = 5;
@@ -147,7 +151,7 @@ internal sealed class HyperionCodec
         }
 
         private static Type? ElementOf(Type type) =>
-            type.IsArray || type.IsValueType || type == typeof(string) || ColdTypes.ElementOf(type) is not null
+            type.IsArray || type.IsValueType || type == typeof(string) || ControlMessageTypes.ElementOf(type) is not null
                 ? null
                 : Array.Find(type.GetInterfaces(), known => known.IsGenericType && known.GetGenericTypeDefinition() == typeof(IReadOnlyList<>))
                     ?.GetGenericArguments()[0];

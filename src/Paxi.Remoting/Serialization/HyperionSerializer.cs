@@ -5,15 +5,15 @@ using Akka.Serialization;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Carries <see cref="IColdMessage"/>s through Hyperion, from the closed list <see cref="KernelMessages"/>. It has no manifest: with one, Akka would load the type
-/// that the sender names before anyone could refuse it.
+/// Serializes <see cref="IColdMessage"/>s with Hyperion, restricted to the allowlist <see cref="KernelMessages"/>. It
+/// uses no manifest, because Akka would load the type that a manifest names before it could be rejected.
 /// </summary>
 public sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>Names this serializer on the wire; never changes.</summary>
+    /// <summary>The ID of this serializer on the wire. It must never change.</summary>
     public const int FixedIdentifier = 7295;
 
-    // Compiled at the first use, for clients and simulated replicas never see a cold message.
+    // Compiled on first use, because clients and simulated replicas never see a control-plane message.
     private static readonly Lazy<HyperionCodec> Codec = new(static () => new HyperionCodec(KernelMessages.Cold));
 
     private readonly bool _admin = system.Settings.Config.GetBoolean("paxi.admin", false);
@@ -26,14 +26,14 @@ public sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerW
     public override string Manifest(object o) => "";
 
     /// <summary>
-    /// Compiles what the first cold message needs, some tenths of a second of processor time. Otherwise that message, a joining node's question or an operator's order, does it on the thread that
-    /// reads from the sockets, where all peers and clients wait for it.
+    /// Compiles the serializer in advance, which takes a few tenths of a second. Otherwise the first control-plane
+    /// message would do this on the thread that reads the sockets, and stall all peers and clients.
     /// </summary>
     public static void CompileAhead() => _ = Codec.Value.Read(Codec.Value.Write(Epochs.EpochRequest.Instance));
 
     public override byte[] ToBinary(object obj) => obj is IColdMessage
         ? Codec.Value.Write(obj)
-        : throw new WireFormatException($"{obj.GetType().Name} is no cold message");
+        : throw new WireFormatException($"{obj.GetType().Name} is not a control-plane message");
 
     public override object FromBinary(byte[] bytes, string manifest)
     {
@@ -41,14 +41,14 @@ public sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerW
         {
             return Codec.Value.Read(bytes) switch
             {
-                IAdminMessage when !_admin => throw new WireFormatException("this node takes no orders: paxi.admin is off"),
+                IAdminMessage when !_admin => throw new WireFormatException("this node rejects administrative messages because paxi.admin is off"),
                 IColdMessage message => message,
                 var part => throw new WireFormatException($"{part.GetType().Name} does not travel by itself"),
             };
         }
         catch (SerializationException fault)
         {
-            Wire.Refusals.Report("a cold message", fault.Message);
+            Wire.Refusals.Report("a control-plane message", fault.Message);
             throw;
         }
     }

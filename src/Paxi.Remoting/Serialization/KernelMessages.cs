@@ -4,15 +4,17 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Wire;
 
-/// <summary>The closed list of messages that travel by themselves through Hyperion. Every node and every tool has the same one.</summary>
+/// <summary>
+/// The allowlist of control-plane messages, which Hyperion serializes. It is the same in every node and tool.
+/// </summary>
 public static class KernelMessages
 {
     /// <summary>In this order they are numbered on the wire.</summary>
-    internal static ColdTypes Cold { get; } = CreateCold();
+    internal static ControlMessageTypes Cold { get; } = CreateCold();
 
-    private static ColdTypes CreateCold()
+    private static ControlMessageTypes CreateCold()
     {
-        var types = new ColdTypes();
+        var types = new ControlMessageTypes();
         types.Add(typeof(StatusRequest));
         types.Add(typeof(ReplicaStatus));
         types.Add(typeof(InjectFault), typeof(CrashFault), typeof(DropFault), typeof(SlowFault), typeof(FlakyFault));

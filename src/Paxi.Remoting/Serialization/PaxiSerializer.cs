@@ -18,12 +18,14 @@ namespace Paxi.Actors.Wire;
 /// I  ClientInterrupted its binary form
 /// T  CommandTraces     its binary form
 /// </code>
-/// Other wire messages travel inside an envelope only. What it decodes holds slices of the bytes that came in. Bytes that are no message end in
-/// <see cref="WireFormatException"/>, whatever they are.
+/// Other wire messages travel only inside an envelope. Decoded messages hold slices of the received bytes. Any
+/// malformed input throws <see cref="WireFormatException"/>.
 /// </summary>
 public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    /// <summary>Names this serializer on the wire; never changes. Akka keeps 0 to 40 and some negative numbers for its own.</summary>
+    /// <summary>
+    /// The ID of this serializer on the wire. It must never change. Akka reserves 0 to 40 and some negative numbers.
+    /// </summary>
     public const int FixedIdentifier = 7294;
 
     internal const string EnvelopeManifest = "E";
@@ -64,7 +66,7 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
 
     public override byte[] ToBinary(object obj)
     {
-        // Taken, not borrowed: an encoder that serializes something itself gets another one.
+        // The cached writer is removed while in use, so that a nested call gets another one.
         var writer = s_writer ?? new WireWriter(4096);
         s_writer = null;
         writer.Clear();

@@ -5,8 +5,8 @@ using Akka.Event;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Counts what an actor system did not take in, and logs it once a kind: a peer that keeps sending what nobody takes must fill neither the log nor the memory.
-/// Thread-safe.
+/// Counts the messages that an actor system has rejected, and logs each kind once, so that a peer which keeps sending
+/// them fills neither the log nor the memory. Thread-safe.
 /// </summary>
 public sealed class Refusals
 {
@@ -31,10 +31,10 @@ public sealed class Refusals
         _tag = new KeyValuePair<string, object?>("system", system.Name);
     }
 
-    /// <summary>How many since the start of the actor system.</summary>
+    /// <summary>The number of rejected messages since the actor system started.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    /// <summary>For what comes when all is well, too: nobody needs to read of it.</summary>
+    /// <summary>Counts a rejection that also happens in normal operation, and logs it only at debug level.</summary>
     internal void ReportQuietly(string kind, string reason)
     {
         Add();

@@ -6,8 +6,9 @@ using Akka.Serialization;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Stands where Akka has a serializer that makes whatever type the sender names. Akka finds the serializer of an incoming message by its number, so each stand-in
-/// has the number of the one it replaces. Nothing passes it, in or out; the type that the manifest names is not even loaded.
+/// Replaces an Akka serializer that would instantiate any type that the sender names. Akka selects the serializer of an
+/// incoming message by its ID, so each replacement has the ID of the original. It rejects every message in both
+/// directions, without loading the type in the manifest.
 /// </summary>
 public abstract class RefusingSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
@@ -20,22 +21,22 @@ public abstract class RefusingSerializer(ExtendedActorSystem system) : Serialize
     public override byte[] ToBinary(object obj) =>
         throw new WireFormatException($"{obj.GetType().FullName} does not travel: it is neither an IWireMessage nor an IColdMessage");
 
-    /// <summary>What the bytes say of themselves, for the log; they are only looked at.</summary>
+    /// <summary>Describes the rejected bytes for the log, without deserializing them.</summary>
     protected virtual string KindOf(ReadOnlySpan<byte> bytes) => $"serializer {Identifier}";
 
     public override object FromBinary(byte[] bytes, string manifest)
     {
         var kind = string.IsNullOrEmpty(manifest) ? KindOf(bytes) : manifest;
-        Wire.Refusals.Report(kind, "it is on no list");
-        throw new WireFormatException($"'{(kind.Length <= 100 ? kind : kind[..100])}' is on no list");
+        Wire.Refusals.Report(kind, "it is not an allowed message type");
+        throw new WireFormatException($"'{(kind.Length <= 100 ? kind : kind[..100])}' is not an allowed message type");
     }
 }
 
-/// <summary>In the place of Newtonsoft JSON, Akka's serializer for everything that has no other.</summary>
+/// <summary>Replaces Newtonsoft JSON, which is Akka's fallback serializer.</summary>
 public sealed class JsonRefusal(ExtendedActorSystem system) : RefusingSerializer(system)
 {
     /// <param name="system">The system it refuses for.</param>
-    /// <param name="settings">What Akka hands to a serializer of that name; there is nothing to set.</param>
+    /// <param name="settings">The settings that Akka passes to a serializer of this name. They are ignored.</param>
     public JsonRefusal(ExtendedActorSystem system, Config settings) : this(system) => _ = settings;
 
     public override int Identifier => 1;
@@ -56,7 +57,9 @@ public sealed class JsonRefusal(ExtendedActorSystem system) : RefusingSerializer
     }
 }
 
-/// <summary>In the place of the serializer for remote deployment, by which a peer starts an actor of any type.</summary>
+/// <summary>
+/// Replaces the serializer for Akka's remote deployment, which lets a peer start an actor of any type.
+/// </summary>
 public sealed class DeploymentRefusal(ExtendedActorSystem system) : RefusingSerializer(system)
 {
     public override int Identifier => 3;

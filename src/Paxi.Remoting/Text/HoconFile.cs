@@ -8,8 +8,8 @@ internal sealed class HoconFile
     private const int MaxDepth = 16;
     private const int MaxBytes = 1 << 20;
 
-    private static readonly TimeSpan OpenPatience = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ReadPatience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan OpenTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromMinutes(1);
 
     private readonly Func<string, string?> _environment;
     private readonly List<(string Path, string Text)> _texts = [];
@@ -22,7 +22,7 @@ internal sealed class HoconFile
     /// <summary>What is valid but probably a mistake. Each begins with <c>file:line</c>.</summary>
     public List<string> Warnings { get; } = [];
 
-    /// <exception cref="ConfigurationException">Not there, not readable, not HOCON; one line.</exception>
+    /// <exception cref="ConfigurationException">The file is missing, unreadable or not valid HOCON.</exception>
     public static HoconFile Load(string path, Func<string, string?>? environment = null)
     {
         var file = new HoconFile(environment ?? Environment.GetEnvironmentVariable);
@@ -46,8 +46,7 @@ internal sealed class HoconFile
         }
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
-            // The parser throws bare exceptions of many types, whatever displeases it.
-            // Below its first line it quotes the file.
+            // The parser throws exceptions of many types. After its first line, the message quotes the file.
             throw MayHoldSecret(text)
                 ? new ConfigurationException($"{path} is not HOCON: {fault.Message.Split('\n', '`')[0].TrimEnd(' ', ':', '\r')}")
                 : new ConfigurationException($"{path} is not HOCON: {fault.Message.ReplaceLineEndings(" ")}", fault);
@@ -121,23 +120,28 @@ internal sealed class HoconFile
 
     /// <summary>It may be a pipe, as a shell's <c>&lt;(…)</c> is, or a device that never ends.</summary>
     /// <returns>Null when it is too long.</returns>
-    /// <exception cref="TimeoutException">Nobody writes to it, or not to the end; in a few words.</exception>
+    /// <exception cref="TimeoutException">Nothing writes to the file, or the writer does not finish.</exception>
     private static byte[]? ReadBytes(string path)
     {
-        using var file = Within(OpenPatience, () => File.OpenRead(path), "nobody writes to it");
+        using var file = Within(OpenTimeout, () => File.OpenRead(path), "nobody writes to it");
         var bytes = new byte[MaxBytes + 1];
-        var length = Within(ReadPatience, () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false), "whoever writes to it does not come to an end");
+        var length = Within(ReadTimeout, () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false), "whoever writes to it does not come to an end");
         return length > MaxBytes ? null : bytes[..length];
     }
 
-    /// <summary>What the kernel may hold up for ever, which no token ends: then its thread stays behind.</summary>
-    private static T Within<T>(TimeSpan patience, Func<T> work, string problem)
+    /// <summary>
+    /// Runs a call that may block forever and cannot be cancelled. After a timeout its thread is abandoned.
+    /// </summary>
+    private static T Within<T>(TimeSpan timeout, Func<T> work, string problem)
     {
         var task = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-        return Task.WaitAny([task], patience) == 0 ? task.GetAwaiter().GetResult() : throw new TimeoutException(problem);
+        return Task.WaitAny([task], timeout) == 0 ? task.GetAwaiter().GetResult() : throw new TimeoutException(problem);
     }
 
-    /// <summary>Where a key of that last segment stands, as <c>file:line</c>; the file alone when it stands at several places or none.</summary>
+    /// <summary>
+    /// The location of a key with that last segment, as <c>file:line</c>. It is only the file if the key appears in
+    /// several places or none.
+    /// </summary>
     public string Locate(string key)
     {
         string? found = null;

@@ -54,7 +54,10 @@ internal sealed partial class HoconScanner
             ? value
             : $"\"{Escape(value)}\"";
 
-    /// <summary>An optional variable that is not set: as a whole value it takes its key away, so that an earlier value stays; within a value it is nothing.</summary>
+    /// <summary>
+    /// Handles an optional variable that is not set. If it is the entire value, the statement is dropped so that an
+    /// earlier value stays. Inside a value it expands to nothing.
+    /// </summary>
     private void DropStatement()
     {
         var before = Statement;

@@ -4,9 +4,11 @@ using System.Text.RegularExpressions;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// Prepares a file for Akka's HOCON parser, which passes over mistakes in silence and knows neither <c>include</c> nor the environment. Splices included files,
-/// puts in what <c>${NAME}</c> and <c>${?NAME}</c> stand for (ALL_CAPS names; in quotes as well), takes away the comma behind <c>}</c> and the braces around a whole file, behind which that
-/// parser would stop, and names with its line what it would misread: a brace or quote left open, a brace without a key, two values in one statement, a key without a value, <c>+=</c>.
+/// Preprocesses a file for Akka's HOCON parser, which silently ignores mistakes and supports neither <c>include</c> nor
+/// environment variables. It inlines included files, expands <c>${NAME}</c> and <c>${?NAME}</c> (for ALL_CAPS names,
+/// also in quotes), and removes a comma after <c>}</c> and braces around the entire file, at which that parser would
+/// stop. It reports, with the line, what the parser would misread: an unclosed brace or quote, a brace without a key,
+/// two values in one statement, a key without a value, and <c>+=</c>.
 /// </summary>
 internal sealed partial class HoconScanner
 {

@@ -1,9 +1,12 @@
 namespace Paxi.Actors.Configuration;
 
-/// <summary>What somebody may have meant who wrote something else.</summary>
+/// <summary>Suggests the word that a user may have misspelled.</summary>
 public static class NearMiss
 {
-    /// <summary>The candidate that is nearest by insertions, deletions, substitutions and swaps of neighbours; null when none is near.</summary>
+    /// <summary>
+    /// The candidate with the smallest edit distance, where a swap of neighbouring letters is one edit. Returns null if
+    /// none is close.
+    /// </summary>
     public static string? Find(string written, IEnumerable<string> candidates)
     {
         string? best = null;

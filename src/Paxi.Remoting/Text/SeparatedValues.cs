@@ -3,10 +3,13 @@ using System.Text;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// Rows of CSV (RFC 4180), with commas, semicolons, tabs or bars between the fields; the first row, or Excel's line <c>sep=;</c>,
-/// tells which. Blanks around a field do not count; within quotes everything does, line ends too. Rows without a value are left out.
+/// Parses CSV (RFC 4180) with commas, semicolons, tabs or bars as separators. The separator is detected from the first
+/// row, or from Excel's line <c>sep=;</c>. Spaces around a field are ignored, and a quoted field may contain line
+/// breaks. Empty rows are skipped.
 /// </summary>
-/// <param name="longestRow">In characters; it bounds what a quote that is never closed gathers.</param>
+/// <param name="longestRow">
+/// The maximum length of a row in characters. It bounds the memory that an unclosed quote can take.
+/// </param>
 public sealed class SeparatedValues(int longestRow)
 {
     private const string Separators = ",;\t|";
@@ -15,7 +18,9 @@ public sealed class SeparatedValues(int longestRow)
     private readonly StringBuilder _quoted = new();
     private long _length;
 
-    /// <summary>Null until the first row; who knows it better sets it before.</summary>
+    /// <summary>
+    /// The separator, or null until it is detected. Set it before the first row to skip the detection.
+    /// </summary>
     public char? Separator { get; set; }
 
     /// <summary>Where the last row began, from 1.</summary>
@@ -25,10 +30,10 @@ public sealed class SeparatedValues(int longestRow)
     public bool IsOpen { get; private set; }
 
     /// <summary>Takes the next line.</summary>
-    /// <param name="line">Without its end.</param>
-    /// <param name="end">Its end, as it was in the file.</param>
-    /// <param name="number">Of the line, from 1.</param>
-    /// <returns>The row that ends with it; null when there is none.</returns>
+    /// <param name="line">The line without its line break.</param>
+    /// <param name="end">The line break, as it was in the file.</param>
+    /// <param name="number">The line number, starting at 1.</param>
+    /// <returns>The row that this line completes, or null.</returns>
     /// <exception cref="TextException">Text behind a closing quote, or a row that is too long.</exception>
     public string[]? Add(ReadOnlySpan<char> line, string end, int number)
     {
@@ -59,7 +64,7 @@ public sealed class SeparatedValues(int longestRow)
         return _fields.TrueForAll(static field => field.Length == 0) ? null : [.. _fields];
     }
 
-    /// <summary>At the end of the text.</summary>
+    /// <summary>Call this at the end of the text.</summary>
     /// <exception cref="TextException">It ends within quotes.</exception>
     public void Finish()
     {

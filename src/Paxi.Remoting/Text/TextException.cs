@@ -1,11 +1,11 @@
 namespace Paxi.Actors.Configuration;
 
 /// <summary>A line of a file cannot be read as text, or as separated values.</summary>
-/// <param name="line">From 1.</param>
+/// <param name="line">The line number, starting at 1.</param>
 /// <param name="problem">What is wrong with it, and what helps.</param>
 public sealed class TextException(int line, string problem) : FormatException($"line {line}: {problem}")
 {
-    /// <summary>From 1.</summary>
+    /// <summary>The line number, starting at 1.</summary>
     public int Line { get; } = line;
 
     /// <summary>The message without the line's number.</summary>

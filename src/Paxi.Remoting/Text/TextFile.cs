@@ -2,15 +2,17 @@ using System.Text;
 
 namespace Paxi.Actors.Configuration;
 
-/// <summary>A small text as a whole, read by <see cref="TextLines"/>; its lines end with LF.</summary>
+/// <summary>
+/// Reads a small text file completely with <see cref="TextLines"/>, and normalizes its line breaks to LF.
+/// </summary>
 public static class TextFile
 {
-    /// <summary>The most that a file may have.</summary>
+    /// <summary>The maximum size of a file.</summary>
     public const int MaxBytes = 16 << 20;
 
-    /// <summary>As <see cref="Decode(byte[])"/>, of a file or a pipe.</summary>
+    /// <summary>Reads a file or a pipe and decodes it like <see cref="Decode(byte[])"/>.</summary>
     /// <exception cref="IOException">It cannot be read, or has more than <see cref="MaxBytes"/>.</exception>
-    /// <exception cref="TextException">It is no text, or its encoding is in doubt.</exception>
+    /// <exception cref="TextException">It is not text, or its encoding is ambiguous.</exception>
     public static string Read(string path)
     {
         using var file = File.OpenRead(path);
@@ -25,10 +27,10 @@ public static class TextFile
     }
 
     /// <summary>
-    /// Windows-1252 is taken where it looks like nothing else: Western letters, at most two in a row. Behind a <c>#</c> may
-    /// stand anything.
+    /// Decodes a text. Windows-1252 is assumed only if it is plausible: Western letters, at most two in a row. Anything
+    /// may follow a <c>#</c>.
     /// </summary>
-    /// <exception cref="TextException">It is no text, or its encoding is in doubt.</exception>
+    /// <exception cref="TextException">It is not text, or its encoding is ambiguous.</exception>
     public static string Decode(byte[] bytes) => Decode(bytes, static (lines, line) =>
     {
         var said = line.Split('#')[0];
@@ -44,8 +46,8 @@ public static class TextFile
     });
 
     /// <param name="bytes">Of the whole file.</param>
-    /// <param name="judge">Sees each line, and decides about guesses.</param>
-    internal static string Decode(byte[] bytes, Action<TextLines, string> judge)
+    /// <param name="check">Checks each line, and throws if it does not accept a guessed encoding.</param>
+    internal static string Decode(byte[] bytes, Action<TextLines, string> check)
     {
         using var stream = new MemoryStream(bytes);
         var (lines, text) = (new TextLines(stream, int.MaxValue), new StringBuilder(bytes.Length));
@@ -53,7 +55,7 @@ public static class TextFile
         {
             // Files that were joined have their marks within.
             var line = Encoding.UTF8.GetString(read).TrimStart('\uFEFF');
-            judge(lines, line);
+            check(lines, line);
             text.Append(line).Append(lines.End.Length > 0 ? "\n" : "");
         }
 

@@ -4,9 +4,9 @@ using System.Text.Unicode;
 namespace Paxi.Actors.Configuration;
 
 /// <summary>
-/// The lines of a text as people save it: UTF-8 or UTF-16 with or without a byte-order mark, UTF-32 with one; LF, CR LF or CR.
-/// A line that is no UTF-8 is taken for Windows-1252, which gives each byte a character of its own, and is marked as a guess.
-/// No byte is ever replaced or dropped, so what differs in a file differs in its lines.
+/// Reads lines in common encodings: UTF-8 or UTF-16 with or without a byte-order mark, and UTF-32 with one. Line breaks
+/// may be LF, CR LF or CR. A line that is not valid UTF-8 is read as Windows-1252 and marked as a guess. No byte is
+/// replaced or dropped, so different input gives different lines.
 /// </summary>
 /// <param name="stream">Read once, forward; it stays open.</param>
 /// <param name="longestLine">In bytes of UTF-8.</param>
@@ -27,7 +27,7 @@ public sealed class TextLines(Stream stream, int longestLine)
     private int _firstUtf8;
     private int _firstGuess;
 
-    /// <summary>Of the line that was read last, from 1.</summary>
+    /// <summary>The number of the last line that was read, starting at 1.</summary>
     public int Number { get; private set; }
 
     /// <summary>What ended that line; empty at the end of the text.</summary>
@@ -36,7 +36,7 @@ public sealed class TextLines(Stream stream, int longestLine)
     /// <summary>Whether that line is no UTF-8, and was taken for Windows-1252.</summary>
     public bool IsGuess { get; private set; }
 
-    /// <summary>The next line as UTF-8, without its end; it holds until the next call.</summary>
+    /// <summary>Reads the next line as UTF-8, without its line break. It is valid until the next call.</summary>
     /// <returns>False at the end of the text.</returns>
     /// <exception cref="TextException">It is no text, is damaged, or has a line that is too long.</exception>
     public bool TryRead(out ReadOnlySpan<byte> line)
@@ -65,8 +65,11 @@ public sealed class TextLines(Stream stream, int longestLine)
         return true;
     }
 
-    /// <summary>For who compares texts of different lines: a letter in UTF-8 and another in Windows-1252 would read alike.</summary>
-    /// <exception cref="TextException">The lines so far are partly of one, partly of the other.</exception>
+    /// <summary>
+    /// Checks that the text has one encoding. Call it before comparing text from different lines, because a letter in
+    /// UTF-8 and different bytes in Windows-1252 would read the same.
+    /// </summary>
+    /// <exception cref="TextException">Some lines so far are UTF-8 and others are Windows-1252.</exception>
     public void RequireOneEncoding()
     {
         if (_firstGuess > 0 && _firstUtf8 > 0)

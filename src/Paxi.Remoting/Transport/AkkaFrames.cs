@@ -61,10 +61,10 @@ internal static class AkkaInstruction
 
 /// <summary>The first frame of either side.</summary>
 /// <param name="Origin">The address that the sender calls its own, with the transport's scheme.</param>
-/// <param name="Uid">Of its incarnation.</param>
+/// <param name="Uid">The UID of the sender's incarnation.</param>
 /// <param name="Cookie">
-/// Akka passes it over, so peers of every version and transport bear it. Who dials puts its token there, and who answers
-/// what it will refuse. Empty for none.
+/// A field that Akka ignores, so every release and transport tolerates it. The dialling side puts its token here, and
+/// the answering side its reason for a refusal. Empty for none.
 /// </param>
 internal readonly record struct AkkaHandshake(Address Origin, ulong Uid, string Cookie)
 {

@@ -10,10 +10,13 @@ using Paxi.Actors.Remoting;
 namespace Paxi.Actors.Links;
 
 /// <summary>
-/// Akka.Remote between replicas. Peers are path references without the uid of an incarnation: a reference that was resolved from a peer, or taken from
-/// a sender, is dead for ever once that peer's process restarts; these work again at once.
+/// Sends messages to replicas over Akka.Remote. Peers are addressed by path, without the UID of an incarnation. A
+/// resolved reference would be dead forever once the peer's process restarts, but a path works again at once.
 /// </summary>
-/// <remarks>Thread-safe. A client from outside uses it as well, with the addresses of the configuration; a node's own address resolves to its own actors.</remarks>
+/// <remarks>
+/// Thread-safe. Standalone clients use it too, with the configured addresses. A node's own address resolves to its
+/// local actors.
+/// </remarks>
 public sealed class AkkaTransport : ITransport, IClientTransport
 {
     private readonly ExtendedActorSystem _system;
@@ -40,7 +43,8 @@ public sealed class AkkaTransport : ITransport, IClientTransport
         _system = (ExtendedActorSystem)system;
         if (_system.Provider.DefaultAddress.HasGlobalScope && FrameSize.Fault(system.Settings.Config, $"configuration of the actor system {system.Name}") is { } fault)
         {
-            // Whoever makes a transport without the extension may know that its messages are small.
+            // Only a warning, because a caller that creates a transport without the extension may know that its
+            // messages are small.
             _system.Log.Warning("{0}", fault);
         }
 
@@ -78,7 +82,7 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     /// <inheritdoc cref="ClusterPin.IsReplaced"/>
     internal bool IsClusterReplaced => _pin is { IsReplaced: true };
 
-    /// <summary>The replica listens at this address from now on.</summary>
+    /// <summary>Sets a replica's address.</summary>
     public void Move(ReplicaId id, Address address)
     {
         if (!_peers.TryGetValue(id, out var known) || !known.Address.Equals(address))
@@ -89,11 +93,11 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             }
 
             _peers[id] = new Peer(_system, address);
-            known?.Link?.StartAnew();
+            known?.Link?.Reset();
         }
     }
 
-    /// <summary>Where the replica listens, as far as known; null for a stranger.</summary>
+    /// <summary>The last known address of a replica, or null if the replica is unknown.</summary>
     public Address? Find(ReplicaId id) => _peers.TryGetValue(id, out var known) ? known.Address : null;
 
     /// <summary>
@@ -145,9 +149,9 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     public void Reply(IActorRef client, IClientReply reply) => client.Tell(reply, ActorRefs.NoSender);
 
     /// <summary>
-    /// Hears of the envelopes that Akka.Remote gives up: those for a peer that is away, and those that a connection had
-    /// not sent at its end. No actor: whoever gives one up does this at once. The event stream knows it by its path, so
-    /// it is there once for all transports of a system.
+    /// Receives the envelopes that Akka.Remote discards because a peer is unreachable or a connection closed. It is not
+    /// an actor, so it runs on the discarding thread. The event stream identifies it by path, so all transports of a
+    /// system share one subscription.
     /// </summary>
     private sealed class Discards(IActorRefProvider provider) : MinimalActorRef
     {

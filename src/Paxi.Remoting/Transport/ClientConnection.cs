@@ -7,22 +7,24 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// A connection to a peer that may send what a client sends and no more. Akka gets no frame of it as it came, only what
-/// <see cref="ClientFilter"/> has read and let pass, written anew.
+/// A connection to a peer that may send only client messages. Akka never gets the peer's original frames, only
+/// re-encoded ones that <see cref="ClientFilter"/> has accepted.
 /// </summary>
 /// <remarks>
-/// Akka believes the address in a handshake: it sends there over that connection, and shuts out who had the address before. So a
-/// peer that has dialled gets an alias, which is its connection's alone. It cannot stand in for a replica or another client, have
-/// answers sent to a third, or be dialled.
+/// Akka trusts the address in a handshake: it routes that address over the new connection and disconnects the previous
+/// owner. So each inbound client gets an alias that is unique to its connection. It cannot impersonate a replica or
+/// another client, redirect replies to a third party, or be dialled.
 /// </remarks>
 internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
 {
-    /// <summary>Of the system's name in an alias.</summary>
+    /// <summary>The prefix of the system name in an alias.</summary>
     public const string AliasPrefix = "paxi-caller-";
 
     private static readonly ByteString Heartbeat = AkkaInstruction.Heartbeat;
 
-    /// <summary>Whatever the peer says at its end: Akka then forgets it, and nobody is told of a quarantine.</summary>
+    /// <summary>
+    /// Replaces any closing frame of the peer, so that Akka forgets the peer without reporting a quarantine.
+    /// </summary>
     private static readonly ByteString End = AkkaInstruction.ShuttingDown;
 
     private readonly SocketConnection _connection;
@@ -32,10 +34,10 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
     private IHandleEventListener? _akka;
     private bool _isCutOff;
 
-    /// <param name="connection">Ends with this one.</param>
-    /// <param name="filter">With the peer's rights.</param>
-    /// <param name="alias">Under which Akka knows the peer.</param>
-    /// <param name="claimed">Under which the peer knows itself.</param>
+    /// <param name="connection">The underlying connection, which closes with this one.</param>
+    /// <param name="filter">The filter with the peer's permissions.</param>
+    /// <param name="alias">The address by which Akka knows the peer.</param>
+    /// <param name="claimed">The address that the peer gave as its own.</param>
     public ClientConnection(SocketConnection connection, ClientFilter filter, Address alias, Address claimed)
         : base(connection.LocalAddress, connection.RemoteAddress)
     {
@@ -53,7 +55,7 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
     /// <summary>Sent to the peer in the answer to its handshake, for its log; null for nothing.</summary>
     public string? Notice { get; init; }
 
-    /// <summary>An address of the transport as it stands in paths.</summary>
+    /// <summary>Formats a transport address as it appears in actor paths.</summary>
     public static string Whole(Address address) => address.WithProtocol($"akka.{address.Protocol}").ToString();
 
     public override bool Write(ByteString payload) => _connection.Write(
@@ -94,16 +96,16 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
         switch (AkkaInstruction.CommandOf(frame))
         {
             case AkkaCommand.None when AkkaMessage.Find(frame) is { } message:
-                var (passed, answer) = _filter.Judge(message);
+                var (passed, answer) = _filter.Check(message);
                 var sender = AkkaMessage.PathOf(message.Sender);
                 if (answer is { } denial && sender.Length > 0)
                 {
                     _connection.Write(new AkkaMessage(_addresses.Claimed + sender, denial, "").ToFrame());
                 }
 
-                // What is held back shows that the peer lives, all the same.
-                return passed is not { } judged ? Heartbeat
-                    : new AkkaMessage(_addresses.Own + judged.Path, judged.Payload, sender.Length > 0 ? _addresses.Alias + sender : "").ToFrame();
+                // A dropped message still shows that the peer is alive.
+                return passed is not { } accepted ? Heartbeat
+                    : new AkkaMessage(_addresses.Own + accepted.Path, accepted.Payload, sender.Length > 0 ? _addresses.Alias + sender : "").ToFrame();
             case AkkaCommand.None:
                 return null;
             case AkkaCommand.Associate:

@@ -17,20 +17,20 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Security;
 
 /// <summary>
-/// What a client sends, and the right that each needs. The list is closed: nothing else is even deserialized.
+/// The allowlist of client messages, with the permission that each needs. Nothing else is deserialized.
 /// <code>
 /// a command that the replica's state machine calls read-only   read
 /// another command, whose result may tell what was there        read and write
 /// a change of the retention, a bump of the revision            read, write and members
-/// traces, Identify, the epoch, the handout                     any right
+/// traces, Identify, the epoch, the shared configuration        any permission
 /// the status                                                   read
 /// a change of the members                                      members
 /// a fault                                                      faults
 /// </code>
 /// </summary>
-/// <param name="system">That is asked.</param>
-/// <param name="access">Of that system.</param>
-/// <param name="caller">Who asks; null for a token that nobody has.</param>
+/// <param name="system">The actor system that receives the messages.</param>
+/// <param name="access">That system's access state.</param>
+/// <param name="caller">The authenticated caller, or null for an unknown token.</param>
 /// <param name="peer">Its host, for the log.</param>
 /// <param name="shown">Its certificate; null without TLS.</param>
 internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess access, Caller? caller, string peer, X509Certificate? shown)
@@ -49,9 +49,13 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
     private Rights Rights => caller?.Rights ?? Rights.None;
 
-    /// <returns>What Akka is given, with the path of its recipient; and what the sender is told of the rest.</returns>
-    /// <exception cref="WireFormatException">No client sends that; the message says what it was.</exception>
-    public ((string Path, AkkaPayload Payload)? Passed, AkkaPayload? Answer) Judge(AkkaMessage message)
+    /// <returns>
+    /// The part to pass to Akka, with its recipient's path, and the answer to the sender for the rest.
+    /// </returns>
+    /// <exception cref="WireFormatException">
+    /// No client sends such a message. The exception's message describes it.
+    /// </exception>
+    public ((string Path, AkkaPayload Payload)? Passed, AkkaPayload? Answer) Check(AkkaMessage message)
     {
         var (path, payload) = Unwrap(message);
         var sender = AkkaMessage.PathOf(message.Sender);
@@ -67,9 +71,9 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
         var (passed, answer) = payload switch
         {
-            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => JudgeRequests(payload),
+            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => CheckRequests(payload),
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } => (Rights == Rights.None ? null : payload, null),
-            { Serializer: HyperionSerializer.FixedIdentifier } => JudgeQuestion(payload with { Manifest = "" }),
+            { Serializer: HyperionSerializer.FixedIdentifier } => CheckControlMessage(payload with { Manifest = "" }),
             { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
             { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) => (MayAny() ? payload : null, null),
             _ => throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),
@@ -77,10 +81,10 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         return (passed is { } some ? (path, some) : null, answer);
     }
 
-    /// <summary>The line that names which of these rights the caller lacks.</summary>
+    /// <summary>The error message that names which of these permissions the caller lacks.</summary>
     public string Refusal(Rights needed) => caller?.Refusal(needed, _shown) ?? UnknownToken;
 
-    /// <param name="what">As <see cref="Judge"/> threw it.</param>
+    /// <param name="what">The message of the exception that <see cref="Check"/> threw.</param>
     public void ReportStray(string what) => access.Refused.Report(
         peer, $"it sent {what}, which no client sends{(Rights.HasFlag(Rights.Replicate) ? "" : $"; {Refusal(Rights.Replicate)}")}", "rights");
 
@@ -106,7 +110,7 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         return (names.ToString(), AkkaPayload.Read(ProtoFields.Find(message.Payload.Bytes, 1)));
     }
 
-    /// <summary>Its id is a message of its own, which may be of any serializer.</summary>
+    /// <summary>Re-encodes an Identify. Its ID is a nested message, which could name any serializer.</summary>
     private static AkkaPayload Identify(AkkaPayload identify)
     {
         var id = ProtoFields.Find(identify.Bytes, 1);
@@ -128,7 +132,7 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
     [GeneratedRegex(@"^(/[A-Za-z0-9_$+~.:&=,;!*'()%-]+)*(#-?[0-9]{1,19})?\z", RegexOptions.CultureInvariant)]
     private static partial Regex Sender();
 
-    private (AkkaPayload? Passed, AkkaPayload? Answer) JudgeQuestion(AkkaPayload payload) => Read(payload) switch
+    private (AkkaPayload? Passed, AkkaPayload? Answer) CheckControlMessage(AkkaPayload payload) => Read(payload) switch
     {
         null => (null, null),
         EpochRequest => (MayAny() ? payload : null, null),
@@ -139,8 +143,8 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         var other => throw new WireFormatException($"a {other.GetType().Name}"),
     };
 
-    /// <summary>A client puts reads and writes into one block, so each command has its own end.</summary>
-    private (AkkaPayload? Passed, AkkaPayload? Answer) JudgeRequests(AkkaPayload payload)
+    /// <summary>A block may mix reads and writes, so each command is checked separately.</summary>
+    private (AkkaPayload? Passed, AkkaPayload? Answer) CheckRequests(AkkaPayload payload)
     {
         if (Read(payload) is not ClientRequests requests)
         {
@@ -213,7 +217,7 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
     private bool MayAny() => Rights != Rights.None || May(Rights.Read);
 
-    /// <summary>A no is reported.</summary>
+    /// <summary>Checks a permission, and reports it if it is missing.</summary>
     private bool May(Rights needed)
     {
         if (!Rights.HasFlag(needed))
@@ -231,7 +235,7 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         return refusal;
     }
 
-    /// <summary>Null for what the serializer refuses; it has said so.</summary>
+    /// <summary>Returns null for a message that the serializer rejects. The serializer has logged it.</summary>
     private object? Read(AkkaPayload payload)
     {
         try

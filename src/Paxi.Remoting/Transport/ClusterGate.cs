@@ -11,21 +11,24 @@ namespace Paxi.Actors.Remoting;
 /// Checks the cluster ID on one connection. Both ends send a <see cref="PeerInfo"/> before their first message, and
 /// again when they get an ID. While the IDs agree, or the peer reports none, messages pass without being parsed.
 /// <para>
-/// From a peer of another cluster only envelopes pass, marked with the peer's ID: the epochs must hear of a rival
-/// cluster, and the links drop the rest. Client requests and the messages of Akka.Cluster are dropped here. The
+/// From a peer of another cluster only envelopes pass, marked with the peer's ID, because the epochs must learn of a
+/// cluster ID conflict. The links drop the rest. Client requests and the messages of Akka.Cluster are dropped here. The
 /// messages of an application that embeds Paxi always pass. Thread-safe.
 /// </para>
 /// </summary>
-/// <param name="system">That has the connection.</param>
+/// <param name="system">The actor system that has the connection.</param>
 /// <param name="remote">The address that was dialled, or the one that the dialling peer gave as its own.</param>
 /// <param name="isDialled">Whether this end dialled.</param>
 /// <param name="probe">Asks other replicas before a client pins an ID.</param>
-/// <param name="warnings">Of the transport.</param>
+/// <param name="warnings">The transport's log of wrong peers.</param>
 internal sealed class ClusterGate(
     ActorSystem system, Address remote, bool isDialled, ClusterProbe probe, PeerWarnings warnings)
     : IHandleEventListener
 {
-    /// <summary>Long enough for rival clusters to compare themselves. Then the name is resolved again.</summary>
+    /// <summary>
+    /// How long a mismatched connection stays open, so that both clusters can detect the conflict. Then the name is
+    /// resolved again.
+    /// </summary>
     private static readonly TimeSpan MismatchLifetime = TimeSpan.FromSeconds(5);
 
     private readonly ClusterIds _ids = ClusterIds.Of(system);
@@ -152,9 +155,9 @@ internal sealed class ClusterGate(
 
             var state = _state = new State(own.Cluster, peer?.Cluster ?? 0, RequestsOf(pin, own, peer));
             _isOpen = _sent is not null && state.Requests == Requests.Pass && (own.IsClient || !state.IsUnverified);
-            if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.Obstacle == reason)
+            if (state.Requests == Requests.Pass && _dropReason is { } reason && _access.ConnectionError == reason)
             {
-                _access.Obstacle = null;
+                _access.ConnectionError = null;
             }
 
             if (state.Peer != 0)
@@ -171,7 +174,7 @@ internal sealed class ClusterGate(
 
         if (mismatch is var (ours, theirs, foreign))
         {
-            Report(Describe(pin, ours, theirs), isObstacle: !theirs.IsClient);
+            Report(Describe(pin, ours, theirs), isConnectionError: !theirs.IsClient);
             system.EventStream.Publish(foreign);
         }
 
@@ -263,7 +266,7 @@ internal sealed class ClusterGate(
         _ids.Refresh();
         if (conflict is not null)
         {
-            Report(conflict, isObstacle: true);
+            Report(conflict, isConnectionError: true);
         }
     }
 
@@ -292,15 +295,15 @@ internal sealed class ClusterGate(
             + $" is in cluster {DeploymentIdentity.Show(peer)} and lists other addresses than this replica, which has "
             + "no cluster ID yet. Requests are not sent there. Use another replica, or start this one with --join";
         warnings.Warn(reason);
-        _access.Obstacle = _dropReason = reason;
+        _access.ConnectionError = _dropReason = reason;
     }
 
-    private void Report(string line, bool isObstacle)
+    private void Report(string line, bool isConnectionError)
     {
         warnings.Warn(line);
-        if (isObstacle)
+        if (isConnectionError)
         {
-            _access.Obstacle = line;
+            _access.ConnectionError = line;
         }
 
         _ = TryAgainAsync();

@@ -5,16 +5,20 @@ using Paxi.Actors.Remoting;
 
 namespace Paxi.Actors.Security;
 
-/// <summary>Whether replicas listen to other machines without protection.</summary>
+/// <summary>Detects replicas that listen on the network without TLS or access control.</summary>
 public static class Exposure
 {
     private const string BindKey = "akka.remote.dot-netty.tcp.hostname";
     private const string PortKey = "akka.remote.dot-netty.tcp.port";
 
-    /// <summary>The line to log at a start; null when all ports are on loopback, or have TLS and access control.</summary>
-    /// <param name="settings">This machine's.</param>
-    /// <param name="replicas">Those that start here; without a REST address where none is served.</param>
-    /// <param name="akka">Holds the section <c>akka</c>, which may have Akka.Remote listen elsewhere than at its address.</param>
+    /// <summary>
+    /// The warning to log at startup, or null if every port is on loopback or has both TLS and access control.
+    /// </summary>
+    /// <param name="settings">This machine's settings.</param>
+    /// <param name="replicas">The replicas that start here. One that serves no REST must have no REST address.</param>
+    /// <param name="akka">
+    /// A configuration with the section <c>akka</c>, which may bind Akka.Remote to another address.
+    /// </param>
     public static string? Warning(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, Config akka)
     {
         ArgumentNullException.ThrowIfNull(settings);

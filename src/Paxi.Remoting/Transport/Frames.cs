@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>Bytes as they come, cut into frames.</summary>
+/// <summary>Splits a stream of bytes into frames.</summary>
 internal sealed class FrameReader(int maxFrameBytes)
 {
     /// <summary>Of a frame's length.</summary>
@@ -26,7 +26,8 @@ internal sealed class FrameReader(int maxFrameBytes)
     public Memory<byte> Room()
     {
         var held = _to - _from;
-        // By what has come, not by what a length says: four bytes must not cost the room of the largest frame.
+        // The buffer grows with the bytes received, not with the declared length, so four bytes cannot make it allocate
+        // the largest frame.
         var earned = held < UsualBytes ? UsualBytes : held < LargeBytes ? LargeBytes : int.MaxValue;
         var needed = Math.Clamp(held >= HeaderBytes ? HeaderBytes + (int)NextLength : 0, UsualBytes, earned);
         if (_buffer.Length < needed || (_buffer.Length > UsualBytes && needed == UsualBytes && held <= UsualBytes / 2))
@@ -45,7 +46,7 @@ internal sealed class FrameReader(int maxFrameBytes)
         return _buffer.AsMemory(_to);
     }
 
-    /// <summary>So many bytes were put there; false when a frame among them is longer than it may be.</summary>
+    /// <summary>Records that bytes were received. Returns false if a frame exceeds the maximum length.</summary>
     public bool TryTake(int bytes)
     {
         _to += bytes;
@@ -78,7 +79,7 @@ internal sealed class FrameReader(int maxFrameBytes)
     }
 }
 
-/// <summary>Frames behind one another, as they are to be sent.</summary>
+/// <summary>Collects frames for sending.</summary>
 internal sealed class FrameBuffer
 {
     /// <summary>More room than this is given back when it is empty.</summary>

@@ -6,19 +6,19 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Where a peer's links are. A node of Paxi's own, and every replica of 0.1.0, has them at <c>/user/links</c>; a guest of an
-/// application at <c>/user/paxi/links</c>, and the other name may be the application's. A peer may come back as another
-/// version, so it is asked again and again while there is something to send. Thread-safe.
+/// Finds a peer's links actor. A <c>paxi</c> node, and every replica of release 0.1.0, has it at <c>/user/links</c>. An
+/// embedded replica has it at <c>/user/paxi/links</c>, and the application may use the other name. A peer may restart
+/// with another release, so the lookup is repeated while there is something to send. Thread-safe.
 /// </summary>
 internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
 {
     private const long AnsweredMilliseconds = 1000;
     private const long UnansweredMilliseconds = 250;
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
 
     private readonly string _plainPath = $"{address}/user/{ActorNames.Links}";
-    private readonly string _guestPath = $"{address}/user/{GuestActors.Name}/{ActorNames.Links}";
+    private readonly string _embeddedPath = $"{address}/user/{EmbeddedActors.Name}/{ActorNames.Links}";
     private readonly bool _isOwn = address.Equals(system.Provider.DefaultAddress);
     private volatile IActorRef? _links;
     private long _askAt;
@@ -44,37 +44,42 @@ internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
         }
     }
 
-    /// <summary>The path of an actor of this system means nobody, and would for ever, when it is resolved before that actor starts.</summary>
+    /// <summary>
+    /// A local path that is resolved before its actor starts stays dead forever, so that result is not cached.
+    /// </summary>
     private IActorRef FindOwn()
     {
-        var links = system.Provider.ResolveActorRef(GuestActors.HasParent(system) ? _guestPath : _plainPath);
+        var links = system.Provider.ResolveActorRef(EmbeddedActors.HasParent(system) ? _embeddedPath : _plainPath);
         return links is MinimalActorRef ? links : _links = links;
     }
 
-    /// <summary>Until the peer has answered. If this application has the plain name for itself, so has the peer, which is the same.</summary>
+    /// <summary>
+    /// The path to use until the peer answers. If this application uses the plain name itself, a peer that runs the
+    /// same application does too.
+    /// </summary>
     private IActorRef Guess()
     {
         var isTaken = IsTakenHere();
         if (!isTaken && address.System == PaxiSettings.SystemName)
         {
-            // A node of Paxi's own, as far as one can tell; if not, its forward serves.
+            // This is probably a `paxi` node. If not, its forwarder passes the messages on.
             Volatile.Write(ref _askAt, long.MaxValue);
         }
 
-        return _links = system.Provider.ResolveActorRef(isTaken ? _guestPath : _plainPath);
+        return _links = system.Provider.ResolveActorRef(isTaken ? _embeddedPath : _plainPath);
     }
 
-    private bool IsTakenHere() => address.System == system.Name && GuestActors.HasTakenLinks(system);
+    private bool IsTakenHere() => address.System == system.Name && EmbeddedActors.HasTakenLinks(system);
 
     private async Task AskAsync()
     {
         try
         {
-            var found = await system.ActorSelection(_guestPath).Ask<ActorIdentity>(new Identify(null), s_patience).ConfigureAwait(false);
+            var found = await system.ActorSelection(_embeddedPath).Ask<ActorIdentity>(new Identify(null), s_timeout).ConfigureAwait(false);
             if (found.Subject is not null || !IsTakenHere())
             {
-                // Otherwise it is a guest that is just starting.
-                _links = system.Provider.ResolveActorRef(found.Subject is null ? _plainPath : _guestPath);
+                // Otherwise it is an embedded replica that is still starting.
+                _links = system.Provider.ResolveActorRef(found.Subject is null ? _plainPath : _embeddedPath);
                 Volatile.Write(ref _askAt, Environment.TickCount64 + AnsweredMilliseconds);
             }
         }

@@ -3,10 +3,13 @@ using Akka.Actor;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>Whether there is a process behind an address of Akka.Remote. A machine refuses connections only where none listens; silence tells nothing.</summary>
+/// <summary>
+/// Checks whether a process listens at an Akka.Remote address. A refused connection proves that none does, but a
+/// timeout proves nothing.
+/// </summary>
 internal static class PortProbe
 {
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>The answer comes as a <see cref="Probed"/>.</summary>
     public static void Ask(Address address, IActorRef asker) => _ = AskAsync(address, asker);
@@ -17,10 +20,10 @@ internal static class PortProbe
     private static async Task<bool> RefusesAsync(Address address)
     {
         using var client = new TcpClient();
-        using var patience = new CancellationTokenSource(s_patience);
+        using var timeout = new CancellationTokenSource(s_timeout);
         try
         {
-            await client.ConnectAsync(address.Host.Trim('[', ']'), address.Port ?? 0, patience.Token);
+            await client.ConnectAsync(address.Host.Trim('[', ']'), address.Port ?? 0, timeout.Token);
             return false;
         }
         catch (SocketException fault)

@@ -4,7 +4,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Walks the fields of a message of Protocol Buffers, whose classes Akka keeps to itself: <see cref="Next"/> until it is false.
+/// Reads the fields of a Protocol Buffers message, because Akka's generated classes are internal. Call
+/// <see cref="Next"/> until it returns false.
 /// </summary>
 internal ref struct ProtoFields(ReadOnlyMemory<byte> message)
 {

@@ -17,25 +17,29 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
     private readonly Lock _gate = new();
     private volatile IStateMachine? _machine;
-    private volatile string? _obstacle;
+    private volatile string? _connectionError;
     private volatile Failure? _unreached;
 
     public Refused Refused { get; } = new(Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
 
-    /// <summary>Whether the transport enforces rules of access; set when it is made.</summary>
+    /// <summary>Whether the transport enforces access rules. It is set when the transport is created.</summary>
     public bool HasRules { get; set; }
 
-    /// <summary>Why the replica that was dialled last refused this process, or was refused; null when it was not.</summary>
-    public string? Obstacle
+    /// <summary>Why the last outbound connection was rejected by either side, or null if it was not.</summary>
+    public string? ConnectionError
     {
-        get => _obstacle;
-        set => _obstacle = value;
+        get => _connectionError;
+        set => _connectionError = value;
     }
 
-    /// <summary>Whether the system is a client's own, so that whoever it dials is a replica that it needs.</summary>
+    /// <summary>
+    /// Whether the system belongs to a standalone client, so that every peer that it dials is a replica that it needs.
+    /// </summary>
     public bool IsClientAlone { get; set; }
 
-    /// <summary>Which replica such a system has just dialled in vain, and why; null when it has been reached since.</summary>
+    /// <summary>
+    /// Which replica a standalone client recently failed to reach, and why. Null if it has been reached since.
+    /// </summary>
     public string? Unreached => IsClientAlone && _unreached is { } failure && system.Scheduler.MonotonicClock - failure.At < Recent ? failure.Line : null;
 
     public bool KnowsCommands => _machine is not null;
@@ -45,7 +49,10 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <summary>Null in a system with another transport.</summary>
     public static RemoteAccess? Find(ActorSystem system) => system.HasExtension<RemoteAccess>() ? Of(system) : null;
 
-    /// <summary>Before the replica's roles make their machines. This one executes nothing: it tells reads from writes.</summary>
+    /// <summary>
+    /// Creates a state machine that only classifies commands as reads or writes. Call it before the replica's roles
+    /// create theirs.
+    /// </summary>
     public static void Attach(ActorSystem system, Func<IStateMachine> machine)
     {
         if (Find(system) is { HasRules: true } access)
@@ -68,14 +75,15 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
         }
         catch (Exception defect) when (defect is not OutOfMemoryException)
         {
-            // A machine must not throw here. If it does, this is the thread of the sockets, and the process would end.
+            // A state machine must not throw here. If it does, the exception would end the process, because this is the
+            // socket thread.
             return false;
         }
     }
 
     private bool Ask(ReadOnlyMemory<byte> command)
     {
-        // A protocol takes the front off such a one, and executes what the machine has not seen.
+        // A protocol strips the prefix of a continuation and executes a command that the state machine has not checked.
         if (Continuation.Begins(command.Span))
         {
             return false;
@@ -83,7 +91,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
         if (StoreRequest.IsOne(command.Span))
         {
-            // The beginning of revisions changes no key, and a reader's first scan needs it.
+            // Enabling revisions changes no key, and a reader's first scan needs it.
             var request = StoreRequest.CommandOf(command).Span;
             return StoreBodies.IsReadOnly(request) || StoreBodies.CodeOf(request) == StoreCode.Begin;
         }

@@ -12,8 +12,9 @@ using Paxi.Actors.Scheduling;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// A connection of <see cref="SocketTransport"/>. Frames are written by whoever has one, unless another thread is at it: then that one takes them along. What is read in one go is handed on
-/// in one turn of the thread. It ends once, for whatever reason, and its listener is told.
+/// A connection of <see cref="SocketTransport"/>. The thread that has a frame writes it, unless another thread is
+/// already writing and takes it along. The frames of one read are delivered in one inline run. The connection closes
+/// once, for any reason, and notifies its listener.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "An operation may still end when the socket is closed; after that the arguments hold nothing but memory.")]
 internal sealed partial class SocketConnection : AssociationHandle
@@ -21,20 +22,24 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <summary>A warning, with the peer's host.</summary>
     public const string NoFrame = "refused what {0} sent to the port of Akka.Remote, which is no frame; the connection is closed";
 
-    /// <summary>Bytes that may wait to be sent, beside one frame; past it Akka keeps what it has and tries again.</summary>
+    /// <summary>
+    /// How many bytes may wait to be sent, plus one frame. Beyond it, Akka keeps its frames and retries.
+    /// </summary>
     public const int MaxWaitingBytes = 16 << 20;
 
-    /// <summary>Reads in a row that find something at once, before other connections of the thread have their turn.</summary>
+    /// <summary>
+    /// How many reads in a row may complete synchronously before the thread serves other connections.
+    /// </summary>
     private const int LongestRun = 16;
 
-    /// <summary>Looks in a row at which the peer's kernel acknowledged nothing; then the connection is given up.</summary>
-    private const int SilentLooks = 4;
+    /// <summary>After this many checks in a row without a TCP acknowledgement, the connection is closed.</summary>
+    private const int MaxSilentChecks = 4;
 
-    /// <summary>Between two looks at whether the roles have got on.</summary>
+    /// <summary>How long to pause reading while the roles have a backlog.</summary>
     private static readonly TimeSpan BacklogPause = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>How long an end that was asked for waits until everything is sent.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
+    /// <summary>How long a graceful close waits for unsent frames.</summary>
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Socket _socket;
     private readonly Action<SocketConnection> _closed;
@@ -50,7 +55,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     private readonly object _gate = new();
     private FrameBuffer _waiting = new();
     private FrameBuffer _leaving = new();
-    private int _silentLooks;
+    private int _silentChecks;
     private bool _isSending;
     private bool _isEnding;
     private bool _isClosed;
@@ -84,12 +89,12 @@ internal sealed partial class SocketConnection : AssociationHandle
     public ByteString? ReadAhead { get; init; }
 
     /// <summary>
-    /// Told the first frame that comes, or null when the connection ends without one. If it returns false, the
+    /// Called with the first frame, or with null if the connection closes without one. If it returns false, the
     /// connection is closed and the listener does not get the frame.
     /// </summary>
     public Func<ByteString?, bool>? Answered { get; init; }
 
-    /// <summary>Told in place of <see cref="Answered"/> when the first that comes is no frame.</summary>
+    /// <summary>Called instead of <see cref="Answered"/> if the first bytes are not a frame.</summary>
     public Action? AnsweredNoFrame { get; init; }
 
     /// <summary>Checks the cluster ID in both directions; null for no check.</summary>
@@ -135,7 +140,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         return true;
     }
 
-    /// <summary>Ends it when everything is sent.</summary>
+    /// <summary>Closes the connection after everything is sent.</summary>
     [Obsolete("As the base says; Akka still calls it.")]
     public override void Disassociate()
     {
@@ -150,7 +155,7 @@ internal sealed partial class SocketConnection : AssociationHandle
             CountUnsent();
             if (_isSending)
             {
-                _scheduler.ScheduleOnce(Patience, () => Close(DisassociateInfo.Unknown));
+                _scheduler.ScheduleOnce(CloseTimeout, () => Close(DisassociateInfo.Unknown));
                 return;
             }
         }
@@ -158,7 +163,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         Close(DisassociateInfo.Unknown);
     }
 
-    /// <summary>Ends it now.</summary>
+    /// <summary>Closes the connection at once.</summary>
     public void Close(DisassociateInfo reason)
     {
         IHandleEventListener? listener;
@@ -189,14 +194,15 @@ internal sealed partial class SocketConnection : AssociationHandle
     }
 
     /// <summary>
-    /// Where packets are lost TCP goes on for a quarter of an hour, and tries ever more rarely: after an outage of a minute
-    /// it would be silent for another one. The peer's kernel answers also while its process is busy or stands still, even
-    /// when there is no room for more, so this ends no connection to a process that is merely slow.
+    /// Closes the connection if the peer has stopped acknowledging packets. TCP would retry for a quarter of an hour
+    /// with growing backoff, so after a one-minute outage it could stay silent for another minute. The peer's kernel
+    /// acknowledges even while its process is busy or paused or its buffer is full, so a slow process is not
+    /// disconnected.
     /// </summary>
     public void EndIfSilent()
     {
-        // The first bytes of struct tcp_info: its state, that of its congestion control, and what was sent again, or to
-        // ask for room, since the last acknowledgement.
+        // The first bytes of struct tcp_info: the state, the congestion state, and the retransmissions and window
+        // probes since the last acknowledgement.
         const int TcpInfo = 11;
         Span<byte> info = stackalloc byte[4];
         try
@@ -209,8 +215,8 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
 
         var (sentAgain, probes) = (info[2], info[3]);
-        _silentLooks = sentAgain > 0 || probes > 1 ? _silentLooks + 1 : 0;
-        if (_silentLooks >= SilentLooks)
+        _silentChecks = sentAgain > 0 || probes > 1 ? _silentChecks + 1 : 0;
+        if (_silentChecks >= MaxSilentChecks)
         {
             Close(DisassociateInfo.Unknown);
         }
@@ -287,7 +293,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     {
         try
         {
-            using var plain = Tls is null ? new StrangerStream(_socket) : null;
+            using var plain = Tls is null ? new UnauthenticatedStream(_socket) : null;
             var stream = Tls ?? (Stream)plain!;
             while (stream.Read(_frames.Room().Span) is > 0 and var bytes && Take(bytes))
             {
@@ -342,7 +348,7 @@ internal sealed partial class SocketConnection : AssociationHandle
 
         if (_frames.HasFrame)
         {
-            ThreadTurn.Run(_reading);
+            InlineExecution.Run(_reading);
         }
 
         return true;
@@ -421,7 +427,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
     }
 
-    /// <summary>Stands before the listener for one event, so that later frames pay nothing for it.</summary>
+    /// <summary>Intercepts only the first event, so that later frames have no overhead.</summary>
     private sealed class FirstEvent(SocketConnection connection, IHandleEventListener listener) : IHandleEventListener
     {
         public bool IsTold { get; set; }
@@ -443,7 +449,7 @@ internal sealed partial class SocketConnection : AssociationHandle
         }
     }
 
-    /// <summary>Hands on what was read; what that causes comes behind all of it.</summary>
+    /// <summary>Delivers all frames of a read before the work that they cause runs.</summary>
     private sealed class Reading(SocketConnection connection) : IRunnable
     {
         public void Run()

@@ -5,15 +5,18 @@ using Akka.Configuration;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>What <see cref="SocketTransport"/> takes of the section <c>akka.remote.dot-netty.tcp</c>; the names and their meaning are Akka's.</summary>
+/// <summary>
+/// The settings that <see cref="SocketTransport"/> reads from <c>akka.remote.dot-netty.tcp</c>. Their names and
+/// meanings are Akka's.
+/// </summary>
 internal sealed class SocketSettings
 {
-    private const int LeastFrameBytes = 32_000;
+    private const int MinFrameBytes = 32_000;
 
-    private static readonly long MostToSend = KernelCap("wmem_max");
-    private static readonly long MostToReceive = KernelCap("rmem_max");
+    private static readonly long MaxSendBuffer = KernelCap("wmem_max");
+    private static readonly long MaxReceiveBuffer = KernelCap("rmem_max");
 
-    /// <exception cref="ConfigurationException">A value that cannot be.</exception>
+    /// <exception cref="ConfigurationException">A value is invalid.</exception>
     public SocketSettings(Config config)
     {
         Host = config.GetString("hostname") is { Length: > 0 } host ? host : IPAddress.Any.ToString();
@@ -21,11 +24,11 @@ internal sealed class SocketSettings
         PublicHost = Bracketed(config.GetString("public-hostname") is { Length: > 0 } publicHost ? publicHost : Host);
         PublicPort = config.GetInt("public-port") is > 0 and var publicPort ? publicPort : null;
         ConnectTimeout = config.GetTimeSpan("connection-timeout");
-        MaxFrameBytes = Size(config, "maximum-frame-size") is >= LeastFrameBytes and var size
+        MaxFrameBytes = Size(config, "maximum-frame-size") is >= MinFrameBytes and var size
             ? size
-            : throw new ConfigurationException($"maximum-frame-size must be at least {LeastFrameBytes} bytes");
-        SendBufferBytes = BufferBytes(Size(config, "send-buffer-size"), MostToSend);
-        ReceiveBufferBytes = BufferBytes(Size(config, "receive-buffer-size"), MostToReceive);
+            : throw new ConfigurationException($"maximum-frame-size must be at least {MinFrameBytes} bytes");
+        SendBufferBytes = BufferBytes(Size(config, "send-buffer-size"), MaxSendBuffer);
+        ReceiveBufferBytes = BufferBytes(Size(config, "receive-buffer-size"), MaxReceiveBuffer);
         Backlog = config.GetInt("backlog");
         IsNoDelay = config.GetBoolean("tcp-nodelay");
         IsKeepAlive = config.GetBoolean("tcp-keepalive");
@@ -37,21 +40,21 @@ internal sealed class SocketSettings
 
     public int Port { get; }
 
-    /// <summary>Under which others know it.</summary>
+    /// <summary>The host name that peers use.</summary>
     public string PublicHost { get; }
 
-    /// <summary>Null for the one on which it listens.</summary>
+    /// <summary>The port that peers use, or null if it is the listening port.</summary>
     public int? PublicPort { get; }
 
     public TimeSpan ConnectTimeout { get; }
 
-    /// <summary>Of a frame without its length.</summary>
+    /// <summary>The maximum size of a frame, without its length prefix.</summary>
     public int MaxFrameBytes { get; }
 
-    /// <summary>Of the kernel; 0 for what it likes.</summary>
+    /// <summary>The socket's send buffer size, or 0 to let the operating system choose.</summary>
     public int SendBufferBytes { get; }
 
-    /// <summary>Of the kernel; 0 for what it likes.</summary>
+    /// <summary>The socket's receive buffer size, or 0 to let the operating system choose.</summary>
     public int ReceiveBufferBytes { get; }
 
     public int Backlog { get; }
@@ -79,7 +82,10 @@ internal sealed class SocketSettings
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, IsKeepAlive);
     }
 
-    /// <returns>The place of <see cref="Family"/>, or else any; and one of the other family, for a name that has both.</returns>
+    /// <returns>
+    /// An endpoint of the preferred <see cref="Family"/> if there is one, and one of the other family if the name has
+    /// both.
+    /// </returns>
     /// <exception cref="SocketException">The name is not known.</exception>
     public async Task<(IPEndPoint Place, IPEndPoint? Other)> ResolveAsync(string host, int port)
     {
@@ -100,8 +106,8 @@ internal sealed class SocketSettings
         IPAddress.TryParse(host, out var literal) && literal.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{host.Trim('[', ']')}]" : host;
 
     /// <summary>
-    /// Linux cuts a size that is set down to its cap, often 208 KiB, and tunes that buffer no more (socket(7), tcp(7)); left alone
-    /// it grows to some MiB, which a far link needs.
+    /// Linux caps an explicit buffer size, often at 208 KiB, and then stops tuning the buffer (socket(7), tcp(7)). Left
+    /// alone, the buffer grows to several MiB, which a long-distance link needs.
     /// </summary>
     public static int BufferBytes(int wanted, long cap) => wanted <= cap ? wanted : 0;
 

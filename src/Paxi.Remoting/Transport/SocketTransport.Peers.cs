@@ -13,37 +13,40 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Remoting;
 
-/// <content>From a socket to a connection with a peer that is known, and held to its rights.</content>
+/// <content>Turns a socket into a connection with an authenticated peer whose permissions are enforced.</content>
 public sealed partial class SocketTransport
 {
-    /// <summary>Of callers that have shown nothing, where the rules give those a right.</summary>
+    /// <summary>
+    /// The limit of connections without credentials, if the rules give anonymous callers a permission.
+    /// </summary>
     private const int MaxAnonymous = 1024;
 
-    private const int MaxAnonymousOfOne = 256;
+    private const int MaxAnonymousPerAddress = 256;
 
-    private readonly Trust _trust;
+    private readonly TrustPolicy _trust;
     private readonly RemoteAccess _access;
     private readonly ClusterIds _clusters;
     private readonly PeerWarnings _warnings;
-    private readonly Places _anonymous = new(MaxAnonymous, MaxAnonymousOfOne);
+    private readonly Places _anonymous = new(MaxAnonymous, MaxAnonymousPerAddress);
     private long _aliases;
 
-    internal Reception Reception { get; }
+    internal InboundAuthenticator InboundAuthenticator { get; }
 
     /// <summary>
-    /// Why the peer that a system dialled last was refused, or refuses it: a certificate, a token, a right, a name, a port. It begins with
-    /// the peer's <c>HOST:PORT</c>; null when nothing of the kind is known. For who has waited in vain for an answer.
+    /// Why the system's last outbound connection was rejected by either side, for example because of a certificate,
+    /// token, permission, name or port. The text starts with the peer's <c>HOST:PORT</c>. It is null if no reason is
+    /// known. Use it to explain a timeout.
     /// </summary>
-    public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.Obstacle;
+    public static string? FindObstacle(ActorSystem system) => RemoteAccess.Find(system)?.ConnectionError;
 
-    private async Task WelcomeAsync(Socket socket, IAssociationEventListener associations)
+    private async Task AcceptPeerAsync(Socket socket, IAssociationEventListener associations)
     {
         try
         {
             _settings.Apply(socket);
-            if (await Reception.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false) is { } entrant)
+            if (await InboundAuthenticator.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false) is { } admitted)
             {
-                associations.Notify(new InboundAssociation(Open(socket, entrant)));
+                associations.Notify(new InboundAssociation(Open(socket, admitted)));
             }
         }
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException or IOException)
@@ -52,20 +55,20 @@ public sealed partial class SocketTransport
         }
     }
 
-    private AssociationHandle Open(Socket socket, Entrant entrant)
+    private AssociationHandle Open(Socket socket, AdmittedPeer admitted)
     {
-        var peer = entrant.From.Address.ToString();
-        var remote = new Address(SchemeIdentifier, System.Name, SocketSettings.Bracketed(peer), entrant.From.Port);
+        var peer = admitted.From.Address.ToString();
+        var remote = new Address(SchemeIdentifier, System.Name, SocketSettings.Bracketed(peer), admitted.From.Port);
         IDisposable? place = null;
         var connection = new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
         {
-            Tls = entrant.Tls,
-            ReadAhead = entrant.Frame,
-            Cluster = new ClusterGate(System, entrant.Handshake.Origin, isDialled: false, ProbeAsync, _warnings),
+            Tls = admitted.Tls,
+            ReadAhead = admitted.Frame,
+            Cluster = new ClusterGate(System, admitted.Handshake.Origin, isDialled: false, ProbeAsync, _warnings),
         };
-        if (_trust.Rules.IsOn && entrant.Tls is null && entrant.Caller == _trust.Rules.Anonymous)
+        if (_trust.Rules.IsOn && admitted.Tls is null && admitted.Caller == _trust.Rules.Anonymous)
         {
-            place = _anonymous.Take(entrant.From.Address, () =>
+            place = _anonymous.Take(admitted.From.Address, () =>
             {
                 _access.Refused.Report(peer, "too many connections without a token", "limit");
                 connection.Close(DisassociateInfo.Shutdown);
@@ -73,16 +76,16 @@ public sealed partial class SocketTransport
         }
 
         Keep(connection);
-        if (!_trust.IsCaller(entrant.Caller, entrant.Handshake))
+        if (!_trust.IsCaller(admitted.Caller, admitted.Handshake))
         {
             return connection;
         }
 
-        var filter = new ClientFilter(System, _access, entrant.Caller, peer, entrant.Tls?.RemoteCertificate);
+        var filter = new ClientFilter(System, _access, admitted.Caller, peer, admitted.Tls?.RemoteCertificate);
         var alias = FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}");
-        return new ClientConnection(connection, filter, remote.WithSystem(alias), entrant.Handshake.Origin)
+        return new ClientConnection(connection, filter, remote.WithSystem(alias), admitted.Handshake.Origin)
         {
-            Notice = Reception.IsFromReplica(entrant.Frame.Memory, _address!) && !entrant.Caller.May(Rights.Replicate)
+            Notice = InboundAuthenticator.IsFromReplica(admitted.Frame.Memory, _address!) && !admitted.Caller.May(Rights.Replicate)
                 ? filter.Refusal(Rights.Replicate)
                 : null,
         };
@@ -115,7 +118,7 @@ public sealed partial class SocketTransport
             // An older replica hands the connection to Akka, which must not take it for this system's real one.
             var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
             var probe = new HandshakeProbe(origin, replica);
-            await GreetAsync(socket, replica, probe, cancellation).ConfigureAwait(false);
+            await AuthenticateOutboundAsync(socket, replica, probe, cancellation).ConfigureAwait(false);
             return await probe.AskAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is SocketException or OperationCanceledException or ObjectDisposedException
@@ -131,20 +134,20 @@ public sealed partial class SocketTransport
     /// <param name="deadline">Ends the TLS handshake.</param>
     /// <exception cref="InvalidAssociationException">The peer is refused, or refuses; the socket is closed then.</exception>
     [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
-    private async Task<AssociationHandle> GreetAsync(
+    private async Task<AssociationHandle> AuthenticateOutboundAsync(
         Socket socket, Address remote, HandshakeProbe? probe, CancellationToken deadline)
     {
         var peer = FormattableString.Invariant($"{remote.Host}:{remote.Port}");
         SslStream? tls = null;
-        string? objection = null;
+        string? validationError = null;
         try
         {
             if (_trust.Tls is { } files)
             {
-                var raw = new StrangerStream(socket);
+                var raw = new UnauthenticatedStream(socket);
                 tls = new SslStream(raw);
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                await tls.AuthenticateAsClientAsync(files.ClientOptions(remote.Host, reason => objection = reason), deadline).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(files.ClientOptions(remote.Host, reason => validationError = reason), deadline).ConfigureAwait(false);
                 raw.Admit();
             }
 
@@ -152,8 +155,8 @@ public sealed partial class SocketTransport
             var (caller, token) = _trust.Dialled(remote, certificate);
             if (caller is null)
             {
-                objection = $"it is at a replica's address, and its certificate {certificate?.Subject} is of no user who may replicate";
-                throw new AuthenticationException(objection);
+                validationError = $"it is at a replica's address, and its certificate {certificate?.Subject} is of no user who may replicate";
+                throw new AuthenticationException(validationError);
             }
 
             var connection = Keep(new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
@@ -161,7 +164,7 @@ public sealed partial class SocketTransport
                 Tls = tls,
                 ReadsOnOwnThread = _access.IsClientAlone && probe is null && !SocketDefaults.CompletesInline,
                 Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
-                AnsweredNoFrame = () => _access.Obstacle = OtherProtocol(peer),
+                AnsweredNoFrame = () => _access.ConnectionError = OtherProtocol(peer),
                 Cluster = probe is null
                     ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
                     : null,
@@ -180,15 +183,15 @@ public sealed partial class SocketTransport
                 await tls.DisposeAsync().ConfigureAwait(false);
             }
 
-            if (objection is not null)
+            if (validationError is not null)
             {
-                _access.Refused.Report(peer, objection);
+                _access.Refused.Report(peer, validationError);
             }
 
-            var reason = objection is not null
-                ? $"{peer} is refused: {objection}"
+            var reason = validationError is not null
+                ? $"{peer} is refused: {validationError}"
                 : $"{peer} did not finish the handshake of TLS (it may have none, or be the wrong port): {fault.GetBaseException().Message}";
-            _access.Obstacle = probe is null ? Refused.Line(reason) : _access.Obstacle;
+            _access.ConnectionError = probe is null ? Refused.Line(reason) : _access.ConnectionError;
             throw new InvalidAssociationException(Refused.Line(reason), fault);
         }
     }
@@ -204,11 +207,13 @@ public sealed partial class SocketTransport
     private bool IsRightPeer(ByteString? first, Address dialled, string peer)
     {
         var wrong = OtherName(first, dialled, peer);
-        _access.Obstacle = wrong ?? ObstacleIn(first, peer);
+        _access.ConnectionError = wrong ?? ErrorIn(first, peer);
         return wrong is null;
     }
 
-    /// <summary>An actor system drops what is sent to it under another address than its own, as localhost for 127.0.0.1.</summary>
+    /// <summary>
+    /// An actor system drops messages that name another address than its own, such as localhost for 127.0.0.1.
+    /// </summary>
     private string? OtherName(ByteString? first, Address dialled, string peer)
     {
         if (first is null || AkkaHandshake.Find(first.Memory) is not { Origin: var own }
@@ -224,8 +229,10 @@ public sealed partial class SocketTransport
         return line;
     }
 
-    /// <summary>In TLS 1.3 the handshake is over for who dials before its certificate is looked at.</summary>
-    private string? ObstacleIn(ByteString? first, string peer)
+    /// <summary>
+    /// In TLS 1.3 the client's handshake completes before the server has checked the client's certificate.
+    /// </summary>
+    private string? ErrorIn(ByteString? first, string peer)
     {
         if (first is null)
         {

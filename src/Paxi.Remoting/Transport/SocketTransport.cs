@@ -12,57 +12,62 @@ using Paxi.Actors.Security;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Akka.Remote's way over TCP, in place of DotNetty's. That one has threads of its own for sockets, so a message wakes three threads on its way from one process to another: the sender's
-/// that writes, the receiver's that waits for sockets, and the one that reads. Here whoever has a message writes it, and what waits for sockets does what a message causes
-/// (<see cref="Scheduling.ThreadTurn"/>): one wake-up. On the wire both are the same, and a cluster may be mixed.
+/// A TCP transport for Akka.Remote that replaces DotNetty. With DotNetty a message wakes three threads: the sender's
+/// writer, and the receiver's poller and reader. Here the sending thread writes the message itself, and the polling
+/// thread runs the resulting work inline (<see cref="Scheduling.InlineExecution"/>), so a message wakes one thread. The
+/// wire format is the same, so a cluster may mix both transports.
 /// <code>
 /// frame := length u32 (little endian), a message of Akka's protocol
 /// </code>
-/// Chosen by <c>akka.remote.dot-netty.tcp.transport-class</c>, and set up by that section. It has TLS where <c>paxi.tls</c> is set, and enforces
-/// <c>paxi.access</c>.
+/// It is selected by <c>akka.remote.dot-netty.tcp.transport-class</c> and configured by that section. It uses TLS if
+/// <c>paxi.tls</c> is set, and enforces <c>paxi.access</c>.
 /// </summary>
 [SuppressMessage("Reliability", "CA1001", Justification = "Akka calls Shutdown, which closes the listener.")]
 public sealed partial class SocketTransport : Transport
 {
     private static readonly TimeSpan AcceptPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Between two looks at whether the peers' kernels answer.</summary>
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    /// <summary>How often the connections are checked for missing TCP acknowledgements.</summary>
+    private static readonly TimeSpan SilenceCheckInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Between two looks at the files of TLS.</summary>
+    /// <summary>How often the TLS files are read again.</summary>
     private static readonly TimeSpan RereadInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A connection takes a round trip, whatever the peer's process does. For one that is not there by now another is tried
-    /// beside it: TCP itself would try again after 1 s, 2 s, 4 s.
+    /// If a connection attempt has not succeeded after this long, another is started in parallel. TCP itself would back
+    /// off for 1 s, 2 s and 4 s.
     /// </summary>
     private static readonly TimeSpan NextTry = TimeSpan.FromSeconds(1);
 
     /// <summary>An address that stays silent for this long may be stale, so its name is resolved again.</summary>
     private static readonly TimeSpan ResolveInterval = TimeSpan.FromSeconds(4);
 
-    /// <summary>Of the family that comes first, where a name has addresses of both (RFC 8305, section 5).</summary>
+    /// <summary>
+    /// The head start of the preferred address family, if a name has addresses of both (RFC 8305, section 5).
+    /// </summary>
     private static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(250);
 
     private readonly SocketSettings _settings;
     private readonly ILoggingAdapter _log;
     private readonly ConcurrentDictionary<SocketConnection, byte> _connections = new();
     private readonly CancellationTokenSource _shutdown = new();
-    private ICancelable? _looking;
+    private ICancelable? _silenceChecks;
     private ICancelable? _rereading;
     private Socket? _listener;
     private Address? _address;
     private volatile bool _isShutDown;
 
-    /// <summary>Made by Akka.</summary>
-    /// <exception cref="ConfigurationException">A setting has a value that cannot be.</exception>
-    /// <exception cref="Configuration.ConfigurationException">One of <c>paxi.tls</c> or <c>paxi.access</c> has.</exception>
+    /// <summary>Called by Akka.</summary>
+    /// <exception cref="ConfigurationException">A setting of the transport is invalid.</exception>
+    /// <exception cref="Configuration.ConfigurationException">
+    /// A setting of <c>paxi.tls</c> or <c>paxi.access</c> is invalid.
+    /// </exception>
     public SocketTransport(ActorSystem system, Config config)
     {
         (System, Config) = (system, config);
         _settings = new SocketSettings(config);
         _log = Logging.GetLogger(system, this);
-        _trust = new Trust(system, config);
+        _trust = new TrustPolicy(system, config);
         if (_trust.Tls is null && config.GetBoolean("enable-ssl"))
         {
             throw new ConfigurationException(
@@ -72,7 +77,7 @@ public sealed partial class SocketTransport : Transport
 
         if (string.Equals(config.GetString("byte-order"), "big-endian", StringComparison.OrdinalIgnoreCase))
         {
-            _log.Warning("byte-order = big-endian is passed over: this transport is little-endian, and understands no peer that is not");
+            _log.Warning("byte-order = big-endian is ignored: this transport is little-endian and cannot talk to a big-endian peer");
         }
 
         _access = RemoteAccess.Of(system);
@@ -85,7 +90,7 @@ public sealed partial class SocketTransport : Transport
             _clusters.SetOwn(ulong.Parse(cluster, CultureInfo.InvariantCulture));
         }
 
-        Reception = new Reception(system, _trust, _settings.ConnectTimeout, _log);
+        InboundAuthenticator = new InboundAuthenticator(system, _trust, _settings.ConnectTimeout, _log);
         _trust.Tls?.Unusable += line => _log.Warning("{0}", line);
         SchemeIdentifier = _trust.Tls is null ? "tcp" : "ssl.tcp";
         MaximumPayloadBytes = _settings.MaxFrameBytes;
@@ -118,12 +123,12 @@ public sealed partial class SocketTransport : Transport
         _listener = listener;
         if (OperatingSystem.IsLinux())
         {
-            _looking = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(LookInterval, LookInterval, EndSilent);
+            _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(SilenceCheckInterval, SilenceCheckInterval, EndSilent);
         }
 
         if (_trust.Tls is { } files)
         {
-            // Connections last long: who has spoilt a file is told now, not when the next one is made.
+            // Connections are long-lived, so a broken file is reported now instead of at the next connection.
             _rereading = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
                 RereadInterval, RereadInterval, () => ThreadPool.QueueUserWorkItem(static files => files.Current(), files, preferLocal: false));
         }
@@ -143,14 +148,14 @@ public sealed partial class SocketTransport : Transport
             throw new InvalidAssociationException($"{remoteAddress}: that client has gone");
         }
 
-        using var patience = new CancellationTokenSource(_settings.ConnectTimeout);
+        using var timeout = new CancellationTokenSource(_settings.ConnectTimeout);
         try
         {
             var socket = await DialAsync(
                 () => _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0), ResolveInterval,
-                patience.Token).ConfigureAwait(false);
+                timeout.Token).ConfigureAwait(false);
             _access.NoteDialled(remoteAddress, fault: null);
-            return await GreetAsync(socket, remoteAddress, null, patience.Token).ConfigureAwait(false);
+            return await AuthenticateOutboundAsync(socket, remoteAddress, null, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -164,7 +169,7 @@ public sealed partial class SocketTransport : Transport
     public override Task<bool> Shutdown()
     {
         _isShutDown = true;
-        _looking?.Cancel();
+        _silenceChecks?.Cancel();
         _rereading?.Cancel();
         _ = _shutdown.CancelAsync();
         _listener?.Dispose();
@@ -204,17 +209,20 @@ public sealed partial class SocketTransport : Transport
         }
     }
 
-    /// <summary>A port is often published for one family alone. Where neither place answers, the fault is that of the first.</summary>
+    /// <summary>
+    /// Connects to either address family, because a port is often published for only one. If both fail, the first one's
+    /// error is thrown.
+    /// </summary>
     /// <param name="other">Tried when <paramref name="place"/> fails or is slow.</param>
     /// <param name="cancellation">Ends the attempt.</param>
     internal async Task<Socket> ConnectAsync(
         IPEndPoint place, IPEndPoint? other, CancellationToken cancellation = default)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var first = InsistAsync(place, patience.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var first = ConnectWithRetriesAsync(place, timeout.Token);
         if (other is not null)
         {
-            await Task.WhenAny(first, Task.Delay(HeadStart, patience.Token)).ConfigureAwait(false);
+            await Task.WhenAny(first, Task.Delay(HeadStart, timeout.Token)).ConfigureAwait(false);
         }
 
         if (other is null || first.IsCompletedSuccessfully)
@@ -222,17 +230,18 @@ public sealed partial class SocketTransport : Transport
             return await first.ConfigureAwait(false);
         }
 
-        var second = InsistAsync(other, patience.Token);
+        var second = ConnectWithRetriesAsync(other, timeout.Token);
         await Task.WhenAny(first, second).ConfigureAwait(false);
         if (!first.IsCompletedSuccessfully && !second.IsCompletedSuccessfully)
         {
-            // A peer that refuses may be back soon: a firewall that swallows the other family must not hold up the next call for long.
-            Task rest = first.IsCompleted ? Task.WhenAny(second, Task.Delay(NextTry, patience.Token)) : first;
+            // A peer that refuses may be back soon, so a firewall that drops the other family's packets must not delay
+            // the next attempt for long.
+            Task rest = first.IsCompleted ? Task.WhenAny(second, Task.Delay(NextTry, timeout.Token)) : first;
             await rest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         var (taken, left) = second.IsCompletedSuccessfully && !first.IsCompletedSuccessfully ? (second, first) : (first, second);
-        await patience.CancelAsync().ConfigureAwait(false);
+        await timeout.CancelAsync().ConfigureAwait(false);
         Discard(left);
         return await taken.ConfigureAwait(false);
     }
@@ -240,18 +249,18 @@ public sealed partial class SocketTransport : Transport
     private static void Discard(Task<Socket> late) =>
         _ = late.ContinueWith(static task => (task.Exception is null && !task.IsCanceled ? task.Result : null)?.Dispose(), TaskScheduler.Default);
 
-    /// <summary>The first try that succeeds, or fails, ends the others.</summary>
-    private async Task<Socket> InsistAsync(IPEndPoint place, CancellationToken cancellation)
+    /// <summary>Starts overlapping attempts. The first one that succeeds or fails cancels the others.</summary>
+    private async Task<Socket> ConnectWithRetriesAsync(IPEndPoint place, CancellationToken cancellation)
     {
-        using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var tries = new List<Task<Socket>>();
         try
         {
             while (true)
             {
-                tries.Add(TryAsync(place, patience.Token));
+                tries.Add(TryAsync(place, timeout.Token));
                 var first = Task.WhenAny(tries);
-                if (await Task.WhenAny(first, Task.Delay(NextTry, patience.Token)).ConfigureAwait(false) == first)
+                if (await Task.WhenAny(first, Task.Delay(NextTry, timeout.Token)).ConfigureAwait(false) == first)
                 {
                     var done = await first.ConfigureAwait(false);
                     tries.Remove(done);
@@ -261,18 +270,18 @@ public sealed partial class SocketTransport : Transport
         }
         finally
         {
-            await patience.CancelAsync().ConfigureAwait(false);
+            await timeout.CancelAsync().ConfigureAwait(false);
             tries.ForEach(Discard);
         }
     }
 
-    private async Task<Socket> TryAsync(IPEndPoint place, CancellationToken patience)
+    private async Task<Socket> TryAsync(IPEndPoint place, CancellationToken timeout)
     {
         var socket = new Socket(place.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
             _settings.Apply(socket);
-            await socket.ConnectAsync(place, patience).ConfigureAwait(false);
+            await socket.ConnectAsync(place, timeout).ConfigureAwait(false);
             return socket;
         }
         catch
@@ -292,7 +301,7 @@ public sealed partial class SocketTransport : Transport
 
         if (_isShutDown)
         {
-            // It may have been added behind the back of who closes them all.
+            // The connection may have been added after Shutdown closed the others.
             connection.Close(DisassociateInfo.Shutdown);
         }
 
@@ -306,7 +315,7 @@ public sealed partial class SocketTransport : Transport
             try
             {
                 var socket = await listener.AcceptAsync().ConfigureAwait(false);
-                _ = WelcomeAsync(socket, associations);
+                _ = AcceptPeerAsync(socket, associations);
             }
             catch (SocketException) when (_isShutDown)
             {

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>A connection that was dialled, and shows a token in its first frame, which is Akka's handshake.</summary>
+/// <summary>An outbound connection that adds a token to its first frame, which is Akka's handshake.</summary>
 internal sealed class TokenConnection : AssociationHandle
 {
     private readonly SocketConnection _connection;

@@ -3,8 +3,9 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A write that was acknowledged is among the decided commands for ever, and its answer (the value that it found, whether it swapped) is the one that their order
-/// gives. With <see cref="ConvergenceCheck"/>: it is in the final state of every replica.
+/// Checks that an acknowledged write stays among the decided commands forever, and that its reply (the previous value,
+/// and whether it swapped) matches their order. Together with <see cref="ConvergenceCheck"/>, this shows that the write
+/// is in the final state of every replica.
 /// </summary>
 /// <param name="model">Follows the decided commands.</param>
 public sealed class AcknowledgedWriteCheck(StoreModel model) : Check

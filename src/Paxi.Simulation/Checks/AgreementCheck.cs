@@ -3,8 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// No two replicas decide different commands for a slot, and no replica changes its mind, not even across a restart: what is decided once stays.
-/// Executing counts as deciding.
+/// Checks that no two replicas decide different commands for a slot, and that no replica changes a decision, even
+/// across a restart. Executing a slot counts as deciding it.
 /// </summary>
 public sealed class AgreementCheck : Check
 {

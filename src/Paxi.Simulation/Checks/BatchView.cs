@@ -6,8 +6,8 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A batch as the checks compare it: by a digest of 128 bits, made once for each step that is observed. Not cryptographic; two different batches of one run have the
-/// same digest with a probability below 2^-80.
+/// A batch, represented by a 128-bit digest so that checks can compare it cheaply. The digest is not cryptographic. Two
+/// different batches of one run collide with a probability below 2^-80.
 /// </summary>
 /// <param name="Count">How many commands.</param>
 /// <param name="Digest">Of the payload, and of the kind and the attempt of a share.</param>

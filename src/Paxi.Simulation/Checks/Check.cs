@@ -6,9 +6,9 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>What a check saw that must never happen.</summary>
+/// <summary>A violation of a property that a check observed.</summary>
 /// <param name="Check">The check's name.</param>
-/// <param name="Source">Paper and section of the property.</param>
+/// <param name="Source">The paper and section that state the property.</param>
 /// <param name="At">Virtual time since the world began.</param>
 public sealed record Violation(string Check, string Source, string Message, TimeSpan At)
 {
@@ -16,21 +16,22 @@ public sealed record Violation(string Check, string Source, string Message, Time
         string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Check} at {At.TotalMilliseconds:0.###} ms: {Message} ({Source})");
 }
 
-/// <summary>A run broke a property. Thrown out of the run, so that no caller can overlook it.</summary>
+/// <summary>A run violated a property. It is thrown so that no caller can overlook it.</summary>
 public sealed class ViolationException(Violation violation) : Exception(violation.ToString())
 {
     public Violation Violation { get; } = violation;
 }
 
 /// <summary>
-/// One property of a protocol, watched on every replica at every step. A check only looks; it reports through its suite. <c>log</c> names the log: "" where the protocol
-/// has one log, else the object or group.
+/// Checks one property of a protocol on every replica at every step. A check only observes, and reports violations
+/// through its suite. The parameter <c>log</c> is "" if the protocol has one log, and otherwise names the object or
+/// group.
 /// </summary>
 public abstract class Check
 {
     private CheckSuite? _suite;
 
-    /// <summary>Short, in words: <c>agreement</c>.</summary>
+    /// <summary>A short name, such as <c>agreement</c>.</summary>
     public abstract string Name { get; }
 
     /// <summary>Where the property is stated.</summary>
@@ -39,7 +40,7 @@ public abstract class Check
     /// <summary>The roles of a replica start, in this epoch.</summary>
     public virtual void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums) { }
 
-    /// <summary>That log is decided by other quorums than the epoch's.</summary>
+    /// <summary>The log has its own quorums instead of the epoch's.</summary>
     public virtual void Placed(ReplicaId replica, string log, QuorumSystem quorums) { }
 
     /// <summary>An acceptor's promise is durable.</summary>
@@ -54,7 +55,7 @@ public abstract class Check
     /// <summary>A replica has won phase 1 and leads.</summary>
     public virtual void Led(ReplicaId replica, string log, Ballot ballot) { }
 
-    /// <summary>From that slot on the ballot is a fast one: anybody proposes.</summary>
+    /// <summary>From that slot on, the ballot is a fast ballot, in which any replica may propose.</summary>
     public virtual void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) { }
 
     /// <summary>A replica knows the slot's command.</summary>
@@ -69,13 +70,15 @@ public abstract class Check
     /// <summary>What the slot changed in the replica's state machine; called after <see cref="Executed(ReplicaId, string, long, BatchView)"/>.</summary>
     public virtual void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects) { }
 
-    /// <summary>A replica's state machine is that of a snapshot which covers everything up to and with <paramref name="slot"/>.</summary>
+    /// <summary>
+    /// A replica has restored a snapshot that covers all slots up to and including <paramref name="slot"/>.
+    /// </summary>
     public virtual void Restored(ReplicaId replica, string log, long slot, RestoredState state) { }
 
     /// <summary>That version of a register is durable at the replica.</summary>
     public virtual void Holds(ReplicaId replica, string register, RegisterVersion version) { }
 
-    /// <summary>The replica answers a client by that version of a register.</summary>
+    /// <summary>The replica answers a client with that version of a register.</summary>
     public virtual void Serves(ReplicaId replica, string register, RegisterVersion version) { }
 
     /// <summary>The replica has forgotten a register whose last version was this deletion.</summary>
@@ -108,13 +111,16 @@ public abstract class Check
     /// <summary>The replica's roles start again from what it had synced.</summary>
     public virtual void Restarted(ReplicaId replica) { }
 
-    /// <summary>Everything that the replica ever stored is gone, and with it its votes and promises: who comes back under its id is another.</summary>
+    /// <summary>
+    /// The replica has lost everything that it stored, including its votes and promises. A replica that returns with
+    /// its ID counts as a new one.
+    /// </summary>
     public virtual void LostDisk(ReplicaId replica) { }
 
     /// <summary>A client has the answer to an operation: it is completed, or has failed for certain (its <c>Ok</c> is then false).</summary>
     public virtual void Answered(ClientAnswer answer) { }
 
-    /// <summary>The faults are over and all replicas have come to rest.</summary>
+    /// <summary>The faults have ended, and all replicas are quiescent.</summary>
     /// <param name="states">In the order of the replicas.</param>
     public virtual void Converged(IReadOnlyList<FinalState> states) { }
 

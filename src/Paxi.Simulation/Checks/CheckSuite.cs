@@ -7,7 +7,9 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>All checks of a run. The run asks after every step and stops at the first violation.</summary>
+/// <summary>
+/// All checks of a run. The run consults the suite after every step and stops at the first violation.
+/// </summary>
 public sealed partial class CheckSuite
 {
     private readonly Func<TimeSpan> _now;
@@ -29,13 +31,16 @@ public sealed partial class CheckSuite
 
     public IReadOnlyList<string> Names => [.. _checks.Select(check => check.Name)];
 
-    /// <summary>How many steps the checks have looked at: a run in which nothing was observed proves nothing.</summary>
+    /// <summary>How many steps the checks have observed. A run without observations proves nothing.</summary>
     public long Observations { get; private set; }
 
     /// <summary>How many of them are steps of the protocol itself, and not of its start or of clients.</summary>
     public long Steps { get; private set; }
 
-    /// <summary>The checks that hold for a protocol with these promises, but for those that compare what clients saw with what took effect.</summary>
+    /// <summary>
+    /// The checks for a protocol with these guarantees, except those that compare what clients saw with what took
+    /// effect.
+    /// </summary>
     public static IReadOnlyList<Check> For(ProtocolPromises promises, EpochBook book)
     {
         ArgumentNullException.ThrowIfNull(promises);
@@ -64,7 +69,7 @@ public sealed partial class CheckSuite
 
     /// <summary>The checks that hold for every protocol that orders instances by their dependencies.</summary>
     /// <param name="book">Who votes, and by which quorums.</param>
-    /// <param name="machine">Tells what conflicts; of nobody else.</param>
+    /// <param name="machine">A state machine that says which commands conflict. It must not be shared.</param>
     public static IReadOnlyList<Check> ForInstances(EpochBook book, IStateMachine machine)
     {
         var instances = new InstanceBook(machine);
@@ -81,7 +86,7 @@ public sealed partial class CheckSuite
         ];
     }
 
-    /// <summary>One more, which is told of each step after all others.</summary>
+    /// <summary>Adds a check, which sees each step after all others.</summary>
     internal void Add(Check check)
     {
         check.Attach(this);
@@ -297,6 +302,6 @@ public sealed partial class CheckSuite
         Steps++;
     }
 
-    /// <summary>Reports what the run itself sees; the first report counts.</summary>
+    /// <summary>Reports a violation that the run itself found. Only the first report is kept.</summary>
     public void Report(string check, string source, string message) => Violation ??= new Violation(check, source, message, _now());
 }

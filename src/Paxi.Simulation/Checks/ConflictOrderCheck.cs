@@ -4,8 +4,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// All replicas execute writes that conflict in one order, and each instance once; so does a replica that starts again, whatever it had executed before. Where
-/// a read stands matters only to who is answered by it, and linearizability judges that.
+/// Checks that all replicas execute conflicting writes in the same order, and each instance once, also after a restart.
+/// The position of a read matters only to its client, and the linearizability check covers that.
 /// </summary>
 /// <param name="book">Knows what conflicts.</param>
 public sealed class ConflictOrderCheck(InstanceBook book) : Check

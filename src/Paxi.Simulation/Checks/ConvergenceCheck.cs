@@ -1,8 +1,8 @@
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// When the faults are over and everything decided is executed, the state machines of all replicas are equal, byte for byte, and equal to one that executed the
-/// decided commands once and never crashed.
+/// Checks that once the faults have ended and everything decided is executed, the state machines of all replicas are
+/// equal byte for byte. They must also equal a reference that executed the decided commands once and never crashed.
 /// </summary>
 public sealed class ConvergenceCheck : Check
 {

@@ -3,7 +3,10 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>A slot is decided only when a phase-2 quorum has durable votes for that command in one ballot; where the ballot is fast, a fast quorum.</summary>
+/// <summary>
+/// Checks that a slot is decided only if a phase-2 quorum has durable votes for that command in one ballot. A fast
+/// ballot needs a fast quorum.
+/// </summary>
 /// <param name="book">Votes count in the epoch in which the acceptor gave them.</param>
 public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 {

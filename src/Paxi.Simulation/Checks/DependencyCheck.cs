@@ -4,7 +4,10 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>Of two committed instances with commands that conflict at least one depends on the other, directly: else nothing tells which comes first.</summary>
+/// <summary>
+/// Checks that of two committed instances with conflicting commands, at least one depends directly on the other.
+/// Otherwise their order would be undefined.
+/// </summary>
 /// <param name="book">Knows what conflicts.</param>
 public sealed class DependencyCheck(InstanceBook book) : Check
 {

@@ -4,42 +4,51 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>Which epochs have begun where: who votes by which quorums. Before a replica has told, it is in the first one.</summary>
-/// <param name="first">Of the first epoch.</param>
-/// <param name="leavesOut">Whether the voters leave out who is silent, so that a majority of them is enough to go on (<see cref="Paxi.Actors.Replicas.IProtocol.LeavesOutAfter"/>).</param>
+/// <summary>
+/// Tracks the epoch of each replica, and the voters and quorums of each epoch. A replica is in the first epoch until it
+/// reports another.
+/// </summary>
+/// <param name="first">The quorums of the first epoch.</param>
+/// <param name="leavesOut">
+/// Whether the protocol removes silent voters from its in-sync set, so that a majority is enough to continue
+/// (<see cref="Paxi.Actors.Replicas.IProtocol.LeavesOutAfter"/>).
+/// </param>
 public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
 {
     private readonly SortedDictionary<long, (Epoch Epoch, QuorumSystem Quorums)> _epochs = new() { [1] = (new Epoch(1, first.Members), first) };
     private readonly Dictionary<ReplicaId, long> _of = [];
     private readonly Dictionary<string, QuorumSystem> _placed = [];
 
-    /// <summary>The newest that has begun anywhere.</summary>
+    /// <summary>The newest epoch that any replica has started.</summary>
     public Epoch Newest => _epochs.Last().Value.Epoch;
 
-    /// <summary>Replicas that have begun it.</summary>
+    /// <summary>The replicas that are in that epoch.</summary>
     public IEnumerable<ReplicaId> Those(long epoch) => _of.Where(pair => pair.Value == epoch).Select(pair => pair.Key).Order();
 
     /// <summary>Whether some epoch had no vote for it.</summary>
     internal bool WasEverOut(ReplicaId replica) => _epochs.Values.Any(known => !known.Epoch.Members.Contains(replica));
 
-    /// <summary>Its disk is lost: it has begun nothing.</summary>
+    /// <summary>Forgets a replica's epoch, because it has lost its disk.</summary>
     public void Forget(ReplicaId replica) => _of.Remove(replica);
 
     public long EpochOf(ReplicaId replica) => _of.GetValueOrDefault(replica, 1);
 
     public QuorumSystem QuorumsOf(long epoch) => _epochs[epoch].Quorums;
 
-    /// <summary>Those by which that log is decided in the epoch: its own where it has such.</summary>
+    /// <summary>The quorums that decide the log in that epoch. They are the log's own if it has any.</summary>
     public QuorumSystem QuorumsOf(long epoch, string log) => _placed.TryGetValue(log, out var own) ? own : QuorumsOf(epoch);
 
-    /// <summary>All that must have quorums for the newest epoch, or the one that follows it by itself, to serve.</summary>
+    /// <summary>
+    /// The quorum systems that must all have a quorum for the newest epoch, or its automatic successor, to serve
+    /// requests.
+    /// </summary>
     public IReadOnlyCollection<QuorumSystem> InForce => leavesOut ? [QuorumSystem.Majority(Newest.Voters)] : _placed.Count > 0 ? _placed.Values : [QuorumsOf(Newest.Number)];
 
-    /// <summary>The voters that hold that log.</summary>
+    /// <summary>Whether the replica holds that log.</summary>
     public bool Holds(ReplicaId replica, string log) => !_placed.TryGetValue(log, out var own) || own.IndexOf(replica) >= 0;
 
     /// <summary>That log is decided by these quorums, in every epoch.</summary>
-    /// <returns>As of <see cref="Begin"/>.</returns>
+    /// <returns>The same as <see cref="Begin"/>.</returns>
     public string? Place(ReplicaId replica, string log, QuorumSystem quorums) =>
         _placed.TryAdd(log, quorums) || _placed[log].Members.SequenceEqual(quorums.Members) && _placed[log].Name == quorums.Name
             ? null
@@ -55,7 +64,7 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
 
         if (_of.Count == 0 && epoch.Number == 1)
         {
-            // Until then it is what the configuration says, which knows of no deployment.
+            // Until then the first epoch is taken from the configuration, which has no cluster ID.
             _epochs[1] = (epoch, quorums);
         }
 

@@ -4,7 +4,10 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>All replicas agree on who votes in an epoch, and where logs have quorums of their own on those; no replica goes back to an earlier epoch.</summary>
+/// <summary>
+/// Checks that all replicas agree on the voters of each epoch and on the quorums of logs that have their own, and that
+/// no replica returns to an earlier epoch.
+/// </summary>
 public sealed class EpochCheck(EpochBook book) : Check
 {
     public override string Name => "epochs agree";

@@ -6,13 +6,16 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Which commands took effect, on which replica, in which slot. It hands every replica a state machine that tells it, and keeps for each slot what the first replica
-/// to execute it saw, and a state machine of its own that executes that once, in order, and never crashes: what every replica must come to.
-/// A protocol reports a slot as executed before it takes a snapshot that covers it.
+/// Records which commands took effect on which replica and in which slot. It gives every replica an instrumented state
+/// machine, and stores for each slot what the first replica to execute it saw. It also runs a reference state machine,
+/// which executes each command once, in order, and never crashes. Every replica must converge to that reference. A
+/// protocol must report a slot as executed before it takes a snapshot that covers it.
 /// </summary>
 public sealed class ExecutionLedger
 {
-    /// <summary>A protocol that never reports a slot as executed is not followed; this much is kept before that is clear.</summary>
+    /// <summary>
+    /// A protocol that never reports executed slots is not tracked. This many effects are kept until that is clear.
+    /// </summary>
     private const int LargestPending = 1 << 16;
 
     private readonly Func<IStateMachine> _machine;
@@ -52,7 +55,9 @@ public sealed class ExecutionLedger
     /// <summary>Whether the protocol reports what it executes.</summary>
     public bool IsFollowed => _positions.Count > 0;
 
-    /// <summary>Whether every command over several objects that took effect in one of them did so in all.</summary>
+    /// <summary>
+    /// Whether every multi-object command that took effect on one of its objects has taken effect on all of them.
+    /// </summary>
     public bool IsWhole => _halves.Count == 0;
 
     /// <summary>Called with the digest of each command of a slot that is executed for the first time, in order.</summary>
@@ -64,7 +69,7 @@ public sealed class ExecutionLedger
     /// <summary>Called once, when the first replica's state machine is told <see cref="IObjectStateMachine.OrderEachObject"/>.</summary>
     internal event Action? OrdersEachObject;
 
-    /// <summary>Called when a replica starts anew: it makes a state machine.</summary>
+    /// <summary>Raised when a replica starts and creates its state machine.</summary>
     public event Action<ReplicaId>? Restarted;
 
     /// <summary>The state machine of a replica that starts: an empty one, observed.</summary>
@@ -117,7 +122,7 @@ public sealed class ExecutionLedger
         return execution is null ? default(ReadOnlyMemory<byte>?) : SnapshotOf(execution.Machine.Inner);
     }
 
-    /// <summary>What the state machine of that log must come to; as <see cref="Reference"/>.</summary>
+    /// <summary>The reference state machine of that log. See <see cref="Reference"/>.</summary>
     public IStateMachine ReferenceOf(string? log) => log is null ? Reference : _references[log];
 
     internal static ReadOnlyMemory<byte> SnapshotOf(IStateMachine machine)

@@ -4,7 +4,10 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>A command that a client was told has failed takes no effect, neither before nor after. Only what is certain may be called a failure; the rest is unknown.</summary>
+/// <summary>
+/// Checks that a command which was reported to its client as failed never takes effect. Only a certain failure may be
+/// reported as one, and everything else must be reported as unknown.
+/// </summary>
 /// <param name="model">Follows the decided commands.</param>
 public sealed class FailedCommandCheck(StoreModel model) : Check
 {

@@ -15,7 +15,7 @@ internal sealed class FastBallots
     public static bool IsQuorum(QuorumSystem quorums, VoteSet votes) =>
         quorums.SmallestPhase1(0).Count + (2 * votes.Count) > 2 * quorums.Members.Length;
 
-    /// <summary>The first word counts: a slot never changes its kind.</summary>
+    /// <summary>Only the first report counts, because a slot never changes its kind.</summary>
     public void Open(string log, Ballot ballot, long firstSlot) => _firstSlots.TryAdd((log, ballot), firstSlot);
 
     public bool Has(string log, Ballot ballot, long slot) => _firstSlots.TryGetValue((log, ballot), out var first) && slot >= first;

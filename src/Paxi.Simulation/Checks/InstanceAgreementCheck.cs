@@ -5,8 +5,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// No two replicas commit an instance with different commands or dependencies, and none changes its mind, not across a restart either. What is executed was
-/// committed.
+/// Checks that no two replicas commit an instance with different commands or dependencies, that no replica changes a
+/// commit even across a restart, and that only committed instances are executed.
 /// </summary>
 /// <param name="book">Takes down what is committed.</param>
 public sealed class InstanceAgreementCheck(InstanceBook book) : Check

@@ -118,7 +118,7 @@ public sealed class CommittedInstance
     internal CommittedInstance(ReplicaId by, Instance instance, BatchView batch, InstanceSet dependencies, List<(byte[] Body, bool IsRead)> commands) =>
         (By, Instance, Batch, Dependencies, Commands) = (by, instance, batch, dependencies, commands);
 
-    /// <summary>The replica that told it first.</summary>
+    /// <summary>The replica that reported it first.</summary>
     public ReplicaId By { get; }
 
     public Instance Instance { get; }

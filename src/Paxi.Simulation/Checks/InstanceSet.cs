@@ -4,7 +4,9 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>Instances as the checks compare them: two sets are equal when they have the same members, in whatever ranges they were told.</summary>
+/// <summary>
+/// A set of instances. Two sets are equal if they have the same members, however those were split into ranges.
+/// </summary>
 public sealed class InstanceSet : IEquatable<InstanceSet>
 {
     private readonly List<InstanceRange> _ranges = [];

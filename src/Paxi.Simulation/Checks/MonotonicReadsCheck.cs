@@ -4,8 +4,9 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Within a session, a read returns no older version of a key than an earlier read or write of that session has seen, and none that no replica has executed.
-/// Weaker than linearizability, but cheap, and it names the two operations. Reads of mode <see cref="ReadMode.Any"/> promise nothing.
+/// Checks that within a session, a read never returns an older version of a key than the session has already seen, or a
+/// version that no replica has executed. This is weaker than linearizability, but it is cheap and names the two
+/// operations. Reads in the mode <see cref="ReadMode.Any"/> are not checked.
 /// </summary>
 /// <param name="model">Orders the versions.</param>
 public sealed class MonotonicReadsCheck(StoreModel model) : Check

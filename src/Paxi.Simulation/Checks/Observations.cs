@@ -16,13 +16,13 @@ public sealed record SlotEffects(IReadOnlyList<UInt128> Bodies, IReadOnlyList<UI
 /// <param name="IsFaithful">Whether the state machine, asked for a snapshot at once, writes the bytes that it was restored from.</param>
 public sealed record RestoredState(UInt128 Effects, UInt128? Expected, bool IsFaithful);
 
-/// <summary>An operation that completed, or that failed for certain, as a client of a run saw it.</summary>
+/// <summary>An operation that completed or certainly failed, as its client saw it.</summary>
 /// <param name="Operation">With its results, if it completed; its client is the session of the client's program, which may share a session of the protocol with others.</param>
 /// <param name="Mode">How reads were answered.</param>
 /// <param name="Body">The digest of the command as the state machine gets it.</param>
 public sealed record ClientAnswer(Operation Operation, ReadMode Mode, UInt128 Body);
 
-/// <summary>A replica at rest.</summary>
+/// <summary>The state of a quiescent replica.</summary>
 /// <param name="Snapshot">The state machine's own snapshot.</param>
 /// <param name="Expected">The snapshot of a state machine that executed the decided commands once, in order, and never crashed; null when commands are not observed.</param>
 public sealed record FinalState(ReplicaId Replica, ReadOnlyMemory<byte> Snapshot, ReadOnlyMemory<byte>? Expected);

@@ -4,7 +4,10 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>Nothing comes from nowhere: a value that is read was written by a client before, and a command that takes effect was issued by one.</summary>
+/// <summary>
+/// Checks that every value that is read was written by a client, and that every command that takes effect was issued by
+/// one.
+/// </summary>
 /// <param name="model">Knows what the clients issued.</param>
 public sealed class PhantomValueCheck(StoreModel model) : Check
 {

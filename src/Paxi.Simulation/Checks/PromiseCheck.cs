@@ -2,7 +2,9 @@ using Paxi.Actors;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>What an acceptor has promised never shrinks, not even across a restart, and it never votes below its promise.</summary>
+/// <summary>
+/// Checks that an acceptor's promise never decreases, even across a restart, and that it never votes below its promise.
+/// </summary>
 public sealed class PromiseCheck : Check
 {
     private readonly Dictionary<(ReplicaId Replica, string Log), Ballot> _promised = [];

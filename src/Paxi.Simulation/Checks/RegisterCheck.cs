@@ -5,10 +5,12 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>A replica never goes back to an earlier version of a register, not across a restart either; a client is answered by a version only when a quorum has it, or a later one, on disk; and a
-/// deletion is forgotten only when all voters had it.</summary>
+/// <summary>
+/// Checks that a replica never returns to an earlier version of a register, even across a restart. A client may get a
+/// version only if a quorum has it or a later one on disk, and a deletion may be forgotten only if all voters had it.
+/// </summary>
 /// <param name="book">Who votes, and by which quorums.</param>
-/// <param name="isLinearizable">Without it answers may come from anywhere, and only the first half is asked for.</param>
+/// <param name="isLinearizable">If false, replies may come from any replica and are not checked.</param>
 public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
 {
     private readonly HashSet<ReplicaId> _lost = [];
@@ -21,7 +23,7 @@ public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
 
     public override string Source => "Attiya, Bar-Noy and Dolev, Sharing Memory Robustly in Message-Passing Systems (1995), section 4; Lynch and Shvartsman (1997), section 4";
 
-    /// <summary>A deletion that somebody has not heard of would be undone by what he has.</summary>
+    /// <summary>A voter that has not seen a deletion would undo it with its older value.</summary>
     public override void Forgets(ReplicaId replica, string register, RegisterVersion version)
     {
         var epoch = book.EpochOf(replica);

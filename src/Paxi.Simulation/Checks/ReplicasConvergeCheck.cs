@@ -6,8 +6,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// When nobody writes any more, the owners of each register come to hold the same versions of it; where it is spread, nobody else holds any.
-/// The run asks for it at its end.
+/// Checks that once writes have stopped, the owners of each register converge to the same versions, and that no other
+/// replica holds any if registers are partitioned. The run calls it at its end.
 /// </summary>
 /// <param name="book">Who votes, and which registers have places of their own.</param>
 public sealed class ReplicasConvergeCheck(EpochBook book) : Check

@@ -5,9 +5,9 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// One session guarantee of a protocol that has no order of commands, by what clients see alone: after its own write, or after a read, a client reads no
-/// version of the key that is earlier by what any client saw. Reads of mode
-/// <see cref="ReadMode.Any"/> promise nothing.
+/// Checks one session guarantee of a protocol that does not order commands, using only what clients see. After its own
+/// write, or after a read, a client must not read a version that any client's observations show to be earlier. Reads in
+/// the mode <see cref="ReadMode.Any"/> are not checked.
 /// </summary>
 /// <param name="guarantee">One of them.</param>
 /// <param name="order">Shared by the checks of a run: one client's reads tell what another one's mean.</param>

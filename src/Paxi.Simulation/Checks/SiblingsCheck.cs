@@ -5,9 +5,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A version goes only where a later one replaces it, and one that was acknowledged was on W disks and comes to its
-/// owners. What replaces what is not taken from the protocol's vectors: a write with a context replaces what readers
-/// were shown with that context, a plain one all lesser versions, and each what those had replaced.
+/// Checks that a version disappears only if a later one replaces it, and that an acknowledged version was on W disks
+/// and reaches its owners. The check does not trust the protocol's version vectors. A write with a context replaces
+/// what readers were shown with that context, a plain write replaces all lower versions, and replacement is transitive.
 /// </summary>
 /// <param name="book">Who votes.</param>
 /// <param name="placed">Knows the owners, and what each replica has told since its last start.</param>

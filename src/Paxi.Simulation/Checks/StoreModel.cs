@@ -10,8 +10,8 @@ namespace Paxi.TestKit.Checks;
 public readonly record struct ModelResult(string Key, string? Found, bool Swapped, int Version);
 
 /// <summary>
-/// A key-value store of a few lines that follows the commands as they take effect: the meaning of the commands, written a second time. Values that clients write are
-/// unique, so a value names the version of its key.
+/// A minimal model of the key-value store that follows the commands as they take effect. It is an independent
+/// implementation of their meaning. Clients write unique values, so a value identifies a version of its key.
 /// </summary>
 public sealed class StoreModel
 {
@@ -22,7 +22,7 @@ public sealed class StoreModel
     private readonly Dictionary<string, Versions> _keys = [];
     private readonly Dictionary<UInt128, List<IReadOnlyList<ModelResult>>> _results = [];
 
-    /// <summary>Commands that took effect and that no client had issued.</summary>
+    /// <summary>The number of unknown commands: those that took effect although no client issued them.</summary>
     public long Strangers { get; private set; }
 
     /// <summary>A client is about to issue the operation, whose command has that digest.</summary>

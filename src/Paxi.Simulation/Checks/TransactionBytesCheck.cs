@@ -4,8 +4,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A transaction costs what its objects hold, and not that times their number: the slots of one that is committed have a few
-/// times the bytes of its largest, and a little for each. For state machines whose commands add to a state no more than they carry.
+/// Checks that the size of a transaction is linear in the size of its objects, not quadratic. The slots of a committed
+/// transaction may hold a few times the bytes of the largest, plus a small amount per slot. It suits state machines
+/// whose commands add no more to the state than their own size.
 /// </summary>
 public sealed class TransactionBytesCheck : Check
 {

@@ -3,7 +3,8 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Which versions of a key are later than others, by what clients saw who were promised never to go back. A value names a version, since each is written once.
+/// The order of a key's versions, inferred from the reads of clients that are guaranteed never to go back. Each value
+/// is written once and so identifies a version.
 /// </summary>
 public sealed class VersionOrder
 {

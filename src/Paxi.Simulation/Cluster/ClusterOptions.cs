@@ -5,10 +5,10 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What a <see cref="SimulatedCluster"/> is made of.</summary>
+/// <summary>The options of a <see cref="SimulatedCluster"/>.</summary>
 public sealed record ClusterOptions
 {
-    /// <summary>The seed of every choice.</summary>
+    /// <summary>The seed of all randomness.</summary>
     public ulong Seed { get; init; } = 1;
 
     /// <summary>How many zones, named 1, 2, ...</summary>
@@ -17,13 +17,22 @@ public sealed record ClusterOptions
     /// <summary>How many replicas each zone has.</summary>
     public int Nodes { get; init; } = 3;
 
-    /// <summary>How many replicas zone 1 has, zone 2, ...; unless it is empty, in the place of <see cref="Zones"/> and <see cref="Nodes"/>.</summary>
+    /// <summary>
+    /// The number of replicas in zone 1, zone 2, and so on. If it is not empty, it overrides <see cref="Zones"/> and
+    /// <see cref="Nodes"/>.
+    /// </summary>
     public ImmutableArray<int> ZoneSizes { get; init; } = [];
 
-    /// <summary>Zones of as many replicas as the last one has that are there but are no voters at first, named behind the others.</summary>
+    /// <summary>
+    /// The number of additional zones, each as large as the last one, whose replicas are not voters at first. They are
+    /// numbered after the others.
+    /// </summary>
     public int SpareZones { get; init; }
 
-    /// <summary>Whether the replicas start for the first time and found their deployment; else their disks know it already.</summary>
+    /// <summary>
+    /// Whether the replicas start with empty disks and bootstrap the cluster. Otherwise their disks already hold the
+    /// first epoch.
+    /// </summary>
     public bool IsNew { get; init; }
 
     /// <summary>The content of a section <c>paxi</c>, in HOCON; keys that it lacks have their defaults (<see cref="Reference"/>).</summary>
@@ -33,7 +42,7 @@ public sealed record ClusterOptions
 
     public DiskOptions Disk { get; init; } = new();
 
-    /// <summary>Makes the state machine; null takes the key-value store.</summary>
+    /// <summary>Creates the state machine. Null uses the key-value store.</summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <inheritdoc cref="RunOptions.Invariant"/>
@@ -45,7 +54,7 @@ public sealed record ClusterOptions
     /// <summary>Receives a line for each record of the trace; null writes none.</summary>
     public TextWriter? Trace { get; init; }
 
-    /// <summary>More checks than the usual ones; made anew for each cluster.</summary>
+    /// <summary>Creates additional checks for each cluster.</summary>
     public Func<IEnumerable<Checks.Check>>? MoreChecks { get; init; }
 
     /// <summary>Puts something around each key-value store: a planted bug.</summary>

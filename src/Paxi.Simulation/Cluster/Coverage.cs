@@ -3,8 +3,8 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// What a run, or many runs, went through. A run in which a fault was on and never happened proves nothing about it, so the sums over the seeds are shown, and what was
-/// never exercised is named.
+/// Counts what happened in one or more runs. A fault that was enabled but never occurred proves nothing, so the totals
+/// over all seeds are shown, and faults that never occurred are named.
 /// </summary>
 public sealed class Coverage
 {

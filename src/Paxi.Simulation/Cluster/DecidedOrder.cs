@@ -3,9 +3,9 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// The order in which commands took effect, as a suggestion of a linearization. A search over all orders may reach its limits; one order is quickly tried. It proves a
-/// history linearizable when an order of all its operations keeps real time and, replayed, gives every answer; it never proves the contrary. Where the suggestion came
-/// from does not matter to the proof.
+/// The order in which commands took effect, as a candidate linearization. Trying one order is fast, whereas a search
+/// over all orders may reach its limits. If an order of all operations respects real time and reproduces every reply,
+/// the history is linearizable, wherever that order came from. It never proves that a history is not linearizable.
 /// </summary>
 public sealed class DecidedOrder
 {
@@ -28,7 +28,7 @@ public sealed class DecidedOrder
     /// <param name="time">In the time of the history.</param>
     public void TakeEffect(UInt128 body, long time) => _effects.Add((body, time));
 
-    /// <summary>Whether the history is linearizable by this order; false says nothing.</summary>
+    /// <summary>Whether this order proves the history linearizable. False is inconclusive.</summary>
     public bool Explains(History history)
     {
         ArgumentNullException.ThrowIfNull(history);

@@ -6,7 +6,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What <c>--set</c> does: settings that hold whatever a seed draws.</summary>
+/// <summary>Implements <c>--set</c>: settings that override the randomly generated ones.</summary>
 internal static class GivenSettings
 {
     /// <summary>To be put behind the settings of a plan, where the later of two counts.</summary>
@@ -38,9 +38,9 @@ internal static class GivenSettings
     /// <param name="protocol">It has the last word.</param>
     /// <param name="sizes">The replicas of each zone.</param>
     /// <param name="settings">Empty is right.</param>
-    /// <param name="drawnBy">The seed that has drawn the rest of them, if any.</param>
+    /// <param name="generatedBy">The seed that generated the other settings, if any.</param>
     /// <exception cref="GivenSettingsException">They would not.</exception>
-    public static void Check(IProtocol protocol, ImmutableArray<int> sizes, string settings, ulong? drawnBy = null)
+    public static void Check(IProtocol protocol, ImmutableArray<int> sizes, string settings, ulong? generatedBy = null)
     {
         if (settings.Length == 0)
         {
@@ -55,7 +55,7 @@ internal static class GivenSettings
         }
         catch (ArgumentException fault)
         {
-            var with = drawnBy is { } seed ? FormattableString.Invariant($" does not go with what seed {seed} draws") : "";
+            var with = generatedBy is { } seed ? FormattableString.Invariant($" does not go with what seed {seed} draws") : "";
             throw new GivenSettingsException($"--set{with}: {fault.Message.ReplaceLineEndings(" ")}");
         }
     }

@@ -8,8 +8,8 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Sees what the roles of one start of a replica do: hands it to the checks, counts it, and lets a fault come at that very step. The rest of a turn in which the
-/// replica was killed is not seen, for it has no effect in the world.
+/// Observes the roles of one incarnation of a replica. It passes each step to the checks, counts it, and lets a fault
+/// strike at that step. The rest of a mailbox run in which the replica was killed is ignored, because it has no effect.
 /// </summary>
 internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSystem system) : IReplicaObserver
 {

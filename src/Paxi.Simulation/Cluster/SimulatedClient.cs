@@ -14,8 +14,8 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// The real client actor on a machine of the world. What it does is recorded in the cluster's history, and each answer goes to the checks. Several commands may be under way at
-/// a time; the history then shows them as those of several clients.
+/// The real client actor on a simulated machine. Its operations are recorded in the cluster's history, and each reply
+/// goes to the checks. Concurrent commands appear in the history as those of several clients.
 /// </summary>
 public sealed class SimulatedClient
 {
@@ -47,7 +47,7 @@ public sealed class SimulatedClient
     /// <summary>The client actor; what is sent to it directly is not recorded.</summary>
     public IActorRef Actor { get; }
 
-    /// <summary>Sends a command; the world must run for anything to come of it.</summary>
+    /// <summary>Sends a command. Nothing happens until the world runs.</summary>
     /// <param name="command">Any command.</param>
     /// <param name="answered">Called once, on the world's thread.</param>
     /// <param name="session">
@@ -84,7 +84,7 @@ public sealed class SimulatedClient
             _cluster.Model.IssueOther(body);
         }
 
-        var ended = _cluster.OwnMachine?.Begin(_body.ToArray(), isAnswerJudged: command is Invoke && mode != ReadMode.Any)
+        var ended = _cluster.CustomMachine?.Begin(_body.ToArray(), isAnswerChecked: command is Invoke && mode != ReadMode.Any)
             ?? _cluster.StoreCheck?.Begin(number, command, body, mode);
         _cluster.World.Adopt();
         Actor.Tell(conditional ?? command, new ReplyPort(_system, message =>
@@ -123,7 +123,7 @@ public sealed class SimulatedClient
     /// <summary>Sends a command and runs the world until its answer is there.</summary>
     /// <param name="command">Any command.</param>
     /// <param name="within">Virtual time to wait; null waits until the client gives up.</param>
-    /// <exception cref="TimeoutException">The world came to rest, or the time passed, without an answer.</exception>
+    /// <exception cref="TimeoutException">The world became quiescent, or the time passed, without a reply.</exception>
     public Reply Execute(Command command, TimeSpan? within = null)
     {
         Reply? reply = null;

@@ -17,8 +17,9 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// A whole cluster of one protocol in a world: the replicas as they run live, each on a machine with a disk and a clock of its own, clients that are the real ones,
-/// the network between them, and every check that the protocol's promises allow. Nothing happens until the world runs.
+/// A simulated cluster of one protocol. It has the real replicas, each on a machine with its own disk and clock, the
+/// real clients, a network between them, and every check that applies to the protocol's guarantees. Nothing happens
+/// until the world runs.
 /// </summary>
 public sealed class SimulatedCluster : IDisposable
 {
@@ -65,13 +66,13 @@ public sealed class SimulatedCluster : IDisposable
         if (_options.StateMachine is { } own && protocol.Promises is { Linearizable: true, Order: not CommandOrder.None })
         {
             var reference = own();
-            OwnMachine = new OwnMachineCheck(reference, _options.Invariant);
+            CustomMachine = new CustomMachineCheck(reference, _options.Invariant);
             Ledger.OrdersEachObject += () =>
             {
                 (reference as IObjectStateMachine)?.OrderEachObject();
                 (Ledger.Reference as IObjectStateMachine)?.OrderEachObject();
             };
-            Ledger.ExecutedFirst += OwnMachine.Apply;
+            Ledger.ExecutedFirst += CustomMachine.Apply;
         }
 
         Ledger.TookEffectFirst += body => Order.TakeEffect(body, World.NowTicks * TimeSpan.NanosecondsPerTick);
@@ -81,7 +82,7 @@ public sealed class SimulatedCluster : IDisposable
         Nodes = [.. Replicas.Concat(Spares).Select(id => new SimulatedNode(World, Network, id, Boot, _options.Disk, s_systemConfig))];
         if (!_options.IsNew)
         {
-            Found();
+            Bootstrap();
         }
 
         World.IsExpected = failure => Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
@@ -104,13 +105,13 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>The replicas that were ever started, in the order of <see cref="Nodes"/>.</summary>
     public IEnumerable<ReplicaId> Started => Nodes.Where(static node => node.Starts > 0).Select(static node => node.Id);
 
-    /// <summary>Those of <see cref="Replicas"/>, then those of <see cref="Spares"/>.</summary>
+    /// <summary>The machines of <see cref="Replicas"/>, followed by those of <see cref="Spares"/>.</summary>
     public ImmutableArray<SimulatedNode> Nodes { get; }
 
-    /// <summary>Of the first epoch.</summary>
+    /// <summary>The quorums of the first epoch.</summary>
     public QuorumSystem Quorums { get; }
 
-    /// <summary>Who votes where.</summary>
+    /// <summary>The epoch of each replica, and the voters of each epoch.</summary>
     public EpochBook Epochs { get; }
 
     /// <summary>The section <c>paxi</c>, with defaults.</summary>
@@ -121,7 +122,7 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>What took effect where.</summary>
     public ExecutionLedger Ledger { get; }
 
-    /// <summary>What the commands of the key-value store mean, followed as they take effect.</summary>
+    /// <summary>The model of the key-value store, which follows the commands as they take effect.</summary>
     public StoreModel Model { get; } = new();
 
     /// <summary>What the clients did and saw, reads of mode <see cref="ReadMode.Any"/> left out.</summary>
@@ -130,16 +131,18 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>The order in which the commands of the history took effect.</summary>
     public DecidedOrder Order { get; } = new();
 
-    /// <summary>Whether the registers of all replicas are alike; it is told of them where the protocol promises that they come to be.</summary>
+    /// <summary>Checks that the registers of all replicas converge, if the protocol guarantees that.</summary>
     public ReplicasConvergeCheck Convergence { get; }
 
-    /// <summary>Whether versions survive; it is told of them where the protocol promises siblings.</summary>
+    /// <summary>Checks that concurrent versions survive, if the protocol keeps siblings.</summary>
     public SiblingsCheck Siblings { get; }
 
-    /// <summary>Judges a state machine that the options name, where the protocol orders its commands; else null.</summary>
-    internal OwnMachineCheck? OwnMachine { get; }
+    /// <summary>
+    /// Checks the custom state machine of the options, if the protocol orders its commands. Otherwise null.
+    /// </summary>
+    internal CustomMachineCheck? CustomMachine { get; }
 
-    /// <summary>Where it is set, it judges what clients see, and <see cref="History"/> stays empty.</summary>
+    /// <summary>If it is set, it checks what clients see, and <see cref="History"/> stays empty.</summary>
     internal StoreCheck? StoreCheck { get; set; }
 
     /// <summary>What happened so far.</summary>
@@ -174,7 +177,7 @@ public sealed class SimulatedCluster : IDisposable
 
     public IReadOnlyList<SimulatedClient> Clients => _clients;
 
-    /// <summary>Replicas that are started as new ones of a deployment that runs, as by <c>--join</c>.</summary>
+    /// <summary>Replicas that start as new members of a running cluster, as with <c>--join</c>.</summary>
     public ISet<ReplicaId> Joining { get; } = new SortedSet<ReplicaId>();
 
     /// <summary>Other addresses for replicas, from their next start on. A move also needs --join.</summary>
@@ -190,8 +193,8 @@ public sealed class SimulatedCluster : IDisposable
     public IDictionary<ReplicaId, ImmutableArray<ReplicaId>> Files { get; } = new SortedDictionary<ReplicaId, ImmutableArray<ReplicaId>>();
 
     /// <summary>
-    /// Replicas that run another state machine than that of the options, from their next start on: an earlier version of it.
-    /// The checks judge by that of the options.
+    /// Replicas that run an earlier version of the state machine from their next start on. The checks use the version
+    /// in the options.
     /// </summary>
     public IDictionary<ReplicaId, Func<IStateMachine>> Machines => Ledger.Machines;
 
@@ -201,8 +204,8 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Starts the spare replicas; they catch up, and vote when they are added to the members.</summary>
     public void StartSpares() => Start(Spares);
 
-    /// <summary>The disks of the voters are those of a deployment that was founded a moment ago.</summary>
-    private void Found()
+    /// <summary>Fills the voters' disks as if the cluster had just been bootstrapped.</summary>
+    private void Bootstrap()
     {
         var random = World.Random.Fork("deployment");
         var journals = Replicas.ToDictionary(static id => id, _ => random.NextUInt64() | 1);
@@ -254,8 +257,8 @@ public sealed class SimulatedCluster : IDisposable
     /// <inheritdoc cref="Node(ReplicaId)"/>
     public SimulatedNode Node(string id) => Node(ReplicaId.Parse(id));
 
-    /// <summary>A client, which is a real client actor on a machine of its own on the network.</summary>
-    /// <param name="replicas">Whom it may ask, the first first; everyone, in order, when null.</param>
+    /// <summary>Adds a client: a real client actor on its own machine.</summary>
+    /// <param name="replicas">The replicas that it may contact, in order, or null for all.</param>
     /// <param name="adjust">Changes what the settings say of clients.</param>
     /// <param name="zone">Where it is.</param>
     public SimulatedClient AddClient(
@@ -273,7 +276,10 @@ public sealed class SimulatedCluster : IDisposable
         return client;
     }
 
-    /// <summary>What the replica's roles say of themselves; the world settles, time does not pass. Null when it is down, paused or does not answer.</summary>
+    /// <summary>
+    /// The status of a replica's roles, or null if it is down, paused or does not answer. The world settles, but no
+    /// time passes.
+    /// </summary>
     public ReplicaStatus? StatusOf(ReplicaId id) => Ask<ReplicaStatus>(id, StatusRequest.Instance);
 
     /// <summary>Who proposes for that object, as far as the replica knows. Null as for <see cref="StatusOf"/>.</summary>
@@ -296,13 +302,14 @@ public sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>
-    /// Whether all voters run and hold every slot that any replica ever executed: those that restart together hold the same for a while, and less. Between the commit of a command over several objects and
-    /// its effect on the others all of them may hold the same, too.
+    /// Whether all voters are running and hold every slot that any replica has ever executed. Comparing them with each
+    /// other would not be enough: replicas that restart together, or that are midway through a multi-object command,
+    /// can be equal and still incomplete.
     /// </summary>
     public bool HasConverged() => HasConverged([]);
 
     /// <inheritdoc cref="HasConverged()"/>
-    /// <param name="broken">Voters that need not.</param>
+    /// <param name="broken">Voters that are exempt.</param>
     internal bool HasConverged(ImmutableArray<ReplicaId> broken)
     {
         if (!Ledger.IsWhole)
@@ -443,7 +450,7 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         checks = Ledger.Histories is { } histories ? [.. checks, histories] : checks;
-        checks = OwnMachine is { } own ? [.. checks, own] : checks;
+        checks = CustomMachine is { } own ? [.. checks, own] : checks;
         return _options.MoreChecks is { } more ? [.. checks, .. more()] : checks;
     }
 

@@ -8,7 +8,7 @@ internal static class UnfinishedSnapshots
     public const string Name = "disk size";
 
     /// <summary>One that the replica writes, and one that it downloads.</summary>
-    private const int Most = 2;
+    private const int MaxCount = 2;
 
     /// <summary>Reports a violation if the node's disk has more of them.</summary>
     public static void Check(SimulatedCluster cluster, SimulatedNode node)
@@ -20,9 +20,9 @@ internal static class UnfinishedSnapshots
             var log = other with { Disk = node.Disk };
             var snapshot = log.Snapshot;
             var slots = log.Parts.Select(static part => part.Slot).Where(slot => slot > snapshot).Distinct().ToList();
-            if (slots.Count > Most)
+            if (slots.Count > MaxCount)
             {
-                cluster.Checks.Report(Name, $"a disk holds at most {Most} unfinished snapshots of a log",
+                cluster.Checks.Report(Name, $"a disk holds at most {MaxCount} unfinished snapshots of a log",
                     $"{node.Id} holds parts of the unfinished snapshots {string.Join(", ", slots)}");
             }
         }

@@ -5,7 +5,7 @@ using Paxi.TestKit.Film;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What <c>paxi simulate</c> does: runs many seeds, a world on each core, and says what it found.</summary>
+/// <summary>Implements <c>paxi simulate</c>: runs many seeds, one world per core, and reports the results.</summary>
 public static class SimulateCommand
 {
     /// <summary>Every seed passed.</summary>
@@ -17,7 +17,7 @@ public static class SimulateCommand
     /// <summary>The options or the protocol's settings are wrong.</summary>
     public const int BadUsage = 2;
 
-    /// <summary>No property was broken, but of some seeds that is not decided, or a fault was never exercised.</summary>
+    /// <summary>No property was violated, but some seeds are undecided or a fault never occurred.</summary>
     public const int Undecided = 3;
 
     /// <summary>Runs the seeds.</summary>
@@ -25,8 +25,8 @@ public static class SimulateCommand
     /// <param name="find">The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.</param>
     /// <param name="output">For the verdict.</param>
     /// <param name="error">For what is wrong with the options, in one line.</param>
-    /// <param name="progress">Told after each seed, on the thread that ran it.</param>
-    /// <param name="cancellation">Stops after the seeds under way; what was done is reported, as undecided.</param>
+    /// <param name="progress">Called after each seed, on the thread that ran it.</param>
+    /// <param name="cancellation">Stops after the running seeds. The results so far are reported as undecided.</param>
     /// <returns>The exit status.</returns>
     public static int Run(
         SimulateOptions options,

@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What <c>paxi simulate</c> was told.</summary>
+/// <summary>The options of <c>paxi simulate</c>.</summary>
 public sealed record SimulateOptions
 {
     internal const string DefaultWorkload = "keys";
@@ -48,7 +48,7 @@ public sealed record SimulateOptions
     /// <summary>Threads, with a world each; 0 takes the number of cores.</summary>
     public int Parallelism { get; init; }
 
-    /// <summary>Wall-clock time for shortening one failure; the first few are shortened.</summary>
+    /// <summary>The wall-clock time for shrinking one failure. Only the first few failures are shrunk.</summary>
     public TimeSpan ShrinkTime { get; init; } = TimeSpan.FromSeconds(20);
 
     /// <summary>The command that the line which repeats a failure begins with.</summary>
@@ -106,5 +106,5 @@ public sealed record SimulateOptions
     private string Set => Settings.Length == 0 ? "" : $" --set '{Settings.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }
 
-/// <summary>How far a simulation is.</summary>
+/// <summary>The progress of a simulation.</summary>
 public readonly record struct SimulateProgress(int Done, int Total, int Failed);

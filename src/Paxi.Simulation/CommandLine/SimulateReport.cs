@@ -8,15 +8,15 @@ using Paxi.TestKit.Linearizability;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>The words and the JSON of a simulation.</summary>
+/// <summary>Writes the results of a simulation as text and as JSON.</summary>
 internal sealed class SimulateReport(SimulateOptions options, SimulateTally tally, TimeSpan wall)
 {
     /// <summary>This many failures are shortened; of the others the seed and the violation are shown.</summary>
-    private const int MostShortened = 3;
+    private const int MaxShortened = 3;
 
-    private const int MostListed = 50;
+    private const int MaxListed = 50;
 
-    private const int MostOperations = 25;
+    private const int MaxOperations = 25;
 
     public void Write(TextWriter output, Func<RunReport, RunReport> shrink)
     {
@@ -32,11 +32,11 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         }
 
         var index = 0;
-        foreach (var (seed, report) in tally.Failed.Take(MostListed))
+        foreach (var (seed, report) in tally.Failed.Take(MaxListed))
         {
             output.WriteLine();
             output.WriteLine(Text($"seed {seed} FAILED: {report.Violation}"));
-            if (index++ < MostShortened)
+            if (index++ < MaxShortened)
             {
                 WriteFailure(output, report, shrink(report));
             }
@@ -44,7 +44,7 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             output.WriteLine($"repeat it: {options.Reproduce(seed)}");
         }
 
-        foreach (var (seed, reason) in tally.Undecided.Take(MostListed))
+        foreach (var (seed, reason) in tally.Undecided.Take(MaxListed))
         {
             output.WriteLine(Text($"seed {seed} undecided: {reason}"));
         }
@@ -90,7 +90,7 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
     private void WriteAnomaly(TextWriter output)
     {
         var limits = new CheckLimits { Configurations = 200_000, Time = TimeSpan.FromSeconds(5), Parallelism = 1 };
-        foreach (var (seed, history) in tally.Unjudged)
+        foreach (var (seed, history) in tally.Unchecked)
         {
             if (LinearizabilityChecker.Check(history, limits) is { Verdict: Verdict.No } anomaly)
             {
@@ -105,9 +105,9 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             }
         }
 
-        if (tally.Unjudged.Count > 0)
+        if (tally.Unchecked.Count > 0)
         {
-            output.WriteLine(Text($"no anomaly was found up to seed {tally.Unjudged.Keys.Last()}; other seeds may have one"));
+            output.WriteLine(Text($"no anomaly was found up to seed {tally.Unchecked.Keys.Last()}; other seeds may have one"));
         }
     }
 
@@ -134,12 +134,12 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         }
 
         string[] shown = [.. shortest.Calls, .. shortest.History.Operations.OrderBy(operation => operation.Start).Select(Line)];
-        if (shown.Length > MostOperations)
+        if (shown.Length > MaxOperations)
         {
-            output.WriteLine(Text($"... {shown.Length - MostOperations} operations before"));
+            output.WriteLine(Text($"... {shown.Length - MaxOperations} operations before"));
         }
 
-        foreach (var line in shown.TakeLast(MostOperations))
+        foreach (var line in shown.TakeLast(MaxOperations))
         {
             output.WriteLine(line);
         }

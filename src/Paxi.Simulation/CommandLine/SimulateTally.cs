@@ -4,7 +4,9 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>The sums over the seeds. Safe for several threads; what it says does not depend on their timing.</summary>
+/// <summary>
+/// The totals over all seeds. It is thread-safe, and its results do not depend on the threads' timing.
+/// </summary>
 internal sealed class SimulateTally(ulong first, int count)
 {
     /// <summary>A fault that was planned in this many runs and never happened is worth a word.</summary>
@@ -24,7 +26,7 @@ internal sealed class SimulateTally(ulong first, int count)
     public string? Weaker { get; private set; }
 
     /// <summary>Of the first seeds, where they passed without a promise of linearizability.</summary>
-    public SortedDictionary<ulong, History> Unjudged { get; } = [];
+    public SortedDictionary<ulong, History> Unchecked { get; } = [];
 
     public long Operations { get; private set; }
 
@@ -66,7 +68,7 @@ internal sealed class SimulateTally(ulong first, int count)
             }
             else if (report.Weaker is not null && report.Options.Seed - first < Searched)
             {
-                Unjudged.Add(report.Options.Seed, report.History);
+                Unchecked.Add(report.Options.Seed, report.History);
             }
 
             return new SimulateProgress(Done, count, _failed.Count);

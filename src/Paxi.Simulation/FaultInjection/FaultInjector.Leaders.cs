@@ -3,13 +3,13 @@ using Paxi.Actors;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Faults in several acts, which follow who leads.</summary>
+/// <summary>Faults with several stages that follow the leader.</summary>
 public sealed partial class FaultInjector
 {
     /// <summary>How often those restart who hear the leader while a rival tries to be elected.</summary>
     private const int Restarts = 3;
 
-    /// <summary>How often a leader was deposed by rivals that it did not hear.</summary>
+    /// <summary>How often a leader was deposed by competing proposers that it could not hear.</summary>
     public long RivalsWon { get; private set; }
 
     private void Rival(RivalEvent fault, ReplicaId leader)

@@ -79,8 +79,8 @@ public sealed partial class FaultInjector
     }
 
     /// <summary>
-    /// What the other replicas send meanwhile does not arrive, and for a while after it goes on it does not hear them: TCP has waited longer and longer between its tries. Clients reach it at once, and it must
-    /// not answer from what it knows.
+    /// Suspends a machine. Messages from other replicas are lost meanwhile and for a while afterwards, as TCP's backoff
+    /// would cause. Clients reach it at once, and it must not answer from its stale state.
     /// </summary>
     private void Suspend(ReplicaId replica, TimeSpan span)
     {

@@ -6,13 +6,13 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Does to a cluster what a plan says, at its times, until it is told to heal. Faults may overlap: a replica that two crashes hold down starts when the later one ends,
-/// a link that two partitions cut opens with the later one.
+/// Applies the faults of a plan to a cluster at their times, until it is told to heal. Faults may overlap: a replica
+/// that two crashes hold down restarts when the later one ends, and likewise for a link that two partitions cut.
 /// </summary>
 public sealed partial class FaultInjector
 {
     /// <summary>A fault that waits for its moment gives up after this, or after its own span if that is longer.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MomentTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>By then somebody leads, in a protocol that has leaders.</summary>
     private static readonly TimeSpan s_firstElection = TimeSpan.FromSeconds(2);
@@ -73,12 +73,12 @@ public sealed partial class FaultInjector
     {
         foreach (var fault in events)
         {
-            Corruptor.NeedsAllCopies |= fault is MembersEvent && _cluster.Replicas.Length < FaultDraw.FewestToLeave;
+            Corruptor.NeedsAllCopies |= fault is MembersEvent && _cluster.Replicas.Length < FaultPlanGenerator.MinReplicasToLeave;
             World.ScheduleOnce(fault.At, () => Meet(fault));
         }
     }
 
-    /// <summary>Begins a fault now, whatever its time says; it ends after its span.</summary>
+    /// <summary>Starts a fault now, regardless of its start time. It ends after its duration.</summary>
     public void Begin(FaultEvent fault)
     {
         switch (fault)
@@ -144,8 +144,8 @@ public sealed partial class FaultInjector
     }
 
     /// <summary>
-    /// Ends every fault, for good: links are whole, fast and lose nothing, disks write, clocks are true (their steps stay), who was paused goes on, who is down or has
-    /// stopped because its disk failed starts again.
+    /// Ends all faults permanently. Links are restored, fast and lossless, disks work, and clocks stop drifting but
+    /// keep their steps. Paused replicas resume, and replicas that are down or stopped by a disk failure restart.
     /// </summary>
     public void HealAll()
     {
@@ -170,8 +170,8 @@ public sealed partial class FaultInjector
         }
     }
 
-    /// <summary>Breaks, after <see cref="HealAll"/>, what stays broken.</summary>
-    /// <returns>Whom it meets: they need not serve.</returns>
+    /// <summary>Starts a permanent fault, after <see cref="HealAll"/>.</summary>
+    /// <returns>The affected replicas, which need not serve requests.</returns>
     internal ImmutableArray<ReplicaId> Begin(LastingFault fault)
     {
         fault = fault.MeetsLeader && AnyLeader() is { } leader ? fault.Against(leader) : fault;
@@ -249,7 +249,7 @@ public sealed partial class FaultInjector
 
     private void WhenDone(FaultEvent fault, FaultTarget target, Moment moment, Action<ReplicaId> begin)
     {
-        var patience = fault.For > Patience ? fault.For : Patience;
+        var timeout = fault.For > MomentTimeout ? fault.For : MomentTimeout;
         if (moment >= Moment.Held)
         {
             // These are told of the replica that does the transaction alone: it is the leader that is meant.
@@ -257,13 +257,13 @@ public sealed partial class FaultInjector
             {
                 _cluster.Coverage[$"{fault.Kind} when {moment.ToString().ToLowerInvariant()}"]++;
                 Begin(replica);
-            }, World.Now + patience));
+            }, World.Now + timeout));
         }
         else if (moment != Moment.AtOnce)
         {
             // Of one object, whoever leads it when the moment comes; before any has a leader, of whichever was led last.
             var log = target.Replica is null && _cluster.LedLogs.Count > 0 ? AnyLog() : null;
-            _armed.Add(new Armed(replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who ? who == replica : IsLeaderless, moment, Begin, World.Now + patience));
+            _armed.Add(new Armed(replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who ? who == replica : IsLeaderless, moment, Begin, World.Now + timeout));
         }
         else if (Resolve(target) is { } replica)
         {

@@ -5,7 +5,7 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Does a <see cref="GapsEvent"/>: follows who leads, and what the leader's own acceptor votes for.</summary>
+/// <summary>Carries out a <see cref="GapsEvent"/>, by following the leader and the votes of its acceptor.</summary>
 internal sealed class GapMaker
 {
     /// <summary>A new leader is let be for so long on average, so that it decides something and its clients have more to ask.</summary>

@@ -30,10 +30,10 @@ public sealed record Conditions
     /// <summary>Whether what is ready on one machine runs in a random order instead of first in, first out.</summary>
     public bool ShufflesReadyWork { get; init; }
 
-    /// <summary>Whether links are long, as between regions: with the default settings a protocol works over them.</summary>
+    /// <summary>Whether links have wide-area delays. Protocols must work over them with the default settings.</summary>
     public bool IsFar { get; init; }
 
-    /// <summary>Links and disks as a good local network has them, and nothing goes wrong.</summary>
+    /// <summary>The links and disks of a good local network, without faults.</summary>
     public static Conditions Calm { get; } = new()
     {
         Delay = DelayDistribution.Uniform(TimeSpan.FromMilliseconds(0.2), TimeSpan.FromMilliseconds(0.6)),
@@ -44,8 +44,9 @@ public sealed record Conditions
     public Conditions Reliable => this with { Loss = 0, Duplication = 0, Reordering = 0 };
 
     /// <summary>
-    /// Timely, too: from some time on messages and disks are fast against the time-outs, without which no protocol can promise progress
-    /// (Dwork, Lynch, Stockmeyer: Consensus in the Presence of Partial Synchrony, JACM 1988). Long links stay long: the time-outs are for them.
+    /// Conditions without faults in which messages and disks are fast compared with the timeouts. No protocol can
+    /// guarantee progress without that (Dwork, Lynch, Stockmeyer: Consensus in the Presence of Partial Synchrony, JACM
+    /// 1988). Wide-area links keep their delays, because the timeouts are chosen for them.
     /// </summary>
     public Conditions Healed => Near with { Delay = IsFar ? Delay : Calm.Delay, IsFar = IsFar };
 

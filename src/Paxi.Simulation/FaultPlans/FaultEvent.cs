@@ -34,7 +34,7 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
 }
 
 /// <summary>The replica's process dies, losing what was not synced, and starts again from its disk.</summary>
-/// <param name="Target">Who.</param>
+/// <param name="Target">The replica that crashes.</param>
 /// <param name="TearsLastWrite">The disk keeps a part of the write under way; recovery must notice.</param>
 /// <param name="After">The step after which it dies.</param>
 public sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool TearsLastWrite, Moment After) : FaultEvent(At, For)
@@ -54,8 +54,8 @@ public sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<Rep
         $"{Show(Replicas)} lose power and come back {Stagger.TotalMilliseconds:0} ms apart");
 }
 
-/// <summary>One replica after another restarts, again and again, as in one deployment after another with little work between.</summary>
-/// <param name="Every">From one replica's end to that of the next.</param>
+/// <summary>Repeated rolling restarts, with little work between them.</summary>
+/// <param name="Every">The time between one replica's stop and the next one's.</param>
 /// <param name="Away">How long each is down.</param>
 public sealed record RestartsEvent(TimeSpan At, TimeSpan For, TimeSpan Every, TimeSpan Away) : FaultEvent(At, For)
 {
@@ -65,7 +65,10 @@ public sealed record RestartsEvent(TimeSpan At, TimeSpan For, TimeSpan Every, Ti
         $"every {Every.TotalMilliseconds:0} ms the next replica restarts, which takes {Away.TotalMilliseconds:0} ms");
 }
 
-/// <summary>The replica stands still (a long collection, a stopped process) and goes on as if nothing had been; its clock has gone on.</summary>
+/// <summary>
+/// The replica pauses, as in a long garbage collection or a stopped process, and then continues. Its clock keeps
+/// running.
+/// </summary>
 public sealed record PauseEvent(TimeSpan At, TimeSpan For, FaultTarget Target, Moment After) : FaultEvent(At, For)
 {
     public override string Kind => "pause";
@@ -73,7 +76,10 @@ public sealed record PauseEvent(TimeSpan At, TimeSpan For, FaultTarget Target, M
     protected override string What => $"{Target} pauses{When(After)}";
 }
 
-/// <summary>The replica's machine stands still, and its clock with it, as when a hypervisor stops or moves it: the replica does not know that time has passed. No lease can bear that.</summary>
+/// <summary>
+/// The replica's machine and its clock both stop, as when a hypervisor pauses or migrates it, so the replica does not
+/// know that time has passed. No lease is safe under this fault.
+/// </summary>
 public sealed record SuspendEvent(TimeSpan At, TimeSpan For, FaultTarget Target, Moment After) : FaultEvent(At, For)
 {
     public override string Kind => FaultPlan.Suspensions;
@@ -86,16 +92,16 @@ public enum CutDirection : byte
 {
     Both,
 
-    /// <summary>The first side is not heard any more, but hears.</summary>
+    /// <summary>The first side's messages are lost, but it still receives.</summary>
     Out,
 
-    /// <summary>The first side does not hear any more, but is heard.</summary>
+    /// <summary>The first side receives nothing, but its messages arrive.</summary>
     In,
 }
 
-/// <summary>Two sides do not hear each other, or one does not hear the other.</summary>
+/// <summary>A network partition between two sides, in one direction or both.</summary>
 /// <param name="Side">The first side.</param>
-/// <param name="Others">The second side; who is on neither hears everyone.</param>
+/// <param name="Others">The second side. Replicas on neither side are not affected.</param>
 public sealed record PartitionEvent(
     TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Side, ImmutableArray<ReplicaId> Others, CutDirection Direction) : FaultEvent(At, For)
 {
@@ -123,11 +129,18 @@ public sealed record LeaderPartitionEvent(
 }
 
 /// <summary>
-/// A rival for the leader: some replicas do not reach it, and the leader does not reach them, so that they stand for election, where there are enough of them, while all others hear it still; and when one
-/// of them has won, the leader is cut off from all replicas, so that it does not learn of it. Clients still reach it. It must not answer from what it knows any longer than it may.
+/// Competing proposers depose the leader. Some replicas are cut off from the leader, so they start an election if there
+/// are enough of them, while the others still hear it. Once one of them has won, the leader is cut off from all
+/// replicas and does not learn of it. Clients still reach it, and it must not answer from its stale state for longer
+/// than it may.
 /// </summary>
-/// <param name="Rivals">Who does not hear the leader; one that is the leader itself does not count.</param>
-/// <param name="Restart">Those who hear the leader restart, together and again and again: what they granted the leader must survive that, though the rivals ask them for their votes.</param>
+/// <param name="Rivals">
+/// The replicas that are cut off from the leader. The leader itself is ignored if it is listed.
+/// </param>
+/// <param name="Restart">
+/// Whether the replicas that hear the leader restart together repeatedly. What they granted to the leader must survive
+/// this, although the competitors ask for their votes.
+/// </param>
 public sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Rivals, bool Restart) : FaultEvent(At, For)
 {
     public override string Kind => "partition";
@@ -147,14 +160,16 @@ public sealed record FlakyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, d
 }
 
 /// <summary>
-/// Single accepts of the leader are lost, to all but a few replicas: from one vote of its own acceptor to the next, everything that it sends arrives or nothing does. So of the slots under way some are
-/// voted for everywhere and some nowhere. Before it has sent those again it dies or is cut off, and who leads next finds gaps. To that one the same happens, for as long as the fault lasts.
+/// Leaves gaps in the log by losing some of the leader's accept messages to all but a few replicas. Between two votes
+/// of its own acceptor, either all of its messages arrive or none, so some slots are voted for everywhere and others
+/// nowhere. The leader crashes or is cut off before it retransmits, and its successor finds the gaps. This repeats with
+/// each new leader while the fault lasts.
 /// </summary>
 /// <param name="Flicker">How long one leader's accepts are lost.</param>
-/// <param name="Loss">The probability that an accept is.</param>
+/// <param name="Loss">The probability that an accept message is lost.</param>
 /// <param name="Away">How long that leader is dead or cut off then.</param>
 /// <param name="Spared">Replicas that hear everything.</param>
-/// <param name="Crashes">It dies; else it is cut off.</param>
+/// <param name="Crashes">True if the leader crashes, and false if it is cut off.</param>
 public sealed record GapsEvent(
     TimeSpan At, TimeSpan For, TimeSpan Flicker, double Loss, TimeSpan Away, ImmutableArray<ReplicaId> Spared, bool Crashes) : FaultEvent(At, For)
 {
@@ -192,11 +207,15 @@ public sealed record DiskFailureEvent(TimeSpan At, TimeSpan For, FaultTarget Tar
 }
 
 /// <summary>
-/// The replica's machine is lost with all that it stored, and one with an empty disk starts under its id. It must answer nothing until it is replaced as the documentation says. One disk at a time is lost, and only
-/// where the quorums can do without it.
+/// The replica's machine is lost with all its data, and a machine with an empty disk starts under its ID. It must
+/// answer nothing until it is replaced by the documented procedure. Only one disk is lost at a time, and only if the
+/// quorums can tolerate it.
 /// </summary>
-/// <param name="Target">Whose.</param>
-/// <param name="IsNoticed">It is replaced at once; else the empty one first runs for the same time as if nothing had happened.</param>
+/// <param name="Target">The replica that loses its disk.</param>
+/// <param name="IsNoticed">
+/// True if it is replaced at once. Otherwise the empty replica first runs for the same duration as if nothing had
+/// happened.
+/// </param>
 public sealed record LostDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool IsNoticed) : FaultEvent(At, For)
 {
     public override string Kind => FaultPlan.LostDisks;
@@ -261,7 +280,7 @@ public enum MembersChange : byte
     /// <summary>A replica dies, and nobody asks for its removal: the policy of the voters does it (<c>epochs.remove-unreachable</c>).</summary>
     Dies,
 
-    /// <summary>The same of one that runs, and that no replica hears.</summary>
+    /// <summary>The same for a replica that is running but cut off from all others.</summary>
     IsCutOff,
 
     /// <summary>One change removes a replica and adds a new one.</summary>
@@ -271,7 +290,10 @@ public enum MembersChange : byte
     ZoneIsSwapped,
 }
 
-/// <summary>The voters change, by the epochs: some join, or leave. A change that is refused, because another is under way or the quorums would not fit, is asked for again for a while.</summary>
+/// <summary>
+/// A membership change in which replicas join or leave. A change that is refused, because another is in progress or the
+/// quorums would be invalid, is retried for a while.
+/// </summary>
 /// <param name="For">How long it is asked for; how long a replica that is removed is down or cut off.</param>
 /// <param name="Replica">Who leaves, or whose zone; of no meaning when a zone joins.</param>
 /// <param name="Returns">Whoever left is added again after the same time.</param>

@@ -4,12 +4,14 @@ using System.Text;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What a run has far more of than others; it shapes the workload, the faults and the settings together.</summary>
+/// <summary>What a run emphasizes. It shapes the workload, the faults and the settings together.</summary>
 public enum RunFocus : byte
 {
     None,
 
-    /// <summary>Two of five operations are transactions, of up to ten keys, and whoever does them dies between their steps.</summary>
+    /// <summary>
+    /// Two of five operations are transactions of up to ten keys, and their coordinators crash between steps.
+    /// </summary>
     Transactions,
 
     /// <summary>Replicas restart again and again, with little work between.</summary>
@@ -20,10 +22,11 @@ public enum RunFocus : byte
 }
 
 /// <summary>
-/// Everything that a run varies besides its workload, drawn from its seed: the links, the faults, and the settings of the protocol.
+/// Everything that a run varies besides its workload, generated from its seed: the links, the faults and the protocol's
+/// settings.
 /// </summary>
 /// <param name="Conditions">Links and disks.</param>
-/// <param name="Events">By their begin.</param>
+/// <param name="Events">The faults, sorted by start time.</param>
 /// <param name="Settings">HOCON, the content of a section <c>paxi</c>.</param>
 public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent> Events, string Settings)
 {
@@ -50,10 +53,12 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// </summary>
     public const string Corruption = "corrupt";
 
-    /// <summary>A replica starts on an old copy of its disk. Drawn only when named: <c>swarm,olddisk</c>.</summary>
+    /// <summary>A replica starts on an old copy of its disk. It occurs only when named: <c>swarm,olddisk</c>.</summary>
     public const string OldDisks = "olddisk";
 
-    /// <summary>A replica moves, and its original starts again. Drawn only when named: <c>swarm,dupdisk</c>.</summary>
+    /// <summary>
+    /// A replica moves, and its original starts again. It occurs only when named: <c>swarm,dupdisk</c>.
+    /// </summary>
     public const string DuplicateDisks = "dupdisk";
 
     /// <summary>Every family of faults that <c>--faults</c> may name.</summary>
@@ -63,16 +68,16 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
         "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps, Corruption, OldDisks, DuplicateDisks,
     ];
 
-    /// <summary>Faults begin within this time; then the run heals and must come to rest.</summary>
+    /// <summary>Faults start within this time. Then the run heals and must become quiescent.</summary>
     public static readonly TimeSpan Horizon = TimeSpan.FromSeconds(12);
 
     /// <summary>A run without faults on even links, with the protocol's own settings.</summary>
     public static FaultPlan Calm { get; } = new(Conditions.Calm, [], "");
 
-    /// <summary>What does not heal; null when everything does.</summary>
+    /// <summary>The permanent fault, or null if everything heals.</summary>
     public LastingFault? Lasting { get; init; }
 
-    /// <summary>What the run has far more of than others.</summary>
+    /// <summary>What the run emphasizes.</summary>
     public RunFocus Focus { get; init; }
 
     /// <summary>The replicas of each zone; empty when they are as the options of the run say.</summary>
@@ -88,7 +93,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The families that this plan uses.</summary>
     public IReadOnlyList<string> Used => [.. Families.Where(Uses)];
 
-    /// <summary>Every option that was drawn, a line each.</summary>
+    /// <summary>All randomly generated options, one per line.</summary>
     public string Banner()
     {
         var text = new StringBuilder();

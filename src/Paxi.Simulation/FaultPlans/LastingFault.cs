@@ -7,7 +7,7 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>What stays broken when everything else heals.</summary>
 public enum LastingKind : byte
 {
-    /// <summary>Replicas are down, as many as the quorums bear, whole zones too.</summary>
+    /// <summary>As many replicas are down as the quorums tolerate, possibly entire zones.</summary>
     Down,
 
     /// <summary>One replica does not hear the others, and is heard.</summary>
@@ -19,24 +19,24 @@ public enum LastingKind : byte
     /// <summary>One replica does not hear one other.</summary>
     Link,
 
-    /// <summary>Disks fail every write, as many as the quorums bear; their processes run.</summary>
+    /// <summary>As many disks fail every write as the quorums tolerate. Their processes keep running.</summary>
     Disk,
 
     /// <summary>
-    /// When all is at rest a zone dies, whether phase 1 can do without it or not. Where each object has an owner, those
-    /// elsewhere must go on as long as phase 2 can.
+    /// A zone fails after the cluster is quiescent, even if phase 1 needs it. If each object has an owner, owners in
+    /// other zones must continue as long as they have a phase-2 quorum.
     /// </summary>
     Zone,
 }
 
 /// <summary>
-/// A fault without an end: when liveness is judged, some replicas are still down or out of reach. All others must serve
-/// everything, where they have the quorums.
+/// A permanent fault: when liveness is checked, some replicas are still down or unreachable. All others must serve
+/// every request for which they have quorums.
 /// </summary>
 /// <param name="Kind">What stays broken.</param>
 /// <param name="Candidates">
-/// For <see cref="LastingKind.Down"/> and <see cref="LastingKind.Disk"/> whom it may meet, in this order; for a link its two ends,
-/// the one that is not heard first; else one replica, which stands for its zone where a zone dies.
+/// For <see cref="LastingKind.Down"/> and <see cref="LastingKind.Disk"/>, the possible victims in order. For a link,
+/// its sender and then its receiver. Otherwise one replica, which stands for its zone if a zone fails.
 /// </param>
 public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Candidates)
 {
@@ -50,7 +50,7 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
     public bool MeetsLeader { get; init; }
 
     /// <summary>
-    /// Whom it meets: each candidate without whom, and without those before it, the others have quorums of both phases.
+    /// The affected replicas. Each candidate is included if the remaining replicas still have quorums for both phases.
     /// </summary>
     /// <param name="quorums">Every system by which something is decided.</param>
     public ImmutableArray<ReplicaId> Victims(IReadOnlyCollection<QuorumSystem> quorums)

@@ -7,13 +7,18 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Film;
 
-/// <summary>A run as a film: one page that needs no network, with replicas as lanes and messages as arrows.</summary>
+/// <summary>
+/// An animated replay of a run: one self-contained page with replicas as lanes and messages as arrows.
+/// </summary>
 public sealed class FilmPage
 {
-    /// <summary>A film has the last steps of its run, at most so many. A message is two: it is sent, and arrives or is lost.</summary>
+    /// <summary>
+    /// The maximum number of steps. A longer run keeps its last steps. A message takes two: it is sent, and then
+    /// arrives or is lost.
+    /// </summary>
     public const int MaxSteps = FilmReel.MaxSteps;
 
-    /// <summary>And no more of them than have so many characters of text together.</summary>
+    /// <summary>The maximum total characters of text in the steps.</summary>
     public const int MaxCharacters = FilmReel.MaxCharacters;
 
     private FilmPage(FilmReel reel, FilmHeading heading, string? failure)
@@ -32,9 +37,9 @@ public sealed class FilmPage
     public string? Failure { get; }
 
     /// <summary>Runs a seed, exactly as <see cref="SimulationRun.Run(IProtocol, RunOptions)"/> does, and films it.</summary>
-    /// <param name="protocol">Correct or not.</param>
+    /// <param name="protocol">The protocol, which may have bugs.</param>
     /// <param name="options">The seed and the size; those of a <see cref="RunReport"/> repeat its run.</param>
-    /// <param name="note">Stands below the title, for instance the command that repeats the run.</param>
+    /// <param name="note">A note below the title, such as the command that repeats the run.</param>
     /// <exception cref="ArgumentException">An option or a setting is out of range; the message is one line.</exception>
     public static FilmPage OfRun(IProtocol protocol, RunOptions options, string note = "")
     {

@@ -5,9 +5,10 @@ using Paxi.Actors.Configuration;
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// Paxi's history lines: one with an input is a set, any other a get. Empty, <c>null</c> and <c>&lt;nil&gt;</c> stand for none,
-/// the largest time for an end that never came. Paxi reads <c>key,input,output,start,end</c> in nanoseconds; its benchmark writes
-/// <c>input,output,start,end</c> in seconds, with lines <c>PerSecond …</c> between.
+/// Reads the history format of the Go framework Paxi. A line with an input is a set, and any other is a get. An empty
+/// field, <c>null</c> and <c>&lt;nil&gt;</c> mean no value, and the largest time means that the operation never ended.
+/// That framework reads <c>key,input,output,start,end</c> in nanoseconds. Its benchmark writes
+/// <c>input,output,start,end</c> in seconds, with lines <c>PerSecond …</c> in between.
 /// </summary>
 internal sealed partial class HistoryCsv
 {

@@ -1,6 +1,8 @@
 namespace Paxi.TestKit.Histories;
 
-/// <summary>A history that cannot be judged: malformed text, or operations that no clients can have done.</summary>
+/// <summary>
+/// A history cannot be checked, because its text is malformed or its operations are impossible for any client.
+/// </summary>
 public sealed class HistoryException : Exception
 {
     /// <summary>An error at a line, counted from 1; 0 for a history that came from no file.</summary>

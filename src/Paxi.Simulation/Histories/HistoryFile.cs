@@ -6,8 +6,8 @@ using Paxi.Actors.Configuration;
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// Histories as text: JSON Lines, an operation a line, or Paxi's <c>key,input,output,start,end</c>. Which of the two
-/// a file is, its first line that is no comment tells: a brace opens JSON.
+/// Reads and writes histories as JSON Lines with one operation per line, or reads the CSV format
+/// <c>key,input,output,start,end</c>. A file is JSON if its first line that is not a comment starts with a brace.
 /// </summary>
 public static class HistoryFile
 {

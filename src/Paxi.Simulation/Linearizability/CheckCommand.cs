@@ -7,7 +7,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>Judges a history file: what <c>paxi check FILE [--json]</c> does.</summary>
+/// <summary>Implements <c>paxi check FILE [--json]</c>, which checks a history file for linearizability.</summary>
 public static class CheckCommand
 {
     /// <summary>The history is linearizable.</summary>
@@ -23,20 +23,20 @@ public static class CheckCommand
     public const int Undecided = 3;
 
     /// <summary>
-    /// Judges the file; on a violation prints the fragment and writes its picture beside the file, as FILE.html.
+    /// Checks the file. For a violation, it prints the fragment and writes a picture of it to FILE.html.
     /// </summary>
     /// <param name="file">The history, JSON Lines or Paxi's form.</param>
     /// <param name="json">Whether the last line of output is one JSON object.</param>
     /// <param name="output">For the verdict.</param>
     /// <param name="error">For what is wrong with the file, in one line.</param>
-    /// <param name="limits">What the check may spend.</param>
+    /// <param name="limits">The time and memory limits of the check.</param>
     /// <returns>The exit status.</returns>
     public static int Run(string file, bool json, TextWriter output, TextWriter error, CheckLimits? limits = null) =>
         Run(file, json, oneKey: false, output, error, limits);
 
     /// <summary>
-    /// The same. A file that names no keys, as Paxi's benchmark writes it, is judged as of one key; a violation counts only with
-    /// <paramref name="oneKey"/>, by which the caller says that it had no more.
+    /// Checks the file. A file without keys is treated as a history of one key, and a violation in it counts only if
+    /// <paramref name="oneKey"/> confirms that there was only one.
     /// </summary>
     /// <returns>The exit status.</returns>
     public static int Run(string file, bool json, bool oneKey, TextWriter output, TextWriter error, CheckLimits? limits = null)

@@ -15,13 +15,16 @@ public enum Verdict
     Unknown,
 }
 
-/// <summary>How much a check may spend. Reaching a limit gives <see cref="Verdict.Unknown"/>, never a yes.</summary>
+/// <summary>The resource limits of a check. Reaching one gives <see cref="Verdict.Unknown"/>, never a yes.</summary>
 public sealed record CheckLimits
 {
     /// <summary>Wall-clock time of the whole check, without the shrinking of a violation. Partitions that are hard share it evenly.</summary>
     public TimeSpan Time { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Bytes that the searches of all partitions together may remember configurations in. Each partition has its share.</summary>
+    /// <summary>
+    /// The memory, in bytes, in which the searches of all partitions together may store configurations. Each partition
+    /// gets a share.
+    /// </summary>
     public long MemoryBytes { get; init; } = 1L << 30;
 
     /// <summary>Configurations that the search of a partition may visit. Each partition has so many to itself; all together are bounded by time.</summary>
@@ -46,7 +49,7 @@ public sealed record FragmentOperation(Operation Operation, bool IsOpen, bool Is
 /// <summary>The outcome of a check.</summary>
 public sealed record CheckReport
 {
-    /// <summary>What every verdict says of a protocol whose promises leave linearizability out: no failure.</summary>
+    /// <summary>The verdict text for a protocol that does not guarantee linearizability. It is not a failure.</summary>
     public const string NotPromised = "not linearizable, and it does not promise to be";
 
     /// <summary>Yes, no, or unknown.</summary>

@@ -4,7 +4,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>A fault that was in force for a time; without an end it lasted to the end of the run.</summary>
+/// <summary>A fault that was active for some time. If it has no end, it lasted until the end of the run.</summary>
 /// <param name="Label">What it was, such as <c>partition {1.1} | {1.2, 1.3}</c>.</param>
 /// <param name="Start">Nanoseconds of the history's clock.</param>
 /// <param name="End">Nanoseconds of the history's clock, or null.</param>

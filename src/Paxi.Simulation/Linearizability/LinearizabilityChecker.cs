@@ -5,14 +5,14 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Judges whether a history is linearizable (M. Herlihy, J. Wing, TOPLAS 12(3), 1990) with respect to a map of keys to
-/// values with get, set, delete, compare-and-set and transactions. Keys that no transaction joins are judged apart,
-/// which locality (ibid., section 3.3) allows, each by a <see cref="PartitionCheck"/> and within a share of its own of
-/// what the caller allows. Operations that touch at an instant count as concurrent, unless one client did both.
+/// Checks whether a history is linearizable (M. Herlihy, J. Wing, TOPLAS 12(3), 1990) with respect to a key-value map
+/// with get, set, delete, compare-and-set and transactions. By locality (ibid., section 3.3), keys that no transaction
+/// joins are checked separately, each by a <see cref="PartitionCheck"/> with its own share of the limits. Operations
+/// that touch at one instant count as concurrent, unless the same client did both.
 /// </summary>
 public static class LinearizabilityChecker
 {
-    /// <summary>Judges a history within the limits.</summary>
+    /// <summary>Checks a history within the limits.</summary>
     public static CheckReport Check(History history, CheckLimits? limits = null)
     {
         limits ??= new CheckLimits();
@@ -29,8 +29,8 @@ public static class LinearizabilityChecker
     }
 
     /// <summary>
-    /// The first go of every partition, the longest first. Half of the memory is for searches that run, half for those that
-    /// wait for their second go.
+    /// The first pass over every partition, longest first. Half of the memory is for running searches, and half for
+    /// those that wait for the second pass.
     /// </summary>
     private static void Begin(List<Partition> partitions, PartitionCheck[] checks, CheckLimits limits, long started)
     {
@@ -40,7 +40,9 @@ public static class LinearizabilityChecker
             limits.MemoryBytes / 2 / checks.Length));
     }
 
-    /// <summary>The second go of those that are undecided, each with an even share of the time that is left and of the memory.</summary>
+    /// <summary>
+    /// The second pass over the undecided partitions, each with an equal share of the remaining time and of the memory.
+    /// </summary>
     private static void Finish(PartitionCheck[] checks, CheckLimits limits, long started)
     {
         int[] undecided = [.. Enumerable.Range(0, checks.Length).Where(index => checks[index].Verdict == Verdict.Unknown)];

@@ -3,8 +3,8 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Decides one partition, in two goes: most partitions need the first only, so that what the hard ones take in the second takes nothing from them. By <see cref="ZoneCheck"/>
-/// where that applies, by <see cref="Search"/> elsewhere.
+/// Decides one partition in two passes. Most partitions need only the first, so the hard ones cannot use up their
+/// resources. It uses <see cref="ZoneCheck"/> where that applies, and otherwise <see cref="Search"/>.
 /// </summary>
 internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
 {
@@ -21,12 +21,14 @@ internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
     /// <summary>For an unknown: which limit was reached.</summary>
     public string? Exhausted => Budget?.Exhausted;
 
-    /// <summary>What it may spend; null before its first go.</summary>
+    /// <summary>Its budget, or null before the first pass.</summary>
     private SearchBudget? Budget { get; set; }
 
     /// <summary>Zones, or the search for a while.</summary>
-    /// <param name="budget">Its own, for both goes.</param>
-    /// <param name="keptBytes">A search that has come to hold more than this is given up, and begins anew in the second go.</param>
+    /// <param name="budget">Its budget for both passes.</param>
+    /// <param name="keptBytes">
+    /// A search that holds more memory than this is abandoned, and restarts in the second pass.
+    /// </param>
     public void Begin(SearchBudget budget, long keptBytes)
     {
         Budget = budget;

@@ -33,16 +33,16 @@ internal sealed record PictureRow(string Name, int First, int Count);
 internal sealed class PictureLayout
 {
     /// <summary>More operations that are not needed for the contradiction would only hide it.</summary>
-    public const int MostNeighbours = 120;
+    public const int MaxNeighbours = 120;
 
-    private const double LeastMargin = 92;
-    private const double MostMargin = 170;
-    private const double LeastWidth = 1080;
-    private const double LeastBar = 4;
-    private const double MostLabel = 300;
+    private const double MinMargin = 92;
+    private const double MaxMargin = 170;
+    private const double MinWidth = 1080;
+    private const double MinBar = 4;
+    private const double MaxLabel = 300;
 
     /// <summary>In a longer fragment the labels may be cut: the picture would grow too wide.</summary>
-    private const int MostLabelled = 40;
+    private const int MaxLabelled = 40;
     private const double TailPixels = 40;
     private const double LabelGap = 4;
 
@@ -61,9 +61,9 @@ internal sealed class PictureLayout
         Operation[] neighbours = NeighboursOf(report);
         Margin = Math.Clamp(
             fragment.Select(static item => item.Operation).Concat(neighbours).Max(static operation => PictureText.Width(NameOf(operation.Client))) + 22,
-            LeastMargin, MostMargin);
+            MinMargin, MaxMargin);
         _onlyKey = Partition.Keys(report.Neighbours.Concat(fragment.Select(static item => item.Operation))).Take(2).ToArray() is [var only] ? only : null;
-        Scale = new PictureScale(Events(fragment, faults), fragment.Count <= MostLabelled ? Rooms(fragment) : [], Margin, LeastWidth);
+        Scale = new PictureScale(Events(fragment, faults), fragment.Count <= MaxLabelled ? Rooms(fragment) : [], Margin, MinWidth);
         PlaceFaults(faults);
         PlaceClients(fragment, neighbours);
     }
@@ -105,7 +105,7 @@ internal sealed class PictureLayout
                 !inside.Contains(operation) && operation.Start <= _to && (operation.End ?? operation.Start) >= _from),
         ];
         long middle = (report.Fragment.FirstOrDefault(static item => item.IsImpossible) ?? report.Fragment[^1]).Operation.Start;
-        Operation[] drawn = [.. all.OrderBy(operation => Distance(operation, middle)).Take(MostNeighbours)];
+        Operation[] drawn = [.. all.OrderBy(operation => Distance(operation, middle)).Take(MaxNeighbours)];
         (Neighbours, Omitted) = (drawn.Length, all.Length - drawn.Length);
         return drawn;
     }
@@ -129,7 +129,7 @@ internal sealed class PictureLayout
         fragment.Select(item => (
             item.Operation.Start,
             Math.Max(item.Operation.Start, Math.Min(item.Operation.End ?? _to, _to)),
-            Math.Min(PictureText.Width($"✗ {LabelOf(item.Operation)}") + (4 * LabelGap), MostLabel)));
+            Math.Min(PictureText.Width($"✗ {LabelOf(item.Operation)}") + (4 * LabelGap), MaxLabel)));
 
     /// <summary>What it did; without the key where there is only one.</summary>
     private string LabelOf(Operation operation)
@@ -155,7 +155,7 @@ internal sealed class PictureLayout
         foreach (FaultInterval fault in drawn)
         {
             double left = Scale.At(fault.Start);
-            double right = Math.Max(fault.End is { } end && end <= _to ? Scale.At(end) : Right, left + LeastBar);
+            double right = Math.Max(fault.End is { } end && end <= _to ? Scale.At(end) : Right, left + MinBar);
             double width = Math.Max(right, left + PictureText.Width(fault.Label) + LabelGap);
             string tip = $"{fault.Label}\nfrom {Time(fault.Start)} to {(fault.End is { } known ? Time(known) : "the end of the run")}";
             string label = PictureText.Fit(fault.Label, Right - left - LabelGap);
@@ -202,7 +202,7 @@ internal sealed class PictureLayout
         double right = endsInside ? Scale.At(operation.End!.Value)
             : role == PictureRole.Neighbour && operation.End is null ? Math.Min(left + TailPixels, Right)
             : Right;
-        right = Math.Max(right, left + LeastBar);
+        right = Math.Max(right, left + MinBar);
         string end = operation.End is { } time ? Time(time) : "unknown";
         string line = operation.Line > 0 ? string.Create(CultureInfo.InvariantCulture, $"\nline {operation.Line}") : "";
         string tip = string.Create(

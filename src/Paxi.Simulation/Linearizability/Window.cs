@@ -3,15 +3,17 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// A stretch of a partition of one key, judged without what came before: impossible from whatever value the key may have held is impossible in the whole history.
-/// Take a linearization of the whole. What ended before the stretch stands in it before all that starts inside. So between the first of those and the end there stand only
-/// operations that start inside, and operations that were in progress when the stretch begins; the latter may equally have come before, so here they are of unknown outcome.
-/// What is left is a linearization of the stretch from the value that the key held before its first operation.
+/// Checks a time window of a single-key partition without the operations before it. If the window is impossible for
+/// every initial value, the entire history is impossible. To see why, take a linearization of the history. Everything
+/// that ended before the window precedes everything that starts inside it. So from the first operation that starts
+/// inside, there are only such operations and those that were in progress when the window began. The latter may equally
+/// have come earlier, so here they count as having an unknown outcome. What remains is a linearization of the window
+/// from the value that the key held before its first operation.
 /// </summary>
 internal static class Window
 {
     /// <summary>Values to begin with are tried one by one; with more of them a stretch is left alone.</summary>
-    private const int MostValues = 64;
+    private const int MaxValues = 64;
 
     private const string Absent = "";
 
@@ -69,7 +71,7 @@ internal static class Window
             return needed.Count > 1 ? [] : [needed.First() is var only && only == Absent ? null : only[1..]];
         }
 
-        if (observed.Count > MostValues)
+        if (observed.Count > MaxValues)
         {
             return null;
         }

@@ -3,17 +3,21 @@ using System.Net.Sockets;
 
 namespace Paxi.TestKit;
 
-/// <summary>Ports of the loopback interface that nobody listens on.</summary>
+/// <summary>Finds unused TCP ports on the loopback interface.</summary>
 public static class FreePorts
 {
-    /// <summary>Below those that the system gives to whoever connects or asks for any port, and so might give away before one is used.</summary>
+    /// <summary>
+    /// The range lies below the ephemeral ports, which the operating system could assign before the caller uses them.
+    /// </summary>
     private const int First = 12_000, Count = 20_000;
 
     /// <summary>A process goes through them in turn, from a place far from that of the processes started just before.</summary>
     private static long s_next = Environment.ProcessId * 7_639L;
 
-    /// <summary>All different. Another process may take one before it is used; that shows as a process that does not start.</summary>
-    /// <exception cref="SocketException">There are not so many.</exception>
+    /// <summary>
+    /// Returns distinct free ports. Another process may take one before it is used, in which case binding it fails.
+    /// </summary>
+    /// <exception cref="SocketException">There are not enough free ports.</exception>
     public static int[] Take(int count)
     {
         var ports = new int[count];

@@ -7,7 +7,10 @@ using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.Film;
 
-/// <summary>Puts what happens in a cluster on a reel. It only looks: it asks nobody, draws no chance and sets no timer.</summary>
+/// <summary>
+/// Records the events of a cluster on a reel. It only observes: it sends no messages, uses no randomness and sets no
+/// timers.
+/// </summary>
 internal sealed partial class FilmRecorder : Check
 {
     private readonly SimulatedCluster _cluster;

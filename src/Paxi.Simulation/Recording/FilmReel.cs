@@ -17,7 +17,7 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
     public const int MaxSteps = 500_000;
     public const int MaxCharacters = 32_000_000;
 
-    private const int MostLeads = 4_096;
+    private const int MaxLeads = 4_096;
 
     private readonly Queue<FilmStep> _steps = new();
 
@@ -80,7 +80,7 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
             _leads.Remove(where);
         }
 
-        if (step.Kind == StepKind.Lead && _leads.Count < MostLeads)
+        if (step.Kind == StepKind.Lead && _leads.Count < MaxLeads)
         {
             _leads.TryAdd(where, step);
         }

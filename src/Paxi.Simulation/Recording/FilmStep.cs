@@ -26,7 +26,7 @@ internal enum StepKind
 /// <summary>What a message or a batch is about.</summary>
 internal sealed class Subject
 {
-    private const int MostOfEach = 16;
+    private const int MaxOfEach = 16;
 
     public string Text { get; set; } = "";
 
@@ -42,7 +42,7 @@ internal sealed class Subject
 
     private static void Add(List<string> list, string item)
     {
-        if (list.Count < MostOfEach && !list.Contains(item))
+        if (list.Count < MaxOfEach && !list.Contains(item))
         {
             list.Add(item);
         }

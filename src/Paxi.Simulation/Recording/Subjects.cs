@@ -20,7 +20,7 @@ internal sealed class Subjects
 {
     private const int LongestText = 400;
     private const int DeepestField = 6;
-    private const int MostItems = 64;
+    private const int MaxItems = 64;
     private const int LargestTable = 1 << 16;
 
     private readonly Dictionary<Type, PropertyInfo[]> _fields = [];
@@ -103,7 +103,7 @@ internal sealed class Subjects
                 AddKeys(subject, replies);
                 break;
             case IEnumerable list when depth < DeepestField:
-                foreach (var item in list.Cast<object?>().Take(MostItems))
+                foreach (var item in list.Cast<object?>().Take(MaxItems))
                 {
                     Walk(item, subject, new StringBuilder(), depth + 1);
                 }

@@ -67,7 +67,7 @@ public enum WorkloadKind
     Scans,
 }
 
-/// <summary>A run of a simulation.</summary>
+/// <summary>The options of one simulation run.</summary>
 public sealed record RunOptions
 {
     public ulong Seed { get; init; } = 1;
@@ -78,14 +78,14 @@ public sealed record RunOptions
     public int Nodes { get; init; } = 3;
 
     /// <summary>
-    /// How many replicas zone 1 has, zone 2, ..., in every run; unless it is empty, in the place of <see cref="Zones"/> and
-    /// <see cref="Nodes"/>.
+    /// The number of replicas in zone 1, zone 2, and so on, in every run. If it is not empty, it overrides
+    /// <see cref="Zones"/> and <see cref="Nodes"/>.
     /// </summary>
     public ImmutableArray<int> ZoneSizes { get; init; } = [];
 
     /// <summary>
-    /// HOCON, the content of a section <c>paxi</c>, as <c>grid.fz = 1</c>: it holds whatever the seed draws. A <see cref="Plan"/> has
-    /// its own settings instead.
+    /// The content of a section <c>paxi</c> in HOCON, such as <c>grid.fz = 1</c>. It overrides the randomly generated
+    /// settings. A <see cref="Plan"/> uses its own settings instead.
     /// </summary>
     public string Settings { get; init; } = "";
 
@@ -95,34 +95,45 @@ public sealed record RunOptions
 
     public FaultChoice Faults { get; init; } = FaultChoice.Swarm;
 
-    /// <summary>Of the key-value store; a <see cref="StateMachine"/> of one's own has its <see cref="Commands"/> instead.</summary>
+    /// <summary>
+    /// The workload of the key-value store. A custom <see cref="StateMachine"/> uses <see cref="Commands"/> instead.
+    /// </summary>
     public WorkloadKind Workload { get; init; }
 
-    /// <summary>Makes an empty state machine of one's own, which needs <see cref="Commands"/>; null for the key-value store.</summary>
+    /// <summary>
+    /// Creates an empty custom state machine, or is null for the key-value store. It requires <see cref="Commands"/>.
+    /// </summary>
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>
-    /// Makes an earlier version of <see cref="StateMachine"/>. All replicas begin with it, and are restarted with the new one,
-    /// one after another, during the first half of the operations. Null: all have the new one from the start.
+    /// Creates an earlier version of <see cref="StateMachine"/>, to test a rolling upgrade. All replicas start with it,
+    /// and are restarted with the new version one by one during the first half of the operations. With null, all start
+    /// with the new version.
     /// </summary>
     public Func<IStateMachine>? UpgradeFrom { get; init; }
 
-    /// <summary>Draws the next command of a client for <see cref="StateMachine"/>, from that generator and nothing else.</summary>
+    /// <summary>
+    /// Generates a client's next command for <see cref="StateMachine"/>. It must use no other randomness than the given
+    /// generator.
+    /// </summary>
     public Func<Random, ReadOnlyMemory<byte>>? Commands { get; init; }
 
     /// <summary>
-    /// What is wrong with a state, in one line; null when nothing is. Asked after each command that takes effect, with a
-    /// state machine that has executed all of them in the decided order, and must not change it.
+    /// Returns what is wrong with a state in one line, or null if it is valid. It is called after each command that
+    /// takes effect, with a state machine that has executed all commands in the decided order. It must not change that
+    /// state machine.
     /// </summary>
     public Func<IStateMachine, string?>? Invariant { get; init; }
 
     /// <summary>Messages go through the real serializers.</summary>
     public bool Serializes { get; init; } = true;
 
-    /// <summary>Within this virtual time after all faults have ended, every replica must take a write and all must hold the same.</summary>
+    /// <summary>
+    /// Within this virtual time after all faults have ended, every replica must accept a write and all must converge.
+    /// </summary>
     public TimeSpan LivenessBound { get; init; } = TimeSpan.FromSeconds(20);
 
-    /// <summary>What the linearizability check may spend.</summary>
+    /// <summary>The resource limits of the linearizability check.</summary>
     public CheckLimits Limits { get; init; } = new()
     {
         Time = TimeSpan.FromSeconds(30),

@@ -18,13 +18,15 @@ public sealed record RunReport
     /// <summary>The first property that the run broke; null when it broke none.</summary>
     public Violation? Violation { get; init; }
 
-    /// <summary>Why the run proves nothing although it broke no property; null when it is decided.</summary>
+    /// <summary>Why the run is inconclusive although it violated no property, or null if it is conclusive.</summary>
     public string? Undecided { get; init; }
 
-    /// <summary>Of a protocol that is not linearizable: that, and what it was judged by instead. Null for the others.</summary>
+    /// <summary>
+    /// For a protocol that is not linearizable: a note that says so and names what was checked instead. Otherwise null.
+    /// </summary>
     public string? Weaker { get; init; }
 
-    /// <summary>Everything held, and that was decided.</summary>
+    /// <summary>Whether the run was conclusive and violated no property.</summary>
     public bool Passed => Violation is null && Undecided is null;
 
     /// <summary>Operations that clients began.</summary>
@@ -36,10 +38,10 @@ public sealed record RunReport
     /// <summary>Virtual time from the start to the end.</summary>
     public required TimeSpan Virtual { get; init; }
 
-    /// <summary>Turns of mailboxes and timers.</summary>
+    /// <summary>The number of mailbox runs and fired timers.</summary>
     public required long Steps { get; init; }
 
-    /// <summary>Of everything that happened.</summary>
+    /// <summary>A hash of everything that happened.</summary>
     public required TraceHash TraceHash { get; init; }
 
     public required Coverage Coverage { get; init; }
@@ -53,7 +55,7 @@ public sealed record RunReport
     /// <summary>The linearizability check; null when it was not reached or not promised.</summary>
     public CheckReport? Linearizability { get; init; }
 
-    /// <summary>How many steps the checks looked at.</summary>
+    /// <summary>How many steps the checks observed.</summary>
     public required long Observations { get; init; }
 
     internal static string? WhatIsWeaker(IProtocol protocol)
@@ -74,6 +76,6 @@ public sealed record RunReport
         return $"{protocol.Name} is {CheckReport.NotPromised}; it promises {(judged.Length == 0 ? "nothing to clients" : $"that {string.Join(", that ", judged)}")}";
     }
 
-    /// <summary>Every option that was drawn, a line each.</summary>
+    /// <summary>All randomly generated options, one per line.</summary>
     public string Banner() => $"workload: {Workload}\n{Plan.Banner()}";
 }

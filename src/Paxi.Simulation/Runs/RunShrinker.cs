@@ -5,8 +5,9 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Makes a failed run short: runs its seed again with fewer operations and fewer faults, and keeps what still breaks the same property. Bounded in wall-clock time, so
-/// the result may differ from machine to machine; it is for reading, the seed is for repeating.
+/// Shrinks a failed run: it repeats the seed with fewer operations and faults, and keeps each change that still
+/// violates the same property. It is limited by wall-clock time, so its result may differ between machines. Read the
+/// shrunk run, but use the seed to reproduce the failure.
 /// </summary>
 public static class RunShrinker
 {

@@ -4,7 +4,10 @@ using Paxi.Actors.Clients;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Where the protocol promises no more than that: nobody writes any more, so all replicas must come to hold the same, and to answer alike.</summary>
+/// <summary>
+/// For protocols that guarantee only convergence: once writes have stopped, all replicas must hold the same state and
+/// give the same answers.
+/// </summary>
 public sealed partial class SimulationRun
 {
     private readonly SortedDictionary<(string Key, ReplicaId Replica), string?> _lastReads = [];

@@ -42,8 +42,8 @@ public sealed partial class SimulationRun
         EndUpgrade();
         Rejoin();
         _broken = _plan.Lasting is { } lasting ? _injector.Begin(lasting) : _injector.Exited;
-        var patience = _options.LivenessBound + _workload.Timeout + LongWay;
-        if (!Reach(AreClientsDone, patience, () => "clients still wait for the end of their operations")
+        var timeout = _options.LivenessBound + _workload.Timeout + LongWay;
+        if (!Reach(AreClientsDone, timeout, () => "clients still wait for the end of their operations")
             || !RepairDamage()
             || !RemoveSomebody()
             || !(_workload.Own is { } own ? InvokeEverywhere(own) : StoreServes())

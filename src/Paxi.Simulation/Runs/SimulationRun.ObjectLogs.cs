@@ -13,7 +13,7 @@ public sealed partial class SimulationRun
     /// <inheritdoc cref="Liveness"/>
     public const string VotesBounded = "votes stay bounded";
 
-    private bool HasObjectLogs => ObjectLogDraw.IsFor(_cluster.Protocol.Promises);
+    private bool HasObjectLogs => ObjectLogGenerator.IsFor(_cluster.Protocol.Promises);
 
     private IEnumerable<string> Keys =>
         Enumerable.Range(0, _workload.Keys).Select(static key => string.Create(CultureInfo.InvariantCulture, $"k{key}"));
@@ -64,8 +64,8 @@ public sealed partial class SimulationRun
         Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"late {client.Number}.{++_lateCommands}"));
 
     /// <summary>
-    /// At rest an acceptor holds no more than makes a checkpoint due, however often it has started; twice that is let pass. Judged
-    /// where a role <c>acceptor</c> shows <c>vote_bytes</c>.
+    /// Checks that a quiescent acceptor holds at most twice the bytes of votes that trigger a checkpoint, however often
+    /// it has restarted. It applies if a role <c>acceptor</c> reports <c>vote_bytes</c>.
     /// </summary>
     private bool KeepFewVotes()
     {
@@ -111,7 +111,7 @@ public sealed partial class SimulationRun
             _cluster.Node(victim).Crash();
         }
 
-        // A beat that is seconds late would make the zone seem alive, and no replica can tell.
+        // A heartbeat that is seconds late would make the zone seem alive, and no replica could know better.
         _cluster.Network.CutOneWay([.. _broken.Select(static dead => $"{dead}")], [.. Whole.Select(static living => $"{living}")]);
 
         // Until its silence is noticed an object may be handed over, which cannot end.

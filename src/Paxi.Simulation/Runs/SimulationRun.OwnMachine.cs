@@ -8,11 +8,11 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Runs of a state machine of one's own.</summary>
+/// <summary>Runs of a custom state machine.</summary>
 public sealed partial class SimulationRun
 {
-    /// <summary>In search of a write.</summary>
-    private const int MostDraws = 100;
+    /// <summary>How many commands are generated in search of a write.</summary>
+    private const int MaxSamples = 100;
 
     /// <summary>How long a replica is down for its upgrade.</summary>
     private static readonly TimeSpan s_upgrade = TimeSpan.FromMilliseconds(200);
@@ -85,11 +85,11 @@ public sealed partial class SimulationRun
         Array.ForEach([.. _cluster.Machines.Keys], Upgrade);
     }
 
-    /// <summary>Draws the commands; null where the run is one of the key-value store.</summary>
+    /// <summary>The generator of custom commands, or null for a run of the key-value store.</summary>
     /// <exception cref="ArgumentException">The protocol cannot replicate that state machine.</exception>
-    private Func<Random, Invoke>? OwnCommands(IProtocol protocol, RunOptions options)
+    private Func<Random, Invoke>? CustomCommands(IProtocol protocol, RunOptions options)
     {
-        if (options is not { StateMachine: { } make, Commands: { } draw })
+        if (options is not { StateMachine: { } make, Commands: { } generate })
         {
             return null;
         }
@@ -104,13 +104,13 @@ public sealed partial class SimulationRun
         var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(_sizes)], settings);
         ProtocolCheck.Run(protocol, quorums.Members[0], quorums, settings, make);
         var machine = make();
-        return random => draw(random) is { IsEmpty: false } body
+        return random => generate(random) is { IsEmpty: false } body
             ? new Invoke(body, machine.IsReadOnly(body.Span))
             : throw new ArgumentException($"{nameof(RunOptions.Commands)} drew a command of no bytes");
     }
 
     /// <summary>Each replica gets a write, if there are any. A refusal is an answer too: the state may allow no more.</summary>
-    private bool InvokeEverywhere(Func<Random, Invoke> draw)
+    private bool InvokeEverywhere(Func<Random, Invoke> generate)
     {
         var random = new SeededRandom(_options.Seed).Fork("late commands");
         var missing = Whole.ToHashSet();
@@ -125,7 +125,7 @@ public sealed partial class SimulationRun
             () => $"no command was answered at {string.Join(", ", missing.Order())} ({refusal})");
 
         Invoke Write() =>
-            Enumerable.Range(0, MostDraws).Select(_ => draw(random)).FirstOrDefault(command => !command.IsReadOnly) ?? draw(random);
+            Enumerable.Range(0, MaxSamples).Select(_ => generate(random)).FirstOrDefault(command => !command.IsReadOnly) ?? generate(random);
 
         static bool IsRefused(Reply reply) =>
             reply.Outcome == Outcome.Failed && reply.Error!.Split(':')[0] is "invalid" or "refused";

@@ -33,7 +33,7 @@ public sealed partial class SimulationRun
     private static bool HasRevisions(IProtocol protocol, RunOptions options) =>
         options.Workload == WorkloadKind.Store && protocol.Promises.OneLog;
 
-    private StoreScene JudgeStore(StoreMix mix)
+    private StoreScene CheckStore(StoreMix mix)
     {
         var bounds = new StoreBounds(_cluster.Settings.GetByteSize("store.history-bytes")!.Value, LongestLife);
         var check = _cluster.StoreCheck = new StoreCheck(new StoreChoices(_cluster.Ledger.Reference), bounds, () => World.Now);

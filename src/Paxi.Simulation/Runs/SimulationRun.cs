@@ -13,9 +13,10 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// One run, from a seed to a verdict. First the safety phase: clients work while faults come and go, and every step is checked. Then the liveness phase: everything heals;
-/// within a bound of virtual time the clients have their answers, a write succeeds at each replica, all keys can be read, and all replicas hold the same. Last, what the
-/// clients saw must be linearizable, where the protocol promises that.
+/// One simulation run, from a seed to a verdict. In the safety phase, clients work while faults come and go, and every
+/// step is checked. In the liveness phase everything heals, and within a bound of virtual time the clients must get
+/// their replies, a write must succeed at each replica, all keys must be readable, and all replicas must converge.
+/// Finally, the clients' history must be linearizable if the protocol guarantees that.
 /// </summary>
 public sealed partial class SimulationRun : IDisposable
 {
@@ -31,11 +32,14 @@ public sealed partial class SimulationRun : IDisposable
     /// <inheritdoc cref="Liveness"/>
     public const string HashesAgree = NodeObserver.HashesAgree;
 
-    /// <summary>More turns than any work takes: a role that sends to itself, or two to each other, or a timer that comes at once for ever.</summary>
-    private const long MostStepsInAnInstant = 500_000;
+    /// <summary>
+    /// More steps at one instant than this mean a livelock: roles keep messaging themselves or each other, or a timer
+    /// keeps firing at once.
+    /// </summary>
+    private const long MaxStepsInAnInstant = 500_000;
 
-    /// <summary>Of so many runs one begins with replicas that have never run.</summary>
-    private const int FoundingShare = 4;
+    /// <summary>One in this many runs starts with empty replicas that must bootstrap the cluster.</summary>
+    private const int BootstrapShare = 4;
 
     private static readonly TimeSpan Instant = TimeSpan.FromMilliseconds(1);
 
@@ -47,7 +51,7 @@ public sealed partial class SimulationRun : IDisposable
     private readonly FaultInjector _injector;
     private readonly List<IRunClient> _clients = [];
 
-    /// <summary>Whom a fault without an end meets.</summary>
+    /// <summary>The replicas that a permanent fault affects.</summary>
     private ImmutableArray<ReplicaId> _broken = [];
     private CheckReport? _linearizability;
     private string? _undecided;
@@ -67,14 +71,14 @@ public sealed partial class SimulationRun : IDisposable
             .With(_plan.Focus, random.Fork("focus"));
         _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
         {
-            Own = OwnCommands(protocol, options),
+            Own = CustomCommands(protocol, options),
             Store = HasRevisions(protocol, options) ? StoreMix.Draw(random.Fork("store")) : null,
             SendsConditionals = options.Workload == WorkloadKind.Store && !HasRevisions(protocol, options),
         };
         var steps = options.Steps is { } output ? new StepWriter(output) : null;
         _cluster = new SimulatedCluster(protocol, new ClusterOptions
         {
-            IsNew = random.Fork("past").Next(FoundingShare) == 0,
+            IsNew = random.Fork("past").Next(BootstrapShare) == 0,
             Seed = random.Fork("world").NextUInt64(),
             ZoneSizes = _sizes,
             SpareZones = _plan.HasSpares ? 1 : 0,
@@ -90,7 +94,7 @@ public sealed partial class SimulationRun : IDisposable
         });
         steps?.Describe(_cluster, options, _workload);
         _injector = new FaultInjector(_cluster, _plan.Conditions);
-        _store = _workload.Store is { } mix ? JudgeStore(mix) : null;
+        _store = _workload.Store is { } mix ? CheckStore(mix) : null;
     }
 
     private SimulatedWorld World => _cluster.World;
@@ -98,7 +102,7 @@ public sealed partial class SimulationRun : IDisposable
     private bool IsOver => _cluster.Checks.Violation is not null || World.FailureCount > 0;
 
     /// <summary>Runs a seed.</summary>
-    /// <param name="protocol">Correct or not.</param>
+    /// <param name="protocol">The protocol, which may have bugs.</param>
     /// <param name="options">The seed and the size.</param>
     /// <exception cref="ArgumentException">An option or a setting is out of range; the message is one line.</exception>
     public static RunReport Run(IProtocol protocol, RunOptions options)
@@ -109,14 +113,14 @@ public sealed partial class SimulationRun : IDisposable
         return run.Run();
     }
 
-    /// <summary>The plan that the seed gives.</summary>
+    /// <summary>Generates the fault plan of the seed.</summary>
     /// <exception cref="ArgumentException"><see cref="RunOptions.Settings"/> are wrong; the message is one line.</exception>
     public static FaultPlan DrawPlan(IProtocol protocol, RunOptions options)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         ArgumentNullException.ThrowIfNull(options);
         var given = GivenSettings.Lines(options.Settings);
-        var plan = options.Faults.Families.IsEmpty ? FaultPlan.Calm : DrawFaults(protocol, options, given);
+        var plan = options.Faults.Families.IsEmpty ? FaultPlan.Calm : SampleFaults(protocol, options, given);
         if (given.Length == 0)
         {
             return plan;
@@ -126,23 +130,23 @@ public sealed partial class SimulationRun : IDisposable
         return plan with { Settings = plan.Settings + given };
     }
 
-    private static FaultPlan DrawFaults(IProtocol protocol, RunOptions options, string given)
+    private static FaultPlan SampleFaults(IProtocol protocol, RunOptions options, string given)
     {
         var random = new SeededRandom(options.Seed).Fork("plan");
-        var objects = options.Faults.IsSwarm && ObjectLogDraw.IsFor(protocol.Promises)
-            ? new ObjectLogDraw(random.Fork("object logs"), options, protocol.Promises)
+        var objects = options.Faults.IsSwarm && ObjectLogGenerator.IsFor(protocol.Promises)
+            ? new ObjectLogGenerator(random.Fork("object logs"), options, protocol.Promises)
             : null;
-        var drawn = objects?.DrawZoneSizes() ?? [];
-        var sizes = drawn.IsEmpty ? options.Sizes : drawn;
-        var settings = options.Faults.IsSwarm ? SettingsDraw.Draw(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol) : "";
+        var sampled = objects?.SampleZoneSizes() ?? [];
+        var sizes = sampled.IsEmpty ? options.Sizes : sampled;
+        var settings = options.Faults.IsSwarm ? SettingsGenerator.Generate(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol) : "";
         settings += options.Faults.IsSwarm && HasRevisions(protocol, options) ? StoreMix.DrawSettings(random.Fork("store")) : "";
         var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
-        var plan = new FaultDraw(random, [.. SimulatedCluster.Ids(sizes)], drift, timeout)
-            .Draw([.. options.Faults.Families.Where(family => protocol.ChangesMembers
+        var plan = new FaultPlanGenerator(random, [.. SimulatedCluster.Ids(sizes)], drift, timeout)
+            .Generate([.. options.Faults.Families.Where(family => protocol.ChangesMembers
                 || family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Swaps))],
                 options.Faults.IsSwarm, settings);
-        return objects?.Extend(plan with { ZoneSizes = drawn }, sizes, timeout) ?? plan;
+        return objects?.Extend(plan with { ZoneSizes = sampled }, sizes, timeout) ?? plan;
     }
 
     public void Dispose() => _cluster.Dispose();
@@ -168,7 +172,7 @@ public sealed partial class SimulationRun : IDisposable
         }
 
         var history = _cluster.History.ToHistory();
-        Judge(history);
+        CheckHistory(history);
         return MakeReport(history);
     }
 
@@ -224,12 +228,12 @@ public sealed partial class SimulationRun : IDisposable
         }
 
         var steps = World.Steps - _instantFrom;
-        if (steps == MostStepsInAnInstant - 1_000)
+        if (steps == MaxStepsInAnInstant - 1_000)
         {
             World.WatchMessages(12);
         }
 
-        return steps > MostStepsInAnInstant
+        return steps > MaxStepsInAnInstant
             && !Fail($"time stands still: {steps} turns of mailboxes and timers within {Instant.TotalMilliseconds:0} ms, without an end; "
                 + $"among them {string.Join(", ", World.Watched)}", mayAsk: false);
     }
@@ -247,7 +251,7 @@ public sealed partial class SimulationRun : IDisposable
             : status.Find(KernelRoles.Gateway, "leader") ?? $"nobody, for it is {status.State}: {status.Reason}";
     }
 
-    private void Judge(History history)
+    private void CheckHistory(History history)
     {
         if (_cluster.Checks.Violation is not null || _store is not null)
         {

@@ -8,8 +8,8 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Writes what the roles report of their logs as JSON Lines, for a judge outside; <c>spec/README.md</c> has the form.
-/// It sits among the checks to see what they see, and judges nothing.
+/// Writes what the roles report about their logs as JSON Lines, for an external checker. <c>spec/README.md</c>
+/// describes the format. It is registered as a check only to observe the same events.
 /// </summary>
 internal sealed class StepWriter(TextWriter output) : Check
 {
@@ -17,7 +17,9 @@ internal sealed class StepWriter(TextWriter output) : Check
 
     public override string Source => "spec/README.md";
 
-    /// <summary>The first line. It has the settings and not the quorums, so that a judge works those out itself.</summary>
+    /// <summary>
+    /// Writes the first line. It has the settings and not the quorums, so that the checker derives those independently.
+    /// </summary>
     public void Describe(SimulatedCluster cluster, RunOptions options, Workload workload) => Write(new
     {
         algorithm = cluster.Protocol.Name,

@@ -5,7 +5,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
-/// Runs scenario files and compares what they print. With <c>PAXI_TRANSCRIPTS=write</c> in the environment the files are written anew instead: the outputs are never edited by hand.
+/// Runs scenario files and compares their output with the recorded one. With <c>PAXI_TRANSCRIPTS=write</c> in the
+/// environment, the files are regenerated instead. Never edit the outputs by hand.
 /// </summary>
 public static class Transcript
 {
@@ -34,8 +35,11 @@ public static class Transcript
         return (file with { Steps = steps }).ToString();
     }
 
-    /// <summary>Runs the file; null when every output is as written (or was written now), else where and how it differs.</summary>
-    /// <exception cref="TextException">It is no text, or its encoding is in doubt.</exception>
+    /// <summary>
+    /// Runs the file. Returns null if every output matches or was regenerated, and otherwise a description of the
+    /// difference.
+    /// </summary>
+    /// <exception cref="TextException">It is not text, or its encoding is ambiguous.</exception>
     public static string? Check(string path, Func<string, IProtocol> find)
     {
         var expected = TranscriptFile.Trimmed(TextFile.Read(path));

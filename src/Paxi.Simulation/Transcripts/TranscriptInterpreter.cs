@@ -113,7 +113,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     {
         switch (words[0])
         {
-            case var verb when TranscriptRequest.IsVerb(verb):
+            case var verb when TranscriptRequest.IsCommandName(verb):
                 Request(words);
                 break;
             case "join" or "leave":
@@ -144,7 +144,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
                 State(words, output);
                 break;
             default:
-                throw new ArgumentException($"'{words[0]}' is no command; there are start, {TranscriptRequest.Verbs}, deliver, drop, hide, crash, "
+                throw new ArgumentException($"'{words[0]}' is no command; there are start, {TranscriptRequest.CommandNames}, deliver, drop, hide, crash, "
                     + "restart, pause, resume, advance, run, join, leave, state");
         }
 

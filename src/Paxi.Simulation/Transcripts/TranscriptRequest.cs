@@ -11,7 +11,7 @@ namespace Paxi.TestKit.Transcripts;
 /// </summary>
 internal sealed record TranscriptRequest(string Text, Command Command, string? Via)
 {
-    public const string Verbs = "put, get, delete, cas, transact";
+    public const string CommandNames = "put, get, delete, cas, transact";
 
     private const string Usage = "write 'put KEY VALUE', 'get KEY', 'delete KEY', 'cas KEY EXPECTED|absent NEW' or 'transact ONE ; ANOTHER'";
 
@@ -19,7 +19,7 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
     public string? Context { get; init; }
 
     /// <summary>Whether a command of that name is a request.</summary>
-    public static bool IsVerb(string word) => Verbs.Split(", ").Contains(word);
+    public static bool IsCommandName(string word) => CommandNames.Split(", ").Contains(word);
 
     /// <exception cref="ArgumentException">It is malformed; one line.</exception>
     public static TranscriptRequest Parse(string[] words)

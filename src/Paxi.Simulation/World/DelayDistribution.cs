@@ -47,7 +47,7 @@ public abstract record DelayDistribution
         return new ZoneDelay((double[,])milliseconds.Clone(), jitter);
     }
 
-    /// <summary>Draws one delay, in ticks.</summary>
+    /// <summary>Samples one delay, in ticks.</summary>
     /// <param name="random">The generator.</param>
     /// <param name="fromZone">The zone of the sender; only a zone matrix looks at it.</param>
     /// <param name="toZone">The zone of the receiver.</param>
@@ -68,20 +68,20 @@ public abstract record DelayDistribution
         public override string ToString() => Show(Delay);
     }
 
-    private sealed record UniformDelay(TimeSpan Least, TimeSpan Most) : DelayDistribution
+    private sealed record UniformDelay(TimeSpan Min, TimeSpan Max) : DelayDistribution
     {
         public override long Sample(Random random, int fromZone, int toZone) =>
-            random.NextInt64(Least.Ticks, Most.Ticks + 1);
+            random.NextInt64(Min.Ticks, Max.Ticks + 1);
 
-        public override string ToString() => $"{Show(Least)} to {Show(Most)}";
+        public override string ToString() => $"{Show(Min)} to {Show(Max)}";
     }
 
-    private sealed record ExponentialDelay(TimeSpan Least, TimeSpan Mean) : DelayDistribution
+    private sealed record ExponentialDelay(TimeSpan Min, TimeSpan Mean) : DelayDistribution
     {
         public override long Sample(Random random, int fromZone, int toZone) =>
-            Least.Ticks + (long)(-Math.Log(1.0 - random.NextDouble()) * Mean.Ticks);
+            Min.Ticks + (long)(-Math.Log(1.0 - random.NextDouble()) * Mean.Ticks);
 
-        public override string ToString() => $"{(Least > TimeSpan.Zero ? $"{Show(Least)} + " : "")}exponential of {Show(Mean)}";
+        public override string ToString() => $"{(Min > TimeSpan.Zero ? $"{Show(Min)} + " : "")}exponential of {Show(Mean)}";
     }
 
     private sealed record NormalDelay(TimeSpan Mean, TimeSpan Deviation) : DelayDistribution

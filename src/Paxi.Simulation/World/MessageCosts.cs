@@ -1,9 +1,9 @@
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// What a replica's one processor takes for messages; without it a turn takes no time. This is the model of Ailijiang, Charapko and
-/// Demirbas (SIGMOD 2019, section 3): a leader's round costs
-/// N messages read and two written, since a message to several peers is written once, and each copy takes its time at the network card.
+/// The processor time that a replica spends on messages. Without it, processing takes no time. This is the model of
+/// Ailijiang, Charapko and Demirbas (SIGMOD 2019, section 3): a leader's round costs N messages read and two written,
+/// because a message to several peers is written once, and each copy takes time at the network card.
 /// </summary>
 /// <param name="Read">t_i: reading a message, and what it leads to.</param>
 /// <param name="Write">t_o: writing a message, to however many.</param>

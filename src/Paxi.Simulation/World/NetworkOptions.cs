@@ -28,7 +28,7 @@ public sealed record NetworkOptions
     /// <summary>Passes every message through the serializer of the sender's system and that of the receiver's.</summary>
     public bool Serializes { get; init; } = true;
 
-    /// <summary>What messages cost a replica that is started from now on; null: nothing, and a turn takes no time.</summary>
+    /// <summary>The processing costs of replicas that start from now on. With null, processing takes no time.</summary>
     public MessageCosts? ReplicaCosts { get; init; }
 
     /// <summary>The most that one link holds back while it is held.</summary>
@@ -64,7 +64,7 @@ public sealed record NetworkCounters
     /// <summary>Copies that reached a living system.</summary>
     public long Delivered { get; internal set; }
 
-    /// <summary>Lost by chance.</summary>
+    /// <summary>Messages that were lost at random.</summary>
     public long Lost { get; internal set; }
 
     /// <summary>Lost on a cut link.</summary>

@@ -4,10 +4,10 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// The disk of one replica; it outlives the systems that use it, one after another. A commit is durable when its sync ends, in
-/// the order of the calls. When the system is killed, commits under way fall to chance: the first few may have reached the disk
-/// whole, the next may be torn (recovery finds the torn record by its checksum and cuts it off, so the commit is gone), the rest
-/// are gone. Never is a part of a commit there, and never a later commit without an earlier one.
+/// The disk of one replica, which outlives the replica's restarts. Commits become durable in order, when their sync
+/// ends. When the system is killed, the fate of unsynced commits is random: the first few may be complete, the next may
+/// be torn, and the rest are lost. Recovery detects a torn record by its checksum and drops it. A commit is never
+/// partly visible, and never survives without all earlier ones.
 /// </summary>
 public sealed class SimulatedDisk
 {
@@ -23,8 +23,8 @@ public sealed class SimulatedDisk
     private bool _hasTornTail;
     private long _busyUntil;
 
-    /// <param name="world">Whose time and chance it follows.</param>
-    /// <param name="name">The replica's name; also names its stream of chance.</param>
+    /// <param name="world">The world that provides time and randomness.</param>
+    /// <param name="name">The replica's name, which also names its random stream.</param>
     /// <param name="options">Defaults when null.</param>
     public SimulatedDisk(SimulatedWorld world, string name, DiskOptions? options = null)
     {
@@ -148,7 +148,7 @@ public sealed class SimulatedDisk
         Store(image.Records);
     }
 
-    /// <summary>Stores something as if it had been there for ever: the disk of a machine with a past.</summary>
+    /// <summary>Stores records as existing state, as if the machine had run before.</summary>
     public void Store(params IReadOnlyList<JournalWrite> writes)
     {
         ArgumentNullException.ThrowIfNull(writes);

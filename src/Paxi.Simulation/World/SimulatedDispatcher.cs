@@ -26,8 +26,8 @@ public sealed class SimulatedDispatcherConfigurator : MessageDispatcherConfigura
 }
 
 /// <summary>
-/// Hands every mailbox that has work to the world's run queue. The throughput is one message a turn, so that messages run
-/// in the order of their arrival over all actors; no deadline, since that would read the real clock.
+/// Puts every mailbox that has work into the world's run queue. The throughput is one message per run, so that messages
+/// are processed in order of arrival across all actors. There is no deadline, because that would read the real clock.
 /// </summary>
 public sealed class SimulatedDispatcher : MessageDispatcher
 {

@@ -216,7 +216,9 @@ public sealed partial class SimulatedNetwork
         _ => false,
     };
 
-    /// <summary>Draws nothing when the probability is 0, so that a fault that is off leaves the other choices as they were.</summary>
+    /// <summary>
+    /// Uses no random number if the probability is 0, so that a disabled fault does not change the other choices.
+    /// </summary>
     private bool Happens(double probability) => probability > 0.0 && _random.NextDouble() < probability;
 
     private static ulong Numbers(SimulatedLink link) => ((ulong)link.From.Index << 32) | (uint)link.To.Index;

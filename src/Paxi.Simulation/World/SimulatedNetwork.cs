@@ -8,8 +8,9 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// The network between the replicas and clients of a world: what Akka.Remote is when live. It delays, loses, duplicates and
-/// reorders messages by chance, and on command cuts, clogs or holds single links. Every choice comes from the world's seed.
+/// The simulated network between the replicas and clients of a world, in place of Akka.Remote. It randomly delays,
+/// loses, duplicates and reorders messages, and can cut, clog or hold single links on command. All randomness comes
+/// from the world's seed.
 /// </summary>
 public sealed partial class SimulatedNetwork
 {
@@ -51,8 +52,9 @@ public sealed partial class SimulatedNetwork
     public Func<IActorRef, NetworkEndpoint?>? FindClient { get; set; }
 
     /// <summary>
-    /// Puts a replica on the network, or after a restart its new system. Its links actor is <c>/user/links</c> unless one is
-    /// named by <see cref="SetLinks"/>. What was under way before the restart still arrives: protocols must bear it.
+    /// Attaches a replica, or its new system after a restart. Its links actor is <c>/user/links</c> unless
+    /// <see cref="SetLinks"/> names another. Messages that were in flight before the restart still arrive, and
+    /// protocols must tolerate that.
     /// </summary>
     /// <returns>The transport of this incarnation; it goes silent when the system dies.</returns>
     public ITransport Attach(ReplicaId id, SimulatedSystem system)

@@ -6,8 +6,8 @@ using Paxi.Actors.Links;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// A machine of the world: a disk that stays, a place on the network, and an actor system that comes and goes. What runs in the
-/// system is the caller's: <paramref name="boot"/> starts the replica's actors, at every start anew.
+/// A simulated machine with a persistent disk, a network endpoint, and an actor system that is recreated at each start.
+/// <paramref name="boot"/> starts the replica's actors each time.
 /// </summary>
 /// <param name="world">The world.</param>
 /// <param name="network">The network that its transport belongs to.</param>

@@ -100,8 +100,9 @@ public sealed class SimulatedSystem
     }
 
     /// <summary>
-    /// Ends the system as SIGKILL ends a process: no actor of it runs again, no PostStop, its mailboxes are dropped and its
-    /// timers never fire. When an actor of it is running, that turn ends and has no further effect in the world.
+    /// Kills the system as SIGKILL kills a process. None of its actors runs again, PostStop is not called, its
+    /// mailboxes are dropped, and its timers never fire. If one of its actors is running, the rest of that run has no
+    /// effect.
     /// </summary>
     public void Kill()
     {

@@ -16,7 +16,9 @@ public sealed partial class SimulatedWorld
     private volatile int _driver;
     private int _depth;
 
-    /// <summary>The hash of everything so far: each turn, each timer, and each record with its payload.</summary>
+    /// <summary>
+    /// The hash of everything so far: each mailbox run, each timer, and each record with its payload.
+    /// </summary>
     public TraceHash Hash => _hash;
 
     /// <summary>Errors that any system logged, the first <see cref="WorldOptions.LargestFailures"/> of them.</summary>
@@ -25,7 +27,9 @@ public sealed partial class SimulatedWorld
     /// <summary>How many errors were logged, the ones not kept included.</summary>
     public long FailureCount { get; private set; }
 
-    /// <summary>Says of an error that it was meant (a planted exception, say): true leaves it out of the failures.</summary>
+    /// <summary>
+    /// Returns true for an expected error, such as a planted exception, which is then not counted as a failure.
+    /// </summary>
     public Func<WorldFailure, bool>? IsExpected { get; set; }
 
     /// <summary>Is told the kind and the endpoint of each record that has them.</summary>

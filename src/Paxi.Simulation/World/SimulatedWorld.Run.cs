@@ -41,7 +41,7 @@ public sealed partial class SimulatedWorld
     /// <summary>Runs what is ready, and the timers that are due now; time does not pass.</summary>
     public RunOutcome Settle() => Run(within: TimeSpan.Zero);
 
-    /// <summary>Runs one turn of one mailbox, or fires one timer; false when nothing is left to do at any time.</summary>
+    /// <summary>Runs one mailbox once, or fires one timer. Returns false if no work or timer is left.</summary>
     public bool Step()
     {
         EnterRun();

@@ -4,7 +4,7 @@ namespace Paxi.TestKit.World;
 
 /// <content>
 /// The order in which actors stop. One that stops has its children stopped by Akka in the order of a hash table of their names, which is another one in each process; where some of them have children of
-/// their own and others have none, the turns that it takes would differ between two runs of a seed. Here they stop in the order of their paths.
+/// their own and others have none, the number of steps would differ between two runs of a seed. Here they stop in the order of their paths.
 /// </content>
 public sealed partial class SimulatedWorld
 {

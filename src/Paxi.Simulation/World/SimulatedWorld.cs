@@ -7,10 +7,10 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// Any number of actor systems on one thread and in virtual time. What is ready runs first in, first out; when nothing is
-/// ready, time jumps to the next timer. The same seed and the same calls give the same run, and the same
-/// <see cref="Hash"/>, in any process. Time is in ticks of 100 ns. One thread drives a world; worlds on different threads do
-/// not touch each other.
+/// Runs any number of actor systems deterministically, on one thread and in virtual time. Ready work runs first in,
+/// first out, and when there is none, time jumps to the next timer. The same seed and the same calls give the same run
+/// and the same <see cref="Hash"/> in any process. Time is in ticks of 100 ns. One thread drives a world, and worlds on
+/// different threads are independent.
 /// </summary>
 public sealed partial class SimulatedWorld : IDisposable
 {
@@ -49,7 +49,9 @@ public sealed partial class SimulatedWorld : IDisposable
 
     public WorldOptions Options { get; }
 
-    /// <summary>The source of every choice; take a stream of your own from it by <see cref="SeededRandom.Fork"/>.</summary>
+    /// <summary>
+    /// The source of all randomness. Use <see cref="SeededRandom.Fork"/> to get an independent stream.
+    /// </summary>
     public SeededRandom Random { get; }
 
     /// <summary>True virtual time since the beginning.</summary>
@@ -58,7 +60,7 @@ public sealed partial class SimulatedWorld : IDisposable
     /// <summary>True virtual time since the beginning, in ticks of 100 ns.</summary>
     public long NowTicks { get; private set; }
 
-    /// <summary>Turns of mailboxes and timers that fired, so far.</summary>
+    /// <summary>The number of mailbox runs and fired timers so far.</summary>
     public long Steps { get; private set; }
 
     /// <summary>Every system made so far, the dead included, in order of creation.</summary>
@@ -121,8 +123,8 @@ public sealed partial class SimulatedWorld : IDisposable
     }
 
     /// <summary>
-    /// Forgets the world: kills every system without ceremony. Akka's own termination would need the real clock and other
-    /// threads, and tens of milliseconds a system.
+    /// Kills every system immediately. Akka's own termination would need the real clock, other threads, and tens of
+    /// milliseconds per system.
     /// </summary>
     public void Dispose()
     {

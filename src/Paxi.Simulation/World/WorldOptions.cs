@@ -3,7 +3,7 @@ namespace Paxi.TestKit.World;
 /// <summary>How a <see cref="SimulatedWorld"/> runs.</summary>
 public sealed record WorldOptions
 {
-    /// <summary>The seed of every choice in the world.</summary>
+    /// <summary>The seed of all randomness in the world.</summary>
     public ulong Seed { get; init; } = 1;
 
     /// <summary>
@@ -22,7 +22,7 @@ public sealed record WorldOptions
     public TextWriter? Trace { get; init; }
 }
 
-/// <summary>Why a run of the world came back.</summary>
+/// <summary>Why a run of the world returned.</summary>
 public enum RunOutcome
 {
     /// <summary>Nothing is left to do at any time: no message, no timer.</summary>

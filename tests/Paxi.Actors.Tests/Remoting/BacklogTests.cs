@@ -32,7 +32,7 @@ public sealed class BacklogTests() : Akka.TestKit.Xunit2.TestKit(s_settings)
     public async Task No_more_is_read_from_sockets_than_the_roles_bear()
     {
         var backlog = RoleBacklog.Of(Sys);
-        backlog.MostBytes = 20 * Bytes;
+        backlog.MaxBytes = 20 * Bytes;
         using var gate = new ManualResetEventSlim();
         Sys.ActorOf(Props.Create(() => new Slow(gate, TestActor)).WithDispatcher("roles"), "slow");
         using var other = ActorSystem.Create("other", s_settings);
@@ -46,7 +46,7 @@ public sealed class BacklogTests() : Akka.TestKit.Xunit2.TestKit(s_settings)
             }
 
             await AwaitConditionAsync(() => Task.FromResult(backlog.Pauses > 3), s_patience);
-            Assert.InRange(backlog.Bytes, backlog.MostBytes, Messages * Bytes / 2);
+            Assert.InRange(backlog.Bytes, backlog.MaxBytes, Messages * Bytes / 2);
             gate.Set();
             for (var number = 0; number < Messages; number++)
             {

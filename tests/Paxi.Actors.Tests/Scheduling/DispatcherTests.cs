@@ -313,7 +313,7 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
                 intake.Took(intake.TryTake(out _) ? 1 : 0, isLone);
             }
 
-            Context.System.EventStream.Publish(new Seen(ThreadTurn.IsInCall, Ambient.Value));
+            Context.System.EventStream.Publish(new Seen(InlineExecution.IsInCall, Ambient.Value));
             next?.Tell(Where.Instance);
         }
     }
@@ -386,14 +386,14 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
 
     private sealed class TurnWitness : UntypedActor
     {
-        protected override void OnReceive(object message) => Sender.Tell((Thread.CurrentThread.IsThreadPoolThread, ThreadTurn.IsRunning));
+        protected override void OnReceive(object message) => Sender.Tell((Thread.CurrentThread.IsThreadPoolThread, InlineExecution.IsRunning));
     }
 
     private sealed class Cutter(IActorRef next) : UntypedActor
     {
         protected override void OnReceive(object message)
         {
-            ThreadTurn.CutShort();
+            InlineExecution.CutShort();
             next.Forward(message);
         }
     }

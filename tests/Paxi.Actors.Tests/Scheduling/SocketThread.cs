@@ -9,10 +9,10 @@ internal static class SocketThread
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     /// <summary>Does the work in a turn of the present thread, as its first piece or as a further one.</summary>
-    public static void Turn(Action work) => ThreadTurn.Run(new Piece(work));
+    public static void Turn(Action work) => InlineExecution.Run(new Piece(work));
 
     /// <summary>Does the work in a turn within a call of the application.</summary>
-    public static void Call(Action work) => ThreadTurn.RunInCall(new Piece(work));
+    public static void Call(Action work) => InlineExecution.RunInCall(new Piece(work));
 
     /// <summary>Does the work on such a thread, of its own, and returns when it is done.</summary>
     /// <returns>The thread's id.</returns>

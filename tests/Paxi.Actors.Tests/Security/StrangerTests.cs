@@ -28,7 +28,7 @@ public sealed class StrangerTests
     {
         await using var node = new SecureNode(null, "akka.remote.dot-netty.tcp.connection-timeout = 10m");
         var strangers = new List<RawPeer>();
-        while (strangers.Count < Reception.MaxStrangersOfOne + 10)
+        while (strangers.Count < InboundAuthenticator.MaxUnauthenticatedPerAddress + 10)
         {
             strangers.Add(await RawPeer.DialAsync(node.Ports[0]));
         }
@@ -58,7 +58,7 @@ public sealed class StrangerTests
     {
         await using var node = new SecureNode(null, "akka.remote.dot-netty.tcp.connection-timeout = 10m");
         using var stranger = await RawPeer.DialAsync(node.Ports[0]);
-        await stranger.Stream.WriteAsync(BitConverter.GetBytes(Reception.MaxFrameBytes + 1));
+        await stranger.Stream.WriteAsync(BitConverter.GetBytes(InboundAuthenticator.MaxFrameBytes + 1));
         Assert.Null(await stranger.ReadAsync());
     }
 
@@ -78,7 +78,7 @@ public sealed class StrangerTests
         await using var node = new SecureNode(null, Rules + "\nakka.remote.dot-netty.tcp.connection-timeout = 10m");
         using var stranger = await RawPeer.DialAsync(node.Ports[0]);
         Assert.Contains("the token is that of no user", (await stranger.GreetAsync(token: "wrong"))!.Value.Cookie, StringComparison.Ordinal);
-        for (var sent = 0; sent <= StrangerStream.MaxBytes; sent += 1000)
+        for (var sent = 0; sent <= UnauthenticatedStream.MaxBytes; sent += 1000)
         {
             await stranger.SendAsync(AkkaInstruction.ToFrame(AkkaCommand.Heartbeat, new byte[1000]));
         }

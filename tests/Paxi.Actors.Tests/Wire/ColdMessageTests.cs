@@ -110,7 +110,7 @@ public sealed class ColdMessageTests : IDisposable
         // byte[] of 2^30 bytes, of which none follows: the reason why the scanner looks first.
         byte[] forged = [9, 0, 0, 0, 0x40];
         var before = GC.GetAllocatedBytesForCurrentThread();
-        Assert.Throws<WireFormatException>(() => new ColdScanner([], []).Check(forged));
+        Assert.Throws<WireFormatException>(() => new ControlMessageScanner([], []).Check(forged));
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000);
     }
 

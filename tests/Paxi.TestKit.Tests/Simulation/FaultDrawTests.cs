@@ -18,7 +18,7 @@ public sealed class FaultDrawTests
     [Fact]
     public void Every_family_and_every_kind_of_fault_is_drawn()
     {
-        var plans = Enumerable.Range(1, 400).Select(seed => Draw((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
+        var plans = Enumerable.Range(1, 400).Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
         foreach (var family in FaultChoice.Swarm.Families)
         {
             var uses = plans.Count(plan => plan.Used.Contains(family));
@@ -35,7 +35,7 @@ public sealed class FaultDrawTests
         Assert.Contains(events, fault => fault is PowerCutEvent { Replicas.Length: 9 });
         Assert.Contains(plans, plan => plan.Conditions.ShufflesReadyWork);
         var swaps = Enumerable.Range(1, 20)
-            .SelectMany(seed => Draw((ulong)seed, [FaultPlan.Swaps], swarm: false).Events);
+            .SelectMany(seed => Generate((ulong)seed, [FaultPlan.Swaps], swarm: false).Events);
         Assert.Equal(
             Enum.GetValues<MembersChange>().Length,
             events.Concat(swaps).OfType<MembersEvent>().Select(change => change.Change).Distinct().Count());
@@ -46,8 +46,8 @@ public sealed class FaultDrawTests
     {
         for (var seed = 1UL; seed <= 100; seed++)
         {
-            var with = Draw(seed, FaultChoice.Parse("swarm,swap").Families, swarm: true);
-            var without = Draw(seed, FaultChoice.Swarm.Families, swarm: true);
+            var with = Generate(seed, FaultChoice.Parse("swarm,swap").Families, swarm: true);
+            var without = Generate(seed, FaultChoice.Swarm.Families, swarm: true);
             Assert.Single(with.Events, fault => fault.Kind == FaultPlan.Swaps);
             Assert.Equal(
                 without.Events.Select(fault => fault.ToString()),
@@ -63,7 +63,7 @@ public sealed class FaultDrawTests
         string[] others = [.. all.Where(family => family != FaultPlan.Members)];
         for (var seed = 1UL; seed <= 100; seed++)
         {
-            var (with, without) = (Draw(seed, all, swarm: true), Draw(seed, others, swarm: true));
+            var (with, without) = (Generate(seed, all, swarm: true), Generate(seed, others, swarm: true));
             Assert.Equal(without.Conditions, with.Conditions);
             Assert.Equal(without.Events.Select(fault => fault.ToString()), with.Events.Where(fault => fault is not MembersEvent).Select(fault => fault.ToString()));
             Assert.Equal(with.Events.Any(fault => fault is MembersEvent), with.Settings.Contains("change-timeout", StringComparison.Ordinal));
@@ -79,8 +79,8 @@ public sealed class FaultDrawTests
         Assert.DoesNotContain(few, static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
         Assert.Contains(Plans(3), static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
 
-        static FaultPlan[] Plans(int zones) => [.. Enumerable.Range(1, 100).Select(seed => new FaultDraw(
-            new SeededRandom((ulong)seed), [.. SimulatedCluster.Ids(zones, 3)], MaxDrift, TimeSpan.FromMilliseconds(300)).Draw(FaultChoice.Swarm.Families, swarm: true, ""))];
+        static FaultPlan[] Plans(int zones) => [.. Enumerable.Range(1, 100).Select(seed => new FaultPlanGenerator(
+            new SeededRandom((ulong)seed), [.. SimulatedCluster.Ids(zones, 3)], MaxDrift, TimeSpan.FromMilliseconds(300)).Generate(FaultChoice.Swarm.Families, swarm: true, ""))];
     }
 
     /// <summary>A lease rests on clocks that go, so a run in which one stands still has none.</summary>
@@ -90,13 +90,13 @@ public sealed class FaultDrawTests
         string[] others = [.. FaultChoice.Swarm.Families.Where(family => family != FaultPlan.Suspensions)];
         for (var seed = 1UL; seed <= 100; seed++)
         {
-            var (with, without) = (Draw(seed, FaultChoice.Swarm.Families, swarm: true), Draw(seed, others, swarm: true));
+            var (with, without) = (Generate(seed, FaultChoice.Swarm.Families, swarm: true), Generate(seed, others, swarm: true));
             Assert.Equal(without.Conditions, with.Conditions);
             Assert.Equal(without.Events.Select(fault => fault.ToString()), with.Events.Where(fault => fault is not SuspendEvent).Select(fault => fault.ToString()));
             Assert.Equal(with.Events.Any(fault => fault is SuspendEvent), with.Settings.Contains("lease.duration = 0\n", StringComparison.Ordinal));
         }
 
-        var named = Draw(1, [FaultPlan.Suspensions], swarm: false);
+        var named = Generate(1, [FaultPlan.Suspensions], swarm: false);
         Assert.NotEmpty(named.Events);
         Assert.Equal("lease.duration = 0\n", named.Settings);
     }
@@ -109,8 +109,8 @@ public sealed class FaultDrawTests
         var kinds = new HashSet<LastingKind>();
         for (var seed = 1UL; seed <= 100; seed++)
         {
-            var with = Draw(seed, FaultChoice.Parse("swarm,lasting").Families, swarm: true);
-            var without = Draw(seed, FaultChoice.Swarm.Families, swarm: true);
+            var with = Generate(seed, FaultChoice.Parse("swarm,lasting").Families, swarm: true);
+            var without = Generate(seed, FaultChoice.Swarm.Families, swarm: true);
             Assert.Null(without.Lasting);
             Assert.Equal(without.Conditions, with.Conditions);
             Assert.Equal(
@@ -129,7 +129,7 @@ public sealed class FaultDrawTests
     [Fact]
     public void Some_runs_remove_whom_the_voters_do_not_hear()
     {
-        var plans = Enumerable.Range(1, 400).Select(seed => Draw((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
+        var plans = Enumerable.Range(1, 400).Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
         var removals = plans.Where(static plan => plan.Settings.Contains("remove-unreachable = on", StringComparison.Ordinal)).ToArray();
         Assert.InRange(removals.Length, 45, 90);
         Assert.Equal(removals, plans.Where(static plan => plan.Events.Any(IsOutOfReach)));
@@ -146,7 +146,7 @@ public sealed class FaultDrawTests
     [Fact]
     public void Clocks_stay_within_the_bound_that_correct_code_may_rely_on()
     {
-        var drifts = Enumerable.Range(1, 400).SelectMany(seed => Draw((ulong)seed, ["clock"], swarm: false).Events).Cast<ClockEvent>()
+        var drifts = Enumerable.Range(1, 400).SelectMany(seed => Generate((ulong)seed, ["clock"], swarm: false).Events).Cast<ClockEvent>()
             .Select(clock => clock.DriftPartsPerMillion).ToArray();
         Assert.All(drifts, drift => Assert.InRange(drift, -MaxDrift, MaxDrift));
         Assert.True(drifts.Max() > MaxDrift * 0.9 && drifts.Min() < -MaxDrift * 0.9);
@@ -157,7 +157,7 @@ public sealed class FaultDrawTests
     {
         for (var seed = 1UL; seed <= 50; seed++)
         {
-            var plan = Draw(seed, ["crash", "loss"], swarm: false);
+            var plan = Generate(seed, ["crash", "loss"], swarm: false);
             Assert.All(plan.Events, fault => Assert.True(fault.Kind is "crash" or "loss"));
             Assert.True(plan.Conditions.Loss > 0);
             Assert.Equal(0, plan.Conditions.Duplication);
@@ -169,8 +169,8 @@ public sealed class FaultDrawTests
     [Fact]
     public void Runs_with_gaps_have_a_deep_pipeline_and_the_other_draws_are_what_they_were()
     {
-        var plans = Enumerable.Range(1, 100).Select(seed => new FaultDraw(new SeededRandom((ulong)seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500))
-            .Draw([.. FaultChoice.Swarm.Families.Where(family => family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions))], swarm: true, "batch.pipeline = 1\nthrifty = on\n")).ToArray();
+        var plans = Enumerable.Range(1, 100).Select(seed => new FaultPlanGenerator(new SeededRandom((ulong)seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500))
+            .Generate([.. FaultChoice.Swarm.Families.Where(family => family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions))], swarm: true, "batch.pipeline = 1\nthrifty = on\n")).ToArray();
         var gaps = plans.Where(plan => plan.Events.Any(fault => fault is GapsEvent)).ToArray();
         Assert.InRange(gaps.Length, 15, 45);
         Assert.All(gaps.Where(static plan => !plan.Conditions.IsFar), plan => Assert.Equal("thrifty = on\nbatch.pipeline = 32\nretransmit-interval = 250ms\n", plan.Settings));
@@ -183,7 +183,7 @@ public sealed class FaultDrawTests
     [Fact]
     public void In_one_run_of_sixteen_replicas_are_far_apart()
     {
-        var far = Enumerable.Range(1, 800).Select(seed => Draw((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).Where(static plan => plan.Conditions.IsFar).ToArray();
+        var far = Enumerable.Range(1, 800).Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).Where(static plan => plan.Conditions.IsFar).ToArray();
         Assert.InRange(far.Length, 30, 75);
         Assert.All(far, plan => Assert.Contains("election-timeout = 500ms\n", plan.Settings, StringComparison.Ordinal));
     }
@@ -191,7 +191,7 @@ public sealed class FaultDrawTests
     [Fact]
     public void The_banner_names_everything_that_was_drawn()
     {
-        var plan = Draw(3, FaultChoice.Swarm.Families, swarm: true) with { Settings = "a = 1\nb = 2\n" };
+        var plan = Generate(3, FaultChoice.Swarm.Families, swarm: true) with { Settings = "a = 1\nb = 2\n" };
         var lines = plan.Banner().Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2 + plan.Events.Length, lines.Length);
         Assert.StartsWith("links: delay ", lines[0], StringComparison.Ordinal);
@@ -210,6 +210,6 @@ public sealed class FaultDrawTests
         Assert.Throws<ArgumentException>(() => FaultChoice.Parse("crash,rain"));
     }
 
-    private static FaultPlan Draw(ulong seed, IReadOnlyCollection<string> families, bool swarm) =>
-        new FaultDraw(new SeededRandom(seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500)).Draw(families, swarm, "");
+    private static FaultPlan Generate(ulong seed, IReadOnlyCollection<string> families, bool swarm) =>
+        new FaultPlanGenerator(new SeededRandom(seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500)).Generate(families, swarm, "");
 }

@@ -9,10 +9,15 @@ using Paxi.Actors.Security;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>Whom the transport of an actor system believes, by the sections <c>paxi.tls</c> and <c>paxi.access</c>. Thread-safe.</summary>
-internal sealed class Trust
+/// <summary>
+/// Decides which peers the transport trusts, from the sections <c>paxi.tls</c> and <c>paxi.access</c>. Thread-safe.
+/// </summary>
+internal sealed class TrustPolicy
 {
-    /// <summary>In the transport's section, as Base64: the token that a program has found. It goes in front of the rules' own.</summary>
+    /// <summary>
+    /// The key in the transport's section that holds the program's token in Base64. It overrides the token of the
+    /// access rules.
+    /// </summary>
     public const string TokenKey = "paxi-token";
 
     private readonly string _ownName;
@@ -22,7 +27,7 @@ internal sealed class Trust
     private readonly ConcurrentDictionary<(string Host, int? Port), string> _dialled = new();
 
     /// <exception cref="Configuration.ConfigurationException">One line that says what is wrong with the sections.</exception>
-    public Trust(ActorSystem system, Config transport)
+    public TrustPolicy(ActorSystem system, Config transport)
     {
         var (config, source) = (system.Settings.Config, $"configuration of the actor system {system.Name}");
         var section = config.HasPath("paxi") ? config.GetConfig("paxi") : Config.Empty;
@@ -58,23 +63,27 @@ internal sealed class Trust
     private bool IsClient => _ownName == ActorNames.ClientSystem;
 
     /// <summary>
-    /// Whether a peer that has dialled is held to what clients send. Paxi's own client is wherever there is a credential, whatever
-    /// its rights: it is not dialled then, so its certificate need not be a server's, and it need take no connections.
+    /// Whether an inbound peer is restricted to client messages. If credentials are in use, Paxi's own client always
+    /// is, regardless of its permissions. It is then never dialled, so it needs no server certificate and no open port.
     /// </summary>
     public bool IsCaller(Caller caller, AkkaHandshake handshake) => !caller.May(Rights.Replicate)
         || (handshake.Origin.System == ActorNames.ClientSystem && AnswersWhereAsked && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
 
     /// <summary>
-    /// Whether a connection may be taken at all. A client need not know the rules, and would send its commands to whoever claims a
-    /// replica's address. Only Akka's own transport dials it, with the certificate that was seen there.
+    /// Whether an inbound connection may be accepted at all. A client may not know the access rules, and would send its
+    /// commands to any peer that claims a replica's address. Only Akka's DotNetty transport dials a client, and it must
+    /// present the certificate that the client saw at that address.
     /// </summary>
     public bool Takes(Address claimed, X509Certificate2? certificate) => !IsClient || (Tls is null && Token is null)
         || (certificate is not null && _dialled.GetValueOrDefault((claimed.Host, claimed.Port)) == Fingerprint(certificate));
 
-    /// <summary>Who answers at an address that was dialled, and the token that it is shown. Nobody, where it stands in for a replica.</summary>
+    /// <summary>
+    /// The identity of the peer at a dialled address, and the token to present to it. The identity is null if the peer
+    /// impersonates a replica.
+    /// </summary>
     public (Caller? Caller, string? Token) Dialled(Address address, X509Certificate2? certificate)
     {
-        // No caller brings an address into the system, so these come from the configuration, the application or replicas.
+        // Callers cannot introduce addresses, so this one came from the configuration, the application or a replica.
         var isReplicas = address.System == PaxiSettings.SystemName || address.System == _ownName || _listed.Contains((address.Host, address.Port));
         var caller = Rules.Identify(null, certificate)!;
         if (IsClient && certificate is not null)
@@ -82,15 +91,15 @@ internal sealed class Trust
             _dialled[(address.Host, address.Port)] = Fingerprint(certificate);
         }
 
-        // Replicas that are known by their tokens show none when they are dialled: the address speaks for them.
+        // A replica that authenticates by token presents none when it is dialled, so it is trusted for its address.
         return !isReplicas ? (caller, null)
             : caller.May(Rights.Replicate) ? (caller, Token)
-            : caller == Rules.Anonymous && !AreReplicasCertified() ? (caller with { Rights = Rights.All }, Token)
+            : caller == Rules.Anonymous && !ReplicasUseCertificates() ? (caller with { Rights = Rights.All }, Token)
             : (null, null);
     }
 
     private static string Fingerprint(X509Certificate2 certificate) =>
         certificate.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256);
 
-    private bool AreReplicasCertified() => Tls?.Current().Own?.TargetCertificate is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
+    private bool ReplicasUseCertificates() => Tls?.Current().Own?.TargetCertificate is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
 }

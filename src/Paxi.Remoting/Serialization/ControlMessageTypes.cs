@@ -4,11 +4,12 @@ using System.Reflection;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// The closed list of types that Hyperion may write and make: the messages, and whatever their fields hold. A type is plain data: a sealed class or a struct of
-/// numbers, text, times, enums, byte arrays, other such types, and arrays, lists or read-only lists of these. Anything else is an error at registration, so that
-/// no message turns out unfit when it is sent.
+/// The allowlist of types that Hyperion may serialize: the control-plane messages and the types of their fields. Each
+/// must be plain data: a sealed class or a struct of numbers, text, times, enums, byte arrays, other such types, and
+/// arrays, lists or read-only lists of these. Anything else is an error at registration, so that no message fails only
+/// when it is sent.
 /// </summary>
-internal sealed class ColdTypes
+internal sealed class ControlMessageTypes
 {
     private readonly List<Type> _objects = [];
     private readonly List<Type> _lists = [];
@@ -48,7 +49,7 @@ internal sealed class ColdTypes
 
     private void AddValue(Type type, string path)
     {
-        if (ColdPrimitive.Is(type) || type == typeof(byte[]) || !_seen.Add(type))
+        if (HyperionPrimitive.Is(type) || type == typeof(byte[]) || !_seen.Add(type))
         {
             return;
         }
@@ -93,7 +94,7 @@ internal sealed class ColdTypes
             throw new ArgumentException($"{path}: {type.Name} is not plain data; write a sealed record of numbers, text, enums, arrays and such records");
         }
 
-        // Before its fields, so that a type that holds itself ends.
+        // Added before its fields, so that a recursive type terminates.
         _objects.Add(type);
         foreach (var field in FieldsOf(type))
         {

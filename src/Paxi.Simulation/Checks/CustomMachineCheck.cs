@@ -6,16 +6,16 @@ using Paxi.Actors.StateMachines;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// Judges a state machine of the user's by one more of its kind, which executes each command when it first takes effect
-/// anywhere, and never crashes. A client's answer is one that this one gives while the command is under way; no command
-/// takes effect more often than it was sent and has not failed; the invariant holds after each.
+/// Checks a custom state machine against a reference instance, which executes each command when it first takes effect
+/// anywhere and never crashes. A client's reply must be one that the reference gave while the command was in flight. No
+/// command may take effect more often than it was sent without failing, and the invariant must hold after each command.
 /// </summary>
-/// <param name="reference">Empty.</param>
+/// <param name="reference">An empty state machine.</param>
 /// <param name="invariant">What is wrong with a state; null when nothing is.</param>
-internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachine, string?>? invariant) : Check
+internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMachine, string?>? invariant) : Check
 {
     private const string Invariant = "invariant";
-    private const int MostShownBytes = 80;
+    private const int MaxShownBytes = 80;
 
     /// <summary>By the digest of a command: how often it may still take effect.</summary>
     private readonly Dictionary<UInt128, int> _allowed = [];
@@ -28,9 +28,9 @@ internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachin
 
     /// <summary>A client sends the command.</summary>
     /// <param name="body">The command as the state machine gets it.</param>
-    /// <param name="isAnswerJudged">False where the reply has not the bytes of the result, or may be stale.</param>
-    /// <returns>To be told how it ended.</returns>
-    public Action<Reply> Begin(ReadOnlyMemory<byte> body, bool isAnswerJudged)
+    /// <param name="isAnswerChecked">False where the reply has not the bytes of the result, or may be stale.</param>
+    /// <returns>A callback for the command's reply.</returns>
+    public Action<Reply> Begin(ReadOnlyMemory<byte> body, bool isAnswerChecked)
     {
         var call = new Call(body, reference.IsReadOnly(body.Span));
         if (call.IsRead)
@@ -43,7 +43,7 @@ internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachin
         }
 
         _open.Add(call);
-        return reply => End(call, reply, isAnswerJudged);
+        return reply => End(call, reply, isAnswerChecked);
     }
 
     /// <summary>The command takes effect for the first time.</summary>
@@ -68,7 +68,7 @@ internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachin
         }
     }
 
-    private void End(Call call, Reply reply, bool isAnswerJudged)
+    private void End(Call call, Reply reply, bool isAnswerChecked)
     {
         _open.Remove(call);
         if (reply.Outcome == Outcome.Failed && !call.IsRead)
@@ -77,7 +77,7 @@ internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachin
         }
 
         var answer = reply.Value ?? default;
-        if (isAnswerJudged && reply.Outcome == Outcome.Done
+        if (isAnswerChecked && reply.Outcome == Outcome.Done
             && !call.Results.Exists(result => result?.AsSpan().SequenceEqual(answer.Span) == true))
         {
             Violate($"{Show(call.Body.Span)} was answered with {Show(answer.Span)}; " + call.Results switch
@@ -114,7 +114,7 @@ internal sealed class OwnMachineCheck(IStateMachine reference, Func<IStateMachin
 
     private static string Show(ReadOnlySpan<byte> bytes)
     {
-        var shown = bytes[..Math.Min(bytes.Length, MostShownBytes)];
+        var shown = bytes[..Math.Min(bytes.Length, MaxShownBytes)];
         var rest = shown.Length < bytes.Length ? "…" : "";
         return shown.ContainsAnyExceptInRange((byte)' ', (byte)'~')
             ? $"0x{Convert.ToHexStringLower(shown)}{rest}"

@@ -1,7 +1,7 @@
 namespace Paxi.Actors.Wire;
 
 /// <summary>What Hyperion writes without asking for fields: its manifest byte and how many bytes it takes.</summary>
-internal static class ColdPrimitive
+internal static class HyperionPrimitive
 {
     /// <summary>The size of what starts with its own length: text.</summary>
     public const int Variable = -1;

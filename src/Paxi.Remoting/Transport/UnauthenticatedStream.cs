@@ -3,10 +3,11 @@ using System.Net.Sockets;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// A socket whose peer is not known yet. Until <see cref="Admit"/> it brings a bounded number of bytes, and what they cause,
-/// TLS's arithmetic above all, is done by the thread pool: the thread that waits for sockets serves the replicas.
+/// The stream of a socket whose peer is not authenticated yet. Until <see cref="Admit"/>, it reads a bounded number of
+/// bytes and continues on the thread pool, so that TLS handshakes do not run on the thread that serves the replicas'
+/// sockets.
 /// </summary>
-internal sealed class StrangerStream(Socket socket) : NetworkStream(socket, ownsSocket: false)
+internal sealed class UnauthenticatedStream(Socket socket) : NetworkStream(socket, ownsSocket: false)
 {
     /// <summary>Room for a long chain of certificates.</summary>
     public const int MaxBytes = 64 << 10;
@@ -37,7 +38,7 @@ internal sealed class StrangerStream(Socket socket) : NetworkStream(socket, owns
     {
         if (IsExhausted)
         {
-            throw new IOException($"more than {MaxBytes} bytes of a stranger");
+            throw new IOException($"an unauthenticated peer sent more than {MaxBytes} bytes");
         }
 
         var read = await base.ReadAsync(buffer[..Math.Min(buffer.Length, _left)], cancellation).ConfigureAwait(false);

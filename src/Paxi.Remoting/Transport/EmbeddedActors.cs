@@ -3,22 +3,26 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Hosting;
 
-/// <summary>Paxi's actors in an application's actor system: the children of <c>/user/paxi</c>, and the forwards beside it.</summary>
-internal sealed class GuestActors(ActorSystem system)
+/// <summary>
+/// Starts Paxi's actors in an application's actor system, as children of <c>/user/paxi</c>, and forwarders at the top
+/// level.
+/// </summary>
+internal sealed class EmbeddedActors(ActorSystem system)
 {
     /// <summary>Under <c>/user</c>.</summary>
     public const string Name = "paxi";
 
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(60);
 
     private readonly Lazy<IActorRef?> _parent = new(() => TryStart(system, Props.Create(() => new Parent()), Name));
 
     /// <summary>
-    /// Where the application has an actor <c>paxi</c> of its own, the actor stands beside that, as <paramref name="topName"/>.
+    /// Starts a child. If the application has its own actor <c>paxi</c>, starts a top-level actor named
+    /// <paramref name="topName"/> instead.
     /// </summary>
     /// <exception cref="InvalidActorNameException">That name is taken as well.</exception>
     public IActorRef Start(Props props, string name, string topName) => _parent.Value is { } parent
-        ? parent.Ask<IActorRef>(new Child(props, name), s_patience).GetAwaiter().GetResult()
+        ? parent.Ask<IActorRef>(new Child(props, name), s_timeout).GetAwaiter().GetResult()
         : system.ActorOf(props, topName);
 
     /// <summary>For replicas and clients that look at <c>/user/links</c> and <c>/user/replica</c>, where those are free.</summary>
@@ -38,7 +42,7 @@ internal sealed class GuestActors(ActorSystem system)
     /// <summary>Whether <c>/user/paxi</c> of that system is Paxi's.</summary>
     public static bool HasParent(ExtendedActorSystem system) => TypeOf(system, Name) == typeof(Parent);
 
-    /// <summary>Whether Paxi is a guest in that system, whose application has <c>/user/links</c> for itself.</summary>
+    /// <summary>Whether Paxi is embedded in that system and the application uses <c>/user/links</c> itself.</summary>
     public static bool HasTakenLinks(ExtendedActorSystem system) =>
         HasParent(system) && TypeOf(system, ActorNames.Links) is { } type && type != typeof(Forwarder);
 

@@ -3,11 +3,12 @@ using System.Text;
 namespace Paxi.Actors.Wire;
 
 /// <summary>
-/// Walks Hyperion's bytes along the shape of the types on the list, without making anything. Hyperion itself believes every length and every type number: it would
-/// allocate what a forged length says, and descend as deep as forged bytes lead, until the process is gone. What this walk lets pass does neither.
+/// Validates Hyperion's bytes against the shapes of the allowed types, without creating any object. Hyperion trusts
+/// every length and type number, so forged bytes could make it allocate or recurse until the process dies. Bytes that
+/// pass this check cannot.
 /// <code>
 /// value  := 0                                   null
-///         | manifest u8, primitive              what ColdPrimitive lists
+///         | manifest u8, primitive              what HyperionPrimitive lists
 ///         | 9, length i32, byte{length}         byte array
 ///         | 252, manifest u8, count i32, primitive{count}
 ///         | 254, number u16, body               object by its number, or list by its place among the names before
@@ -15,7 +16,7 @@ namespace Paxi.Actors.Wire;
 /// body   := field{…} of an object, each a primitive or a value   |   count i32, value{count} of a list
 /// </code>
 /// </summary>
-internal sealed class ColdScanner
+internal sealed class ControlMessageScanner
 {
     private const int MaxDepth = 16;
     private const byte ByteArrayManifest = 9;
@@ -28,9 +29,9 @@ internal sealed class ColdScanner
 
     /// <param name="objects">By their number.</param>
     /// <param name="lists">By their name on the wire.</param>
-    public ColdScanner(IReadOnlyList<Type> objects, Dictionary<string, Type> lists)
+    public ControlMessageScanner(IReadOnlyList<Type> objects, Dictionary<string, Type> lists)
     {
-        _objects = [.. objects.Select(type => new Shape(type, [.. ColdTypes.FieldsOf(type).Select(field => field.FieldType)]))];
+        _objects = [.. objects.Select(type => new Shape(type, [.. ControlMessageTypes.FieldsOf(type).Select(field => field.FieldType)]))];
         _lists = lists;
     }
 
@@ -40,7 +41,7 @@ internal sealed class ColdScanner
     {
         if (bytes.Length > HyperionCodec.MaxBytes)
         {
-            throw new WireFormatException($"a cold message of {bytes.Length} bytes; at most {HyperionCodec.MaxBytes} are taken");
+            throw new WireFormatException($"a control-plane message of {bytes.Length} bytes; at most {HyperionCodec.MaxBytes} are taken");
         }
 
         var reader = new WireReader(bytes);
@@ -48,7 +49,7 @@ internal sealed class ColdScanner
         Value(ref reader, typeof(object), named, 0);
         if (!reader.End)
         {
-            throw new WireFormatException($"{reader.Remaining} bytes too many after a cold message");
+            throw new WireFormatException($"{reader.Remaining} bytes too many after a control-plane message");
         }
 
         return named;
@@ -58,7 +59,7 @@ internal sealed class ColdScanner
     {
         if (depth > MaxDepth)
         {
-            throw new WireFormatException("a cold message is nested too deep");
+            throw new WireFormatException("a control-plane message is nested too deep");
         }
 
         switch (reader.Byte())
@@ -81,12 +82,12 @@ internal sealed class ColdScanner
                 named.Add(new ListName(list, ^before..^reader.Remaining));
                 List(ref reader, list, declared, named, depth);
                 break;
-            case var manifest when ColdPrimitive.TryFind(manifest, out var type, out var size):
+            case var manifest when HyperionPrimitive.TryFind(manifest, out var type, out var size):
                 Require(declared, type);
                 Primitive(ref reader, size);
                 break;
             case var other:
-                throw new WireFormatException($"a cold message with the mark {other}, which is none");
+                throw new WireFormatException($"a control-plane message with the mark {other}, which is none");
         }
     }
 
@@ -103,7 +104,7 @@ internal sealed class ColdScanner
         }
         else
         {
-            throw new WireFormatException($"a cold message with the type number {number}, which is on no list");
+            throw new WireFormatException($"a control-plane message with the type number {number}, which is not allowed");
         }
     }
 
@@ -112,9 +113,9 @@ internal sealed class ColdScanner
         Require(declared, shape.Type);
         foreach (var field in shape.Fields)
         {
-            if (ColdPrimitive.Is(field))
+            if (HyperionPrimitive.Is(field))
             {
-                Primitive(ref reader, ColdPrimitive.SizeOf(field));
+                Primitive(ref reader, HyperionPrimitive.SizeOf(field));
             }
             else
             {
@@ -126,7 +127,7 @@ internal sealed class ColdScanner
     private void List(ref WireReader reader, Type list, Type declared, List<ListName> named, int depth)
     {
         Require(declared, list);
-        var element = ColdTypes.ElementOf(list)!;
+        var element = ControlMessageTypes.ElementOf(list)!;
         for (var left = Length(ref reader); left > 0; left--)
         {
             Value(ref reader, element, named, depth + 1);
@@ -135,7 +136,7 @@ internal sealed class ColdScanner
 
     private static void PrimitiveArray(ref WireReader reader, Type declared)
     {
-        if (!ColdPrimitive.TryFind(reader.Byte(), out var element, out var size))
+        if (!HyperionPrimitive.TryFind(reader.Byte(), out var element, out var size))
         {
             throw new WireFormatException("an array of what is no number and no text");
         }
@@ -149,7 +150,7 @@ internal sealed class ColdScanner
 
     private static void Primitive(ref WireReader reader, int size)
     {
-        if (size != ColdPrimitive.Variable)
+        if (size != HyperionPrimitive.Variable)
         {
             reader.Raw(size);
             return;
@@ -172,7 +173,7 @@ internal sealed class ColdScanner
     private Type ByName(ref WireReader reader)
     {
         var name = Encoding.UTF8.GetString(reader.Raw(Length(ref reader)).Span);
-        return _lists.TryGetValue(name, out var type) ? type : throw new WireFormatException($"type '{Cut(name)}' is on no list");
+        return _lists.TryGetValue(name, out var type) ? type : throw new WireFormatException($"type '{Cut(name)}' is not allowed");
     }
 
     /// <summary>A length or count (i32) of things that take at least <paramref name="bytesEach"/> bytes of what is left.</summary>

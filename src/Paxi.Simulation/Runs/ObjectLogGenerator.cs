@@ -7,15 +7,16 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// What the swarm draws besides for a protocol in which each object has a log and an owner: the shapes, quorums, sizes and
-/// moments at which those break. From a generator of its own, so that what all protocols draw is the same with and without it.
+/// Generates the additional swarm choices for a protocol in which each object has a log and an owner: the cluster
+/// shapes, quorums, sizes and moments at which such protocols break. It uses its own generator, so that it does not
+/// change the choices that all protocols share.
 /// </summary>
-/// <param name="random">Of nobody else.</param>
+/// <param name="random">A generator that nothing else uses.</param>
 /// <param name="options">The run.</param>
 /// <param name="promises">Of the protocol.</param>
-internal sealed class ObjectLogDraw(SeededRandom random, RunOptions options, ProtocolPromises promises)
+internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options, ProtocolPromises promises)
 {
-    private const int MostRestarts = 45;
+    private const int MaxRestarts = 45;
 
     private readonly Config _given = ConfigurationFactory.ParseString(options.Settings);
 
@@ -23,7 +24,7 @@ internal sealed class ObjectLogDraw(SeededRandom random, RunOptions options, Pro
     public static bool IsFor(ProtocolPromises promises) => promises is { Owners: true, MovesObjects: false, Order: CommandOrder.Slots };
 
     /// <summary>In one run of six some zones are smaller than asked for; else empty.</summary>
-    public ImmutableArray<int> DrawZoneSizes()
+    public ImmutableArray<int> SampleZoneSizes()
     {
         var own = random.Fork("zones");
 
@@ -121,14 +122,14 @@ internal sealed class ObjectLogDraw(SeededRandom random, RunOptions options, Pro
                 : new CrashEvent(at, span, FaultTarget.Leader, own.Next(2) == 0, moment));
         }
 
-        return FaultDraw.With(plan, events) with { Focus = RunFocus.Transactions };
+        return FaultPlanGenerator.With(plan, events) with { Focus = RunFocus.Transactions };
     }
 
     /// <summary>Between two starts of a replica less is executed than makes a checkpoint due, and in all of the run far more.</summary>
     private static FaultPlan WithRestarts(FaultPlan plan, SeededRandom own, int replicas)
     {
-        var every = FaultPlan.Horizon / Math.Min(MostRestarts, replicas * (8 + own.Next(8)));
-        plan = FaultDraw.With(plan, [new RestartsEvent(every, FaultPlan.Horizon, every, every * (0.5 * own.NextDouble()))]);
+        var every = FaultPlan.Horizon / Math.Min(MaxRestarts, replicas * (8 + own.Next(8)));
+        plan = FaultPlanGenerator.With(plan, [new RestartsEvent(every, FaultPlan.Horizon, every, every * (0.5 * own.NextDouble()))]);
         return With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "4k", "8k")) with { Focus = RunFocus.Restarts };
     }
 
@@ -136,7 +137,7 @@ internal sealed class ObjectLogDraw(SeededRandom random, RunOptions options, Pro
     private static FaultPlan WithLargeValues(FaultPlan plan, SeededRandom own) =>
         With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "64M", "64M", "2M")) with { Focus = RunFocus.LargeValues };
 
-    private static FaultPlan With(FaultPlan plan, string key, string value) => plan with { Settings = FaultDraw.With(plan.Settings, key, value) };
+    private static FaultPlan With(FaultPlan plan, string key, string value) => plan with { Settings = FaultPlanGenerator.With(plan.Settings, key, value) };
 
     private static string Pick(SeededRandom own, params string[] values) => values[own.Next(values.Length)];
 

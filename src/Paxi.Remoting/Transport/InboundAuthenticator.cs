@@ -16,56 +16,58 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// A connection that was accepted, until it is known whose it is: TLS, then Akka's handshake with the token. Akka hears of no peer
-/// that does not get through, so a stranger costs a place, some bytes and some time, each of them bounded.
+/// Authenticates inbound connections: first TLS, then Akka's handshake with the token. Akka never sees a peer that
+/// fails. The number of unauthenticated connections, and the bytes and time of each, are bounded.
 /// </summary>
-/// <param name="system">That listens.</param>
-/// <param name="trust">Its rules.</param>
-/// <param name="patience">From the connection to the end of the handshake.</param>
-/// <param name="log">Of the transport.</param>
-internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patience, ILoggingAdapter log)
+/// <param name="system">The listening actor system.</param>
+/// <param name="trust">Its TLS and access rules.</param>
+/// <param name="timeout">The time allowed from the connection to the end of the handshake.</param>
+/// <param name="log">The transport's log.</param>
+internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust, TimeSpan timeout, ILoggingAdapter log)
 {
-    public const int MaxStrangers = 512;
+    public const int MaxUnauthenticated = 512;
 
     /// <summary>All replicas and some clients may be on one machine, and start at once.</summary>
-    public const int MaxStrangersOfOne = 128;
+    public const int MaxUnauthenticatedPerAddress = 128;
 
     /// <summary>Room for a handshake with the longest token.</summary>
     public const int MaxFrameBytes = 4 << 10;
 
-    /// <summary>The first byte of TLS from who dials.</summary>
+    /// <summary>The first byte that a TLS client sends.</summary>
     private const byte TlsHandshake = 0x16;
 
-    /// <summary>TLS's "unexpected message": by it a peer without TLS can tell what is here.</summary>
+    /// <summary>
+    /// The TLS alert "unexpected message", from which a peer without TLS can tell that this port needs it.
+    /// </summary>
     private static readonly byte[] TlsAlert = [0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x0A];
 
     private readonly RemoteAccess _access = RemoteAccess.Of(system);
     private readonly ClusterIds _clusters = ClusterIds.Of(system);
 
-    public Places Strangers { get; } = new(MaxStrangers, MaxStrangersOfOne);
+    public Places Unauthenticated { get; } = new(MaxUnauthenticated, MaxUnauthenticatedPerAddress);
 
     /// <summary>Whether the sender of this handshake says that it is a replica. It only selects a message.</summary>
     public static bool IsFromReplica(ReadOnlyMemory<byte> frame, Address own) =>
         PeerInfo.Find(frame) is { IsClient: false } && AkkaHandshake.Find(frame)?.Origin.System == own.System;
 
-    /// <summary>Null for a peer that is not let in; its socket is closed then.</summary>
+    /// <summary>Authenticates a peer. Returns null and closes the socket if it is rejected.</summary>
     /// <param name="socket">Just accepted.</param>
     /// <param name="own">The transport's address.</param>
     /// <param name="shutdown">Ends all waiting.</param>
     [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the entrant, or are disposed of at the end.")]
-    public async Task<Entrant?> AdmitAsync(Socket socket, Address own, CancellationToken shutdown)
+    public async Task<AdmittedPeer?> AdmitAsync(Socket socket, Address own, CancellationToken shutdown)
     {
         var from = (IPEndPoint)socket.RemoteEndPoint!;
         from = from.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(from.Address.MapToIPv4(), from.Port) : from;
         var peer = from.Address.ToString();
-        var raw = new StrangerStream(socket);
+        var raw = new UnauthenticatedStream(socket);
         var tls = trust.Tls is null ? null : new SslStream(raw);
         var (isCrowded, isKnown) = (false, false);
-        Entrant? entrant = null;
-        string? objection = null;
+        AdmittedPeer? admitted = null;
+        string? validationError = null;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(shutdown);
-        end.CancelAfter(patience);
-        using var place = Strangers.Take(from.Address, () =>
+        end.CancelAfter(timeout);
+        using var place = Unauthenticated.Take(from.Address, () =>
         {
             isCrowded = true;
             socket.Dispose();
@@ -73,14 +75,14 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
         try
         {
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            if (!await SpeaksAlikeAsync(socket, raw, peer, end.Token).ConfigureAwait(false))
+            if (!await MatchesTlsAsync(socket, raw, peer, end.Token).ConfigureAwait(false))
             {
                 return null;
             }
 
             if (tls is not null)
             {
-                await tls.AuthenticateAsServerAsync(trust.Tls!.ServerOptions(true, reason => objection = reason), end.Token).ConfigureAwait(false);
+                await tls.AuthenticateAsServerAsync(trust.Tls!.ServerOptions(true, reason => validationError = reason), end.Token).ConfigureAwait(false);
             }
 
             var stream = tls ?? (Stream)raw;
@@ -89,7 +91,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
             var certificate = tls?.RemoteCertificate as X509Certificate2;
             if (!trust.Takes(handshake.Origin, certificate))
             {
-                _access.Refused.Report(peer, $"it is not known to be {ClientConnection.Whole(handshake.Origin)}, and a client takes no others");
+                _access.Refused.Report(peer, $"it could not be verified as {ClientConnection.Whole(handshake.Origin)}, and a client accepts connections only from its replicas");
                 return null;
             }
 
@@ -99,7 +101,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);
                 var needed = IsFromReplica(frame, own) ? Rights.Replicate : Rights.Read;
-                await TurnAwayAsync(stream, filter, needed, own, handshake.Origin, end.Token).ConfigureAwait(false);
+                await RejectAsync(stream, filter, needed, own, handshake.Origin, end.Token).ConfigureAwait(false);
                 return null;
             }
 
@@ -112,7 +114,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
             }
 
             raw.Admit();
-            return entrant = new Entrant(from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller);
+            return admitted = new AdmittedPeer(from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller);
         }
         catch (WireFormatException)
         {
@@ -123,12 +125,12 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
             or AuthenticationException or CryptographicException)
         {
             var limit = isCrowded ? "too many connections that are not authenticated yet"
-                : raw.IsExhausted ? $"it sent {StrangerStream.MaxBytes} bytes and is not authenticated"
-                : end.IsCancellationRequested && !isKnown ? $"no handshake within {patience.TotalSeconds:0.###} s"
+                : raw.IsExhausted ? $"it sent {UnauthenticatedStream.MaxBytes} bytes and is not authenticated"
+                : end.IsCancellationRequested && !isKnown ? $"no handshake within {timeout.TotalSeconds:0.###} s"
                 : null;
-            // Whoever just closes the connection has probed the port.
-            objection ??= fault is AuthenticationException ? $"TLS failed: {fault.GetBaseException().Message}" : null;
-            if (!shutdown.IsCancellationRequested && (limit ?? objection) is { } reason)
+            // A peer that just closes the connection was probing the port, and is not reported.
+            validationError ??= fault is AuthenticationException ? $"TLS failed: {fault.GetBaseException().Message}" : null;
+            if (!shutdown.IsCancellationRequested && (limit ?? validationError) is { } reason)
             {
                 _access.Refused.Report(peer, reason, limit is null ? "certificate" : "limit");
             }
@@ -137,7 +139,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
         }
         finally
         {
-            if (entrant is null)
+            if (admitted is null)
             {
                 socket.Dispose();
                 await (tls ?? (Stream)raw).DisposeAsync().ConfigureAwait(false);
@@ -145,7 +147,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
         }
     }
 
-    /// <exception cref="WireFormatException">It is longer than a stranger's may be.</exception>
+    /// <exception cref="WireFormatException">The frame exceeds the limit for unauthenticated peers.</exception>
     private static async Task<byte[]> ReadFrameAsync(Stream stream, CancellationToken end)
     {
         var header = new byte[FrameReader.HeaderBytes];
@@ -163,10 +165,11 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
         return stream.WriteAsync(buffer.Written, end);
     }
 
-    /// <summary>Whether the peer begins with TLS where this port has it, and only there.</summary>
-    private async Task<bool> SpeaksAlikeAsync(Socket socket, Stream raw, string peer, CancellationToken end)
+    /// <summary>Whether the peer starts with TLS exactly if this port uses TLS.</summary>
+    private async Task<bool> MatchesTlsAsync(Socket socket, Stream raw, string peer, CancellationToken end)
     {
-        // Behind the type of TLS's record stand a 3 and a small number; no handshake of Akka is so long.
+        // A TLS record type is followed by a 3 and a small number. As a frame length, that would exceed any Akka
+        // handshake.
         var first = new byte[3];
         var count = await socket.ReceiveAsync(first, SocketFlags.Peek, end).ConfigureAwait(false);
         var isTls = first[0] == TlsHandshake && (trust.Tls is not null || (first[1] == 3 && first[2] > 0));
@@ -187,8 +190,11 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
         return false;
     }
 
-    /// <summary>A caller without any right stays a stranger, but is told why: its commands fail at once and for certain.</summary>
-    private async Task TurnAwayAsync(
+    /// <summary>
+    /// A caller without any permission is not admitted, but is told why, so that its commands fail at once and with a
+    /// known outcome.
+    /// </summary>
+    private async Task RejectAsync(
         Stream stream, ClientFilter filter, Rights needed, Address own, Address claimed, CancellationToken end)
     {
         var answer = new AkkaHandshake(own, (ulong)AddressUidExtension.Uid(system), filter.Refusal(needed));
@@ -199,7 +205,7 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
             while (true)
             {
                 if (AkkaMessage.Find(await ReadFrameAsync(stream, end).ConfigureAwait(false)) is { } message
-                    && filter.Judge(message).Answer is { } denial && AkkaMessage.PathOf(message.Sender) is { Length: > 0 } sender)
+                    && filter.Check(message).Answer is { } denial && AkkaMessage.PathOf(message.Sender) is { Length: > 0 } sender)
                 {
                     var frame = new AkkaMessage(ClientConnection.Whole(claimed) + sender, denial, "").ToFrame();
                     await WriteFrameAsync(stream, frame, end).ConfigureAwait(false);
@@ -213,10 +219,10 @@ internal sealed class Reception(ActorSystem system, Trust trust, TimeSpan patien
     }
 }
 
-/// <summary>A peer that is let in.</summary>
+/// <summary>A peer that was authenticated and admitted.</summary>
 /// <param name="From">Its end of the connection.</param>
 /// <param name="Tls">Null without TLS.</param>
-/// <param name="Frame">Its first one, which is read already.</param>
-/// <param name="Handshake">What that holds.</param>
-/// <param name="Caller">Who it is; one with a right.</param>
-internal sealed record Entrant(IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller);
+/// <param name="Frame">Its first frame, which was already read.</param>
+/// <param name="Handshake">The handshake in that frame.</param>
+/// <param name="Caller">Its identity, with at least one permission.</param>
+internal sealed record AdmittedPeer(IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller);

@@ -5,20 +5,20 @@ using Xunit;
 namespace Paxi.Actors.Tests.Scheduling;
 
 /// <summary>Work that a socket's thread does itself.</summary>
-public sealed class ThreadTurnTests
+public sealed class InlineExecutionTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void A_turn_is_one_threads_and_ends_with_its_work()
     {
-        Assert.False(ThreadTurn.IsRunning);
+        Assert.False(InlineExecution.IsRunning);
         SocketThread.Turn(static () =>
         {
-            Assert.True(ThreadTurn.IsRunning);
-            SocketThread.Run(static () => Assert.False(ThreadTurn.IsRunning));
+            Assert.True(InlineExecution.IsRunning);
+            SocketThread.Run(static () => Assert.False(InlineExecution.IsRunning));
         });
-        Assert.False(ThreadTurn.IsRunning);
+        Assert.False(InlineExecution.IsRunning);
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class ThreadTurnTests
     [Fact]
     public void A_turn_has_an_end_and_the_pool_does_the_rest()
     {
-        const int pieces = ThreadTurn.Longest + 50;
+        const int pieces = InlineExecution.MaxItems + 50;
         var threads = new ConcurrentQueue<(int Thread, bool IsPool)>();
         using var all = new CountdownEvent(pieces);
         Action work = () =>
@@ -71,8 +71,8 @@ public sealed class ThreadTurnTests
 
         Assert.True(all.Wait(Patience));
         // The piece that brought them forth is one of the turn.
-        Assert.Equal(ThreadTurn.Longest - 1, threads.Count(piece => piece.Thread == socket && !piece.IsPool));
-        Assert.Equal(pieces - ThreadTurn.Longest + 1, threads.Count(static piece => piece.IsPool));
+        Assert.Equal(InlineExecution.MaxItems - 1, threads.Count(piece => piece.Thread == socket && !piece.IsPool));
+        Assert.Equal(pieces - InlineExecution.MaxItems + 1, threads.Count(static piece => piece.IsPool));
     }
 
     [Fact]

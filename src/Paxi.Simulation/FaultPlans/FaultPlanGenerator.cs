@@ -7,26 +7,34 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Draws the plan of a run from its seed. Swarm testing (Groce et al., Swarm Testing, ISSTA 2012): each family of faults is left out of about half of the runs, because
-/// a run with everything at once hides what needs a few things only. About half of the faults meet the leader, and many wait for the moment when it hurts.
+/// Generates the fault plan of a run from its seed. It uses swarm testing (Groce et al., Swarm Testing, ISSTA 2012):
+/// each fault family is left out of about half of the runs, because a run with all faults hides bugs that need only a
+/// few. About half of the faults target the leader, and many wait for a critical step.
 /// </summary>
 /// <param name="random">The run's generator for plans.</param>
 /// <param name="replicas">All replicas.</param>
-/// <param name="maxDrift">The bound of the clocks' drift that correct code may rely on, in parts per million; no plan goes beyond it.</param>
-/// <param name="electionTimeout">How long a leader is silent before it is suspected: many faults last about as long, so that what was suspected comes back.</param>
-internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> replicas, long maxDrift, TimeSpan electionTimeout)
+/// <param name="maxDrift">
+/// The clock drift bound that correct code may rely on, in parts per million. No plan exceeds it.
+/// </param>
+/// <param name="electionTimeout">
+/// How long a leader may be silent before it is suspected. Many faults last about this long, so that a suspected
+/// replica returns.
+/// </param>
+internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<ReplicaId> replicas, long maxDrift, TimeSpan electionTimeout)
 {
     private const int MaxEventsEach = 6;
     private const int MaxEvents = 40;
     private const int MaxChanges = 3;
 
-    /// <summary>Of fewer replicas two may be left while members leave, and of two none can be replaced.</summary>
-    internal const int FewestToLeave = 5;
+    /// <summary>
+    /// With fewer replicas, removals could leave only two, and neither of two replicas can be replaced.
+    /// </summary>
+    internal const int MinReplicasToLeave = 5;
 
-    /// <summary>Of so many runs in a swarm one has long links.</summary>
+    /// <summary>One in this many swarm runs has wide-area links.</summary>
     private const int FarShare = 16;
 
-    /// <summary>One way: half of the longest round trip for which the default settings are.</summary>
+    /// <summary>The longest one-way delay: half of the longest round trip that the default settings support.</summary>
     private const double FarthestMilliseconds = 250;
 
     /// <summary>
@@ -41,21 +49,21 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
 
     /// <param name="families">The families that may appear.</param>
     /// <param name="swarm">Whether to leave each out of about half of the runs, and to vary the links as well.</param>
-    /// <param name="settings">Drawn before.</param>
-    public FaultPlan Draw(IReadOnlyCollection<string> families, bool swarm, string settings)
+    /// <param name="settings">The settings, which were generated earlier.</param>
+    public FaultPlan Generate(IReadOnlyCollection<string> families, bool swarm, string settings)
     {
         var active = FaultPlan.Families.Where(family =>
             family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions or FaultPlan.LastingFaults
                 or FaultPlan.Swaps or FaultPlan.Corruption or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)
             && families.Contains(family) && (!swarm || random.Next(2) == 0)).ToImmutableArray();
-        var conditions = DrawConditions(active, swarm);
+        var conditions = SampleConditions(active, swarm);
         var events = new List<FaultEvent>();
         foreach (var family in active)
         {
             var count = family is "loss" ? random.Next(3) : 1 + random.Next(MaxEventsEach);
             for (var index = 0; index < count; index++)
             {
-                if (DrawEvent(family) is { } fault)
+                if (SampleEvent(family) is { } fault)
                 {
                     events.Add(fault);
                 }
@@ -64,26 +72,26 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
 
         if (active.Contains("clock"))
         {
-            events.AddRange(DrawSkew());
-            events.AddRange(events.OfType<LeaderPartitionEvent>().Where(_ => random.Next(2) == 0).Select(DrawDeposedClock).ToArray());
+            events.AddRange(SampleSkew());
+            events.AddRange(events.OfType<LeaderPartitionEvent>().Where(_ => random.Next(2) == 0).Select(SampleDeposedClock).ToArray());
         }
 
-        if (DrawGaps(random.Fork("gaps"), active) is { } gaps)
+        if (SampleGaps(random.Fork("gaps"), active) is { } gaps)
         {
             events.Add(gaps);
             settings = swarm ? With(With(settings, "batch.pipeline", "32"), "retransmit-interval", "250ms") : settings;
         }
 
-        if (swarm && DrawFar(random.Fork("far")) is { } far)
+        if (swarm && SampleFar(random.Fork("far")) is { } far)
         {
             conditions = conditions with { Delay = far, IsFar = true };
             settings = s_farSettings.Aggregate(settings, static (text, setting) => With(text, setting.Key, setting.Value));
         }
 
-        // A stable sort, so that equal times keep the order of the draw.
+        // A stable sort, so that faults with equal times keep the order in which they were generated.
         var plan = new FaultPlan(conditions, [.. events.OrderBy(fault => fault.At).Take(MaxEvents)], settings);
         plan = families.Contains(FaultPlan.Suspensions) ? WithSuspensions(plan, swarm) : plan;
-        plan = families.Contains(FaultPlan.LastingFaults) ? plan with { Lasting = DrawLasting(random.Fork("lasting"), swarm, families.Contains(FaultPlan.Members)) } : plan;
+        plan = families.Contains(FaultPlan.LastingFaults) ? plan with { Lasting = SampleLasting(random.Fork("lasting"), swarm, families.Contains(FaultPlan.Members)) } : plan;
 
         if (plan.Lasting is not null)
         {
@@ -110,15 +118,15 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     private FaultPlan WithCorruption(FaultPlan plan)
     {
         var own = random.Fork("corruption");
-        var draw = new FaultDraw(own, replicas, maxDrift, electionTimeout);
+        var generator = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout);
         var events = Enumerable.Range(0, 2 + own.Next(MaxEventsEach))
-            .Select(_ => draw.DrawEvent(FaultPlan.Corruption)!);
+            .Select(_ => generator.SampleEvent(FaultPlan.Corruption)!);
         var settings = With(plan.Settings, "snapshot.every-slots", own.Next(2) == 0 ? "20" : "64");
         settings = With(settings, "snapshot.verify-interval", own.Next(2) == 0 ? "300ms" : "5s");
         settings = own.Next(2) == 0 ? With(settings, "snapshot.retain-bytes", "200") : settings;
 
         // In a small cluster the only intact copy could lose its disk.
-        var others = replicas.Length >= FewestToLeave ? plan.Events
+        var others = replicas.Length >= MinReplicasToLeave ? plan.Events
             : plan.Events.RemoveAll(static fault => fault is LostDiskEvent);
         return With(plan with { Events = others, Settings = settings }, events);
     }
@@ -132,14 +140,17 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         var own = random.Fork("disk copy");
         var moves = families.Contains(FaultPlan.DuplicateDisks)
             && (!families.Contains(FaultPlan.OldDisks) || own.Next(2) == 0);
-        var target = new FaultDraw(own, replicas, maxDrift, electionTimeout).DrawTarget();
+        var target = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout).SampleTarget();
         var copy = new DiskCopyEvent(
             Milliseconds(200 + own.Next(3_000)), Milliseconds(20 + own.Next(400)), target, moves);
         return With(plan with { Settings = With(plan.Settings, "epochs.beat-interval", "50ms") }, [copy]);
     }
 
-    /// <summary>In half of the runs that may have it. From a generator of its own, so that the other draws are what they were.</summary>
-    private LastingFault? DrawLasting(SeededRandom lasting, bool swarm, bool changesMembers)
+    /// <summary>
+    /// Adds a permanent fault to half of the eligible runs. It uses its own generator, so that it does not change the
+    /// other random choices.
+    /// </summary>
+    private LastingFault? SampleLasting(SeededRandom lasting, bool swarm, bool changesMembers)
     {
         if (swarm && lasting.Next(2) == 0)
         {
@@ -160,8 +171,9 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     }
 
     /// <summary>
-    /// In a third of the runs machines are suspended, and their clocks stand still with them. Such a run has no leases: a leader read is answered as in the mode log, and everything must hold. From a
-    /// generator of its own, so that the other draws are what they were.
+    /// Suspends machines, with their clocks, in a third of the runs. Such a run has no leases: a leader read is
+    /// answered as in the mode log, and every property must hold. It uses its own generator, so that it does not change
+    /// the other random choices.
     /// </summary>
     private FaultPlan WithSuspensions(FaultPlan plan, bool swarm)
     {
@@ -171,8 +183,8 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
             return plan;
         }
 
-        var draw = new FaultDraw(own, replicas, maxDrift, electionTimeout);
-        var events = Enumerable.Range(0, 1 + own.Next(MaxEventsEach)).Select(_ => draw.DrawEvent(FaultPlan.Suspensions)!).ToArray();
+        var generator = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout);
+        var events = Enumerable.Range(0, 1 + own.Next(MaxEventsEach)).Select(_ => generator.SampleEvent(FaultPlan.Suspensions)!).ToArray();
         return With(plan, events) with { Settings = With(plan.Settings, "lease.duration", "0") };
     }
 
@@ -183,17 +195,20 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     private FaultPlan WithLostDisks(FaultPlan plan, bool swarm)
     {
         var own = random.Fork("lost disks");
-        if ((swarm && own.Next(3) > 0) || (replicas.Length < FewestToLeave && plan.Events.Any(static fault => fault is MembersEvent)))
+        if ((swarm && own.Next(3) > 0) || (replicas.Length < MinReplicasToLeave && plan.Events.Any(static fault => fault is MembersEvent)))
         {
             return plan;
         }
 
-        var draw = new FaultDraw(own, replicas, maxDrift, electionTimeout);
-        plan = With(plan, Enumerable.Range(0, 1 + own.Next(2)).Select(_ => draw.DrawEvent(FaultPlan.LostDisks)!).ToArray());
+        var generator = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout);
+        plan = With(plan, Enumerable.Range(0, 1 + own.Next(2)).Select(_ => generator.SampleEvent(FaultPlan.LostDisks)!).ToArray());
         return plan with { Settings = With(plan.Settings, "epochs.change-timeout", "6s") };
     }
 
-    /// <summary>In a third of the runs that may have it the members change, up to three times. From a generator of its own, so that the other draws are what they were.</summary>
+    /// <summary>
+    /// Changes the membership up to three times in a third of the eligible runs. It uses its own generator, so that it
+    /// does not change the other random choices.
+    /// </summary>
     private FaultPlan WithMembers(FaultPlan plan, bool swarm)
     {
         var members = random.Fork("members");
@@ -218,7 +233,9 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         return swarm ? WithRemovals(plan with { Settings = With(plan.Settings, "epochs.change-timeout", timeout) }) : plan;
     }
 
-    /// <summary>One swap in every run. It has a generator of its own, so it does not change the other draws.</summary>
+    /// <summary>
+    /// Adds one swap to every run. It uses its own generator, so that it does not change the other random choices.
+    /// </summary>
     private FaultPlan WithSwap(FaultPlan plan)
     {
         var own = random.Fork("swap");
@@ -240,27 +257,27 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
             return plan;
         }
 
-        // Ten beats at least are asked for.
-        var beat = Milliseconds(removals.Next(2) == 0 ? 50 : 100);
-        var patience = beat * (10 + removals.Next(21));
+        // The timeout must be at least ten heartbeats.
+        var heartbeat = Milliseconds(removals.Next(2) == 0 ? 50 : 100);
+        var timeout = heartbeat * (10 + removals.Next(21));
         var events = new List<FaultEvent>();
         for (var left = 1 + removals.Next(MaxChanges); left > 0; left--)
         {
             events.Add(new MembersEvent(
                 Milliseconds(removals.Next((int)FaultPlan.Horizon.TotalMilliseconds / 2)),
-                patience * (1.5 + (3 * removals.NextDouble())),
+                timeout * (1.5 + (3 * removals.NextDouble())),
                 removals.Next(2) == 0 ? MembersChange.Dies : MembersChange.IsCutOff,
                 replicas[removals.Next(replicas.Length)],
                 removals.Next(2) == 0));
         }
 
-        var settings = With(plan.Settings, "epochs.beat-interval", Text(beat));
-        return With(plan, events) with { Settings = With(With(settings, "epochs.remove-unreachable", "on"), "epochs.unreachable-after", Text(patience)) };
+        var settings = With(plan.Settings, "epochs.beat-interval", Text(heartbeat));
+        return With(plan, events) with { Settings = With(With(settings, "epochs.remove-unreachable", "on"), "epochs.unreachable-after", Text(timeout)) };
 
         static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds}ms");
     }
 
-    private Conditions DrawConditions(ImmutableArray<string> active, bool swarm)
+    private Conditions SampleConditions(ImmutableArray<string> active, bool swarm)
     {
         double Rate(string family, double usual, double harsh) =>
             active.Contains(family) ? 0.002 + (random.NextDouble() * (random.Next(4) == 0 ? harsh : usual)) : 0;
@@ -268,7 +285,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
             DelayDistribution.Exponential(TimeSpan.Zero, TimeSpan.FromMilliseconds(random.Next(3) switch { 0 => 5, 1 => 60, _ => 1_500 }));
         return new Conditions
         {
-            Delay = swarm ? DrawDelay() : Conditions.Calm.Delay,
+            Delay = swarm ? SampleDelay() : Conditions.Calm.Delay,
             Loss = Rate("loss", 0.05, 0.25),
             Duplication = Rate("duplication", 0.05, 0.5),
             DuplicationDelay = Late(),
@@ -279,7 +296,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         };
     }
 
-    private DelayDistribution DrawDelay()
+    private DelayDistribution SampleDelay()
     {
         var mean = Milliseconds(0.1 + (random.NextDouble() * random.NextDouble() * 30));
         return random.Next(4) switch
@@ -291,8 +308,11 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         };
     }
 
-    /// <summary>All replicas far from each other, or each zone at its own distance. From a generator of its own, so that the other draws are what they were.</summary>
-    private DelayDistribution? DrawFar(SeededRandom far)
+    /// <summary>
+    /// Places all replicas far from each other, or each zone at its own distance. It uses its own generator, so that it
+    /// does not change the other random choices.
+    /// </summary>
+    private DelayDistribution? SampleFar(SeededRandom far)
     {
         if (far.Next(FarShare) > 0)
         {
@@ -319,30 +339,30 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         return DelayDistribution.Zones(matrix);
     }
 
-    private FaultEvent? DrawEvent(string family)
+    private FaultEvent? SampleEvent(string family)
     {
         var at = Milliseconds(random.Next((int)FaultPlan.Horizon.TotalMilliseconds));
-        var span = DrawSpan();
+        var span = SampleSpan();
         return family switch
         {
-            "loss" => new FlakyEvent(at, span, DrawTarget(), 0.2 + (random.NextDouble() * 0.7)),
-            "crash" => DrawCrash(at, span),
-            "pause" => new PauseEvent(at, span, DrawTarget(), DrawMoment()),
-            FaultPlan.Suspensions => new SuspendEvent(at, span, DrawTarget(), DrawMoment()),
-            "partition" => DrawPartition(at, span, CutDirection.Both),
-            "oneway" => DrawPartition(at, span, random.Next(2) == 0 ? CutDirection.In : CutDirection.Out),
-            "clog" => DrawClog(at, span),
-            "slowdisk" => new SlowDiskEvent(at, span, DrawTarget(), Milliseconds(1 + random.Next(random.Next(2) == 0 ? 20 : 300))),
-            "diskfail" => new DiskFailureEvent(at, span, DrawTarget()),
-            FaultPlan.LostDisks => new LostDiskEvent(at, span, DrawTarget(), random.Next(2) == 0),
+            "loss" => new FlakyEvent(at, span, SampleTarget(), 0.2 + (random.NextDouble() * 0.7)),
+            "crash" => SampleCrash(at, span),
+            "pause" => new PauseEvent(at, span, SampleTarget(), SampleMoment()),
+            FaultPlan.Suspensions => new SuspendEvent(at, span, SampleTarget(), SampleMoment()),
+            "partition" => SamplePartition(at, span, CutDirection.Both),
+            "oneway" => SamplePartition(at, span, random.Next(2) == 0 ? CutDirection.In : CutDirection.Out),
+            "clog" => SampleClog(at, span),
+            "slowdisk" => new SlowDiskEvent(at, span, SampleTarget(), Milliseconds(1 + random.Next(random.Next(2) == 0 ? 20 : 300))),
+            "diskfail" => new DiskFailureEvent(at, span, SampleTarget()),
+            FaultPlan.LostDisks => new LostDiskEvent(at, span, SampleTarget(), random.Next(2) == 0),
             FaultPlan.Corruption =>
-                new CorruptionEvent(at, span, DrawTarget(), random.Next(2) == 0, random.Next(2) == 0),
-            "clock" => DrawClock(at, span),
+                new CorruptionEvent(at, span, SampleTarget(), random.Next(2) == 0, random.Next(2) == 0),
+            "clock" => SampleClock(at, span),
             _ => null,
         };
     }
 
-    private TimeSpan DrawSpan() => random.Next(3) switch
+    private TimeSpan SampleSpan() => random.Next(3) switch
     {
         0 => Milliseconds(20 + random.Next(400)),
         1 => Milliseconds(20 + random.Next(4000)),
@@ -350,7 +370,7 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     };
 
     /// <summary>Half of the clocks are as far off as they may be, and half are so for the whole run, as real ones are.</summary>
-    private ClockEvent DrawClock(TimeSpan at, TimeSpan span)
+    private ClockEvent SampleClock(TimeSpan at, TimeSpan span)
     {
         var drift = random.Next(4) switch
         {
@@ -359,15 +379,15 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
             _ => random.NextInt64(-maxDrift, maxDrift + 1),
         };
         return random.Next(2) == 0
-            ? new ClockEvent(TimeSpan.Zero, FaultPlan.Horizon * 2, new FaultTarget(Any()), drift, DrawStep())
-            : new ClockEvent(at, span, DrawTarget(), drift, DrawStep());
+            ? new ClockEvent(TimeSpan.Zero, FaultPlan.Horizon * 2, new FaultTarget(Any()), drift, SampleStep())
+            : new ClockEvent(at, span, SampleTarget(), drift, SampleStep());
     }
 
     /// <summary>
     /// In half of the runs with clocks that are off, every clock is, for the whole run and as far as it may be: what relies on clocks breaks where one is slow
     /// and the others fast.
     /// </summary>
-    private IEnumerable<ClockEvent> DrawSkew()
+    private IEnumerable<ClockEvent> SampleSkew()
     {
         var kind = random.Next(4);
         if (kind < 2)
@@ -381,22 +401,22 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     }
 
     /// <summary>The clock of a leader that is cut off is set back before another is elected: it must not believe for longer that it leads.</summary>
-    private ClockEvent DrawDeposedClock(LeaderPartitionEvent partition) =>
+    private ClockEvent SampleDeposedClock(LeaderPartitionEvent partition) =>
         new(partition.At + (electionTimeout * random.NextDouble()), partition.For, FaultTarget.Leader, -maxDrift, -Milliseconds(random.Next(4_000)));
 
-    private TimeSpan DrawStep() => Milliseconds(random.Next(-2000, 2001));
+    private TimeSpan SampleStep() => Milliseconds(random.Next(-2000, 2001));
 
-    private FaultTarget DrawTarget() => random.Next(2) == 0 ? FaultTarget.Leader : new FaultTarget(Any());
+    private FaultTarget SampleTarget() => random.Next(2) == 0 ? FaultTarget.Leader : new FaultTarget(Any());
 
     private ReplicaId Any() => replicas[random.Next(replicas.Length)];
 
-    private Moment DrawMoment() => random.Next(2) == 0 ? Moment.AtOnce : (Moment)random.Next((int)Moment.Promise, (int)Moment.Restore + 1);
+    private Moment SampleMoment() => random.Next(2) == 0 ? Moment.AtOnce : (Moment)random.Next((int)Moment.Promise, (int)Moment.Restore + 1);
 
-    private FaultEvent DrawCrash(TimeSpan at, TimeSpan span)
+    private FaultEvent SampleCrash(TimeSpan at, TimeSpan span)
     {
         if (random.Next(6) > 0)
         {
-            return new CrashEvent(at, span, DrawTarget(), random.Next(2) == 0, DrawMoment());
+            return new CrashEvent(at, span, SampleTarget(), random.Next(2) == 0, SampleMoment());
         }
 
         var everyone = random.Next(2) == 0;
@@ -405,10 +425,11 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
     }
 
     /// <summary>
-    /// In two of five runs that may have it, and there again and again, with slots enough under way: many gaps in one log find more than one in each of many. From a generator of its own, so that
-    /// the other draws are what they were.
+    /// Adds repeated gaps to two of five eligible runs, with enough slots in flight. Many gaps in one log find more
+    /// bugs than one gap in each of many logs. It uses its own generator, so that it does not change the other random
+    /// choices.
     /// </summary>
-    private GapsEvent? DrawGaps(SeededRandom gaps, ImmutableArray<string> active)
+    private GapsEvent? SampleGaps(SeededRandom gaps, ImmutableArray<string> active)
     {
         var (crashes, cuts) = (active.Contains("crash"), active.Contains("partition"));
         return (!crashes && !cuts) || gaps.Next(5) > 1
@@ -423,11 +444,11 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
                 crashes && (!cuts || gaps.Next(2) == 0));
     }
 
-    private FaultEvent? DrawPartition(TimeSpan at, TimeSpan span, CutDirection direction)
+    private FaultEvent? SamplePartition(TimeSpan at, TimeSpan span, CutDirection direction)
     {
         if (direction == CutDirection.Both && random.Next(3) == 0)
         {
-            return DrawRival(at, span);
+            return SampleRival(at, span);
         }
 
         if (random.Next(2) == 0)
@@ -448,8 +469,11 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         return side.IsEmpty || others.IsEmpty ? null : new PartitionEvent(at, span, side, others, direction);
     }
 
-    /// <summary>Long enough for an election; from one rival, who alone wins with small quorums of phase 1, to a majority.</summary>
-    private RivalEvent DrawRival(TimeSpan at, TimeSpan span)
+    /// <summary>
+    /// Lasts long enough for an election. The competing proposers number from one, which wins only with small phase-1
+    /// quorums, up to a majority.
+    /// </summary>
+    private RivalEvent SampleRival(TimeSpan at, TimeSpan span)
     {
         var rivals = new SortedSet<ReplicaId> { Any() };
         for (var more = random.Next((replicas.Length / 2) + 1); more > 0; more--)
@@ -460,9 +484,9 @@ internal sealed class FaultDraw(SeededRandom random, ImmutableArray<ReplicaId> r
         return new RivalEvent(at, span + Milliseconds(1_500), [.. rivals], random.Next(4) == 0);
     }
 
-    private ClogEvent? DrawClog(TimeSpan at, TimeSpan span)
+    private ClogEvent? SampleClog(TimeSpan at, TimeSpan span)
     {
-        var (from, to) = (DrawTarget(), DrawTarget());
+        var (from, to) = (SampleTarget(), SampleTarget());
         return from == to ? null : new ClogEvent(at, span, from, to);
     }
 

@@ -6,16 +6,16 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Draws the settings of a run, as HOCON of the section <c>paxi</c>: small windows, batches and snapshots, so that a thousand operations reach what
-/// takes days live.
+/// Generates the settings of a run, as HOCON for the section <c>paxi</c>. Windows, batches and snapshots are small, so
+/// that a thousand operations reach states that take days in production.
 /// </summary>
-internal static class SettingsDraw
+internal static class SettingsGenerator
 {
     /// <param name="random">The run's generator for plans.</param>
     /// <param name="zones">How many there are.</param>
     /// <param name="replicas">In all zones together.</param>
     /// <param name="protocol">What it offers, and its own settings.</param>
-    public static string Draw(SeededRandom random, int zones, int replicas, IProtocol protocol)
+    public static string Generate(SeededRandom random, int zones, int replicas, IProtocol protocol)
     {
         var promises = protocol.Promises;
         var text = new StringBuilder();
@@ -28,7 +28,7 @@ internal static class SettingsDraw
         Add("snapshot.retain-slots", Pick("0", "3", "16", "256"));
         Add("snapshot.chunk-bytes", Pick("512", "4k", "256k"));
         Add("retransmit-interval", Pick("30ms", "100ms", "250ms"));
-        DrawElections(random, Add);
+        SampleElections(random, Add);
         Add("thrifty", Pick("on", "off", "off"));
         Add("read", Name(promises.ReadModes[random.Next(promises.ReadModes.Count)]));
         if (random.Next(8) == 0)
@@ -50,9 +50,9 @@ internal static class SettingsDraw
         }
 
         Add("lease.max-drift", Pick("1000", "20000", "300000"));
-        DrawSnapshots(random.Fork("snapshots"), promises.Owners, Add);
-        DrawOwners(random.Fork("owners"), zones, Add);
-        DrawGroups(random.Fork("groups"), replicas, Add);
+        SampleSnapshots(random.Fork("snapshots"), promises.Owners, Add);
+        SampleOwners(random.Fork("owners"), zones, Add);
+        SampleGroups(random.Fork("groups"), replicas, Add);
         var own = random.Fork("protocol");
         foreach (var (key, values) in protocol.Settings.Drawn)
         {
@@ -66,7 +66,7 @@ internal static class SettingsDraw
     /// In half of the runs a snapshot is due by the bytes of the log, too, and often before it is by its slots. An acceptor of many objects takes no more votes than some times as many bytes: there it must be
     /// more than what all clients have under way.
     /// </summary>
-    private static void DrawSnapshots(SeededRandom random, bool hasOwners, Action<string, string> add)
+    private static void SampleSnapshots(SeededRandom random, bool hasOwners, Action<string, string> add)
     {
         if (random.Next(2) == 0)
         {
@@ -76,7 +76,7 @@ internal static class SettingsDraw
     }
 
     /// <summary>For the protocol that splits its keys over groups.</summary>
-    private static void DrawGroups(SeededRandom random, int replicas, Action<string, string> add)
+    private static void SampleGroups(SeededRandom random, int replicas, Action<string, string> add)
     {
         string[] counts = ["0", "1", "2", "3", "5", "8"];
         add("groups", counts[random.Next(counts.Length)]);
@@ -84,7 +84,7 @@ internal static class SettingsDraw
     }
 
     /// <summary>For protocols with an owner per object.</summary>
-    private static void DrawOwners(SeededRandom random, int zones, Action<string, string> add)
+    private static void SampleOwners(SeededRandom random, int zones, Action<string, string> add)
     {
         string Pick(params string[] values) => values[random.Next(values.Length)];
         add("owners.pipeline", Pick("1", "2", "4", "16"));
@@ -106,8 +106,11 @@ internal static class SettingsDraw
         add("owners.announce-delay", Pick("1ms", "5ms", "20ms", "200ms"));
     }
 
-    /// <summary>From calm to duelling: short time-outs, with slow links, make rivals of replicas that are well.</summary>
-    private static void DrawElections(SeededRandom random, Action<string, string> add)
+    /// <summary>
+    /// The settings range from calm to duelling: with short timeouts and slow links, healthy replicas compete for the
+    /// leadership.
+    /// </summary>
+    private static void SampleElections(SeededRandom random, Action<string, string> add)
     {
         var (heartbeat, election, lease) = random.Next(8) switch
         {
