@@ -173,7 +173,8 @@ public sealed partial class PaxiExtension : IExtension
         catch (InvalidActorNameException fault)
         {
             throw new ConfigurationException(
-                $"the application has actors where the other replicas look for this one: /user/{EmbeddedActors.Name} must be free, "
+                $"the application has actors where the other replicas look for this one: "
+                + $"/user/{EmbeddedActors.Name} must be free, "
                 + $"or else /user/{ReplicaHandle.LinksName} and /user/{ReplicaHandle.ReplicaName}", fault);
         }
     }

@@ -8,9 +8,10 @@ namespace Paxi.Actors.Journal;
 /// first fault is kept, and ends every later commit.
 /// </summary>
 /// <remarks>
-/// What the end of a commit causes, the thread does itself, in a turn (<see cref="InlineExecution"/>) that lasts until there is the
-/// next one to write: so a lone vote goes from the disk to the socket without a wake-up. Whatever runs in that turn may read or
-/// close this journal or another one. So nobody waits for the thread: who needs the queue empty writes it.
+/// What the end of a commit causes, the thread does itself, in a turn (<see cref="InlineExecution"/>) that lasts until
+/// there is the next one to write: so a lone vote goes from the disk to the socket without a wake-up. Whatever runs in
+/// that turn may read or close this journal or another one. So nobody waits for the thread: who needs the queue empty
+/// writes it.
 /// </remarks>
 internal sealed class JournalWriter : IDisposable, IRunnable
 {

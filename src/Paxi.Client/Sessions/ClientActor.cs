@@ -368,7 +368,9 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private sealed class Sink(ClientActor client, IUntypedActorContext context, IActorRef self) : IRequestSink
     {
         public string? ConnectionError =>
-            Security.RemoteAccess.Find(context.System) is { } access ? access.ConnectionError ?? access.Unreached : null;
+            Security.RemoteAccess.Find(context.System) is { } access
+                ? access.ConnectionError ?? access.Unreached
+                : null;
 
         public bool IsClusterReplaced => client._transport is AkkaTransport { IsClusterReplaced: true };
 

@@ -108,10 +108,13 @@ public static class SystemConfiguration
     /// the value for the transport's <c>dns-use-ipv6</c>.
     /// </summary>
     public static string UsesIpv6(string host) =>
-        IPAddress.TryParse(host.Trim('[', ']'), out var ip) && ip.AddressFamily == AddressFamily.InterNetworkV6 ? "on" : "off";
+        IPAddress.TryParse(host.Trim('[', ']'), out var ip) && ip.AddressFamily == AddressFamily.InterNetworkV6
+            ? "on"
+            : "off";
 
     private static bool ListensOnAll(PaxiSettings settings) =>
-        !settings.Akka.IsEmpty && settings.Akka.GetString($"{TransportCheck.Section}.hostname") is "0.0.0.0" or "::" or "[::]";
+        !settings.Akka.IsEmpty
+        && settings.Akka.GetString($"{TransportCheck.Section}.hostname") is "0.0.0.0" or "::" or "[::]";
 
     /// <summary>
     /// The file's section <c>akka</c>, plus the certificates, access rules and token that the transport needs.
@@ -128,9 +131,10 @@ public static class SystemConfiguration
         if (settings.Access.OwnToken is { } token)
         {
             // The token file is not read again, because it may be a pipe.
+            var encoded = Convert.ToBase64String(Encoding.ASCII.GetBytes(token));
             parts.Add(ConfigurationFactory.ParseString($$"""
                 paxi.access { token = "", token-file = "" }
-                {{TransportCheck.Section}}.{{Trust.TokenKey}} = "{{Convert.ToBase64String(Encoding.ASCII.GetBytes(token))}}"
+                {{TransportCheck.Section}}.{{TrustPolicy.TokenKey}} = "{{encoded}}"
                 """));
         }
 
@@ -140,7 +144,8 @@ public static class SystemConfiguration
             // The default is the thread pool. In Paxi's own actor systems the client may also run inline with the
             // remoting and the roles.
             parts.Add(ConfigurationFactory.ParseString(
-                "paxi.client.dispatcher.type = \"Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting\""));
+                "paxi.client.dispatcher.type = "
+                + "\"Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting\""));
         }
 
         if (!isReplica && isSecured)

@@ -20,9 +20,10 @@ internal static class TransportCheck
     /// <summary>
     /// Whether these settings select Akka's DotNetty transport, either explicitly or by configuring only Akka's TLS.
     /// </summary>
-    public static bool IsOnAkkas(PaxiSettings settings) => !settings.Akka.IsEmpty && settings.Akka.HasPath($"{Section}.transport-class")
-        ? !NamesOurs(settings.Akka)
-        : settings.Tls is null && ReplicaAddresses.HasAkkasTls(settings.Akka);
+    public static bool IsOnAkkas(PaxiSettings settings) =>
+        !settings.Akka.IsEmpty && settings.Akka.HasPath($"{Section}.transport-class")
+            ? !NamesOurs(settings.Akka)
+            : settings.Tls is null && ReplicaAddresses.HasAkkasTls(settings.Akka);
 
     /// <summary>Checks the settings of one of Paxi's programs, before its actor system starts.</summary>
     /// <exception cref="ConfigurationException">The settings are inconsistent.</exception>
@@ -57,13 +58,18 @@ internal static class TransportCheck
         if (!isOurs && settings.Tls is not null && !(hasSetup && own.Protocol == ReplicaAddresses.Secure))
         {
             throw new ConfigurationException(
-                $"paxi.tls is set, and Akka's own transport does not read it: give it as the option Tls, or set {Ours} ({settings.Source})");
+                $"paxi.tls is set, and Akka's own transport does not read it: "
+                + $"give it as the option Tls, or set {Ours} ({settings.Source})");
         }
 
-        if (own.Protocol is ReplicaAddresses.Plain or ReplicaAddresses.Secure && system.Provider is Akka.Remote.IRemoteActorRefProvider remote)
+        if (own.Protocol is ReplicaAddresses.Plain or ReplicaAddresses.Secure
+            && system.Provider is Akka.Remote.IRemoteActorRefProvider remote)
         {
             // A system may have a transport of each kind.
-            RequireScheme(settings, own.Protocol == ReplicaAddresses.Secure, [.. remote.Transport.Addresses.Select(static one => one.Protocol)]);
+            RequireScheme(
+                settings,
+                own.Protocol == ReplicaAddresses.Secure,
+                [.. remote.Transport.Addresses.Select(static one => one.Protocol)]);
         }
 
         if (!isOurs || config.GetStringList("akka.remote.enabled-transports").Count > 1)
@@ -77,25 +83,30 @@ internal static class TransportCheck
         }
 
         if (!isOurs && isReplica && !hasSetup && own.Protocol == ReplicaAddresses.Secure
-            && (config.GetBoolean($"{Section}.ssl.suppress-validation") || !config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)))
+            && (config.GetBoolean($"{Section}.ssl.suppress-validation")
+                || !config.GetBoolean($"{Section}.ssl.require-mutual-authentication", true)))
         {
             system.Log.Warning(
-                "{0}.ssl does not check the certificates of inbound peers (suppress-validation, require-mutual-authentication), so every peer has full access",
+                "{0}.ssl does not check the certificates of inbound peers (suppress-validation, "
+                    + "require-mutual-authentication), so every peer has full access",
                 Section);
         }
     }
 
     private static bool NamesOurs(Config config) =>
-        config.GetString($"{Section}.transport-class").StartsWith(typeof(SocketTransport).FullName!, StringComparison.Ordinal);
+        config.GetString($"{Section}.transport-class")
+            .StartsWith(typeof(SocketTransport).FullName!, StringComparison.Ordinal);
 
     private static void RequireScheme(PaxiSettings settings, bool hasTls, string[]? others = null)
     {
         var scheme = hasTls ? ReplicaAddresses.Secure : ReplicaAddresses.Plain;
-        if (settings.Replicas.FirstOrDefault(replica => replica.Remote.Protocol != scheme && others?.Contains(replica.Remote.Protocol) != true) is { } odd)
+        if (settings.Replicas.FirstOrDefault(replica =>
+            replica.Remote.Protocol != scheme && others?.Contains(replica.Remote.Protocol) != true) is { } odd)
         {
             throw new ConfigurationException($"paxi.address.\"{odd.Id}\" = {odd.Remote}: " + (hasTls
                 ? $"TLS is on here, so it must begin with {scheme}://"
-                : "that is an address with TLS, which is off here; set paxi.tls.certificate, key and authority") + $" ({settings.Source})");
+                : "that is an address with TLS, which is off here; set paxi.tls.certificate, key and authority")
+                    + $" ({settings.Source})");
         }
     }
 
@@ -116,8 +127,10 @@ internal static class TransportCheck
         if (isReplica ? settings.Access.IsOn : settings.Access.OwnToken is not null)
         {
             throw new ConfigurationException((isReplica
-                ? "paxi.access.users cannot be enforced on Akka's own transport, where a valid certificate may do everything"
-                : $"Akka's own transport shows no token (paxi.access.token, {AccessRules.TokenVariable}), only a certificate")
+                ? "paxi.access.users cannot be enforced on Akka's own transport, "
+                    + "where a valid certificate may do everything"
+                : $"Akka's own transport shows no token (paxi.access.token, "
+                    + $"{AccessRules.TokenVariable}), only a certificate")
                 + $"; take it out, or set {Ours} ({settings.Source})");
         }
     }

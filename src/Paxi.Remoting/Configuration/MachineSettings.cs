@@ -18,7 +18,8 @@ public sealed class MachineSettings
 
     private MachineSettings(PaxiSettings settings) =>
         (Section, Akka, Overrides, Access, Tls) = (
-            Reference.Under("tls", settings.Section.GetConfig("tls")), Config.Empty, SettingsOverrides.None, settings.Access, settings.Tls);
+            Reference.Under("tls", settings.Section.GetConfig("tls")), Config.Empty, SettingsOverrides.None,
+            settings.Access, settings.Tls);
 
     /// <inheritdoc cref="PaxiSettings.Access"/>
     public AccessRules Access { get; }
@@ -35,7 +36,8 @@ public sealed class MachineSettings
     internal IReadOnlyList<string> Warnings { get; } = [];
 
     /// <summary>Takes only the token, the access rules and the certificates from the given settings.</summary>
-    public static MachineSettings Of(PaxiSettings settings) => new(settings ?? throw new ArgumentNullException(nameof(settings)));
+    public static MachineSettings Of(PaxiSettings settings) =>
+        new(settings ?? throw new ArgumentNullException(nameof(settings)));
 
     /// <param name="configPath">
     /// The configuration file, or null for none. Any replicas that it lists are ignored.

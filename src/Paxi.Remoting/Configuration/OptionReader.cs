@@ -13,7 +13,8 @@ public static class OptionReader
     public static int Whole(Config paxi, string key, int least, int most)
     {
         var text = paxi.GetString(key) ?? "";
-        return int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value) && value >= least && value <= most
+        return int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var value)
+            && value >= least && value <= most
             ? value
             : throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
                 $"paxi.{key} = {text}; it may be a whole number from {least} to {most}"));
@@ -32,7 +33,8 @@ public static class OptionReader
     /// <summary>Reads a duration. The bounds are in milliseconds.</summary>
     public static TimeSpan Span(Config paxi, string key, int least, int most)
     {
-        var value = Read(paxi, key, static (config, path) => config.GetTimeSpan(path, allowInfinite: false), "a time as in 100ms");
+        var value = Read(
+            paxi, key, static (config, path) => config.GetTimeSpan(path, allowInfinite: false), "a time as in 100ms");
         return value.TotalMilliseconds >= least && value.TotalMilliseconds <= most
             ? value
             : throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
@@ -43,16 +45,20 @@ public static class OptionReader
     public static string Word(Config paxi, string key, params ReadOnlySpan<string> words)
     {
         var text = paxi.GetString(key) ?? "";
-        return words.Contains(text) ? text : throw new ArgumentException($"paxi.{key} = {text}; it may be {string.Join(", ", words.ToArray())}");
+        return words.Contains(text)
+            ? text
+            : throw new ArgumentException($"paxi.{key} = {text}; it may be {string.Join(", ", words.ToArray())}");
     }
 
     /// <summary>Reads a floating-point number.</summary>
     public static double Number(Config paxi, string key, double least, double most)
     {
         var text = paxi.GetString(key) ?? "";
-        return double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && value >= least && value <= most
+        return double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && value >= least
+            && value <= most
             ? value
-            : throw new ArgumentException(string.Create(CultureInfo.InvariantCulture, $"paxi.{key} = {text}; it may be a number from {least} to {most}"));
+            : throw new ArgumentException(string.Create(
+                CultureInfo.InvariantCulture, $"paxi.{key} = {text}; it may be a number from {least} to {most}"));
     }
 
     private static T Read<T>(Config paxi, string key, Func<Config, string, T> read, string form)

@@ -96,7 +96,8 @@ public sealed record PaxiSettings
     /// <exception cref="ConfigurationException">
     /// The configuration is invalid. The message is one line for the user.
     /// </exception>
-    public static PaxiSettings Load(string? configPath, SettingsOverrides overrides) => SettingsLoader.Load(configPath, overrides);
+    public static PaxiSettings Load(string? configPath, SettingsOverrides overrides) =>
+        SettingsLoader.Load(configPath, overrides);
 
     /// <summary>Like <see cref="Load"/>, for a configuration that is given as text.</summary>
     /// <param name="source">Its name in messages. Includes are relative to it.</param>
@@ -118,7 +119,8 @@ public sealed record PaxiSettings
     /// <summary>Parses the address of a node from the command line.</summary>
     /// <param name="option">The option, such as <c>--join</c>, for the error message.</param>
     /// <exception cref="ConfigurationException">It is not of the form <c>akka.tcp://paxi@HOST:PORT</c>.</exception>
-    public static Address ParseAddress(string option, string text) => ReplicaAddresses.ParseRemote($"{option} {text}", text, null);
+    public static Address ParseAddress(string option, string text) =>
+        ReplicaAddresses.ParseRemote($"{option} {text}", text, null);
 
     /// <exception cref="ConfigurationException">
     /// There is no such replica. The message lists the existing ones.

@@ -41,12 +41,17 @@ internal static class ReplicaAddresses
 
         if (remote.Count == 0)
         {
-            throw new ConfigurationException($"paxi.address is empty: it must name every replica, as \"1.1\" = \"{Form}\" ({file.Locate("address")})");
+            throw new ConfigurationException(
+                $"paxi.address is empty: "
+                + $"it must name every replica, as \"1.1\" = \"{Form}\" ({file.Locate("address")})");
         }
 
         var (rest, etcd) = (Served("http-address"), Served("etcd-address"));
         return [.. remote.Select(replica =>
-            new ReplicaAddress(replica.Id, replica.Address, rest.GetValueOrDefault(replica.Id)) { Etcd = etcd.GetValueOrDefault(replica.Id) })];
+            new ReplicaAddress(replica.Id, replica.Address, rest.GetValueOrDefault(replica.Id))
+            {
+                Etcd = etcd.GetValueOrDefault(replica.Id),
+            })];
 
         Dictionary<ReplicaId, Uri> Served(string name)
         {
@@ -56,7 +61,9 @@ internal static class ReplicaAddresses
                 var key = $"paxi.{name}.\"{id}\" = {text}";
                 if (!remote.Exists(replica => replica.Id == id))
                 {
-                    throw new ConfigurationException($"{key}: no such replica in paxi.address; it may be {string.Join(", ", remote.Select(replica => replica.Id))} ({file.Locate(name)})");
+                    throw new ConfigurationException(
+                        $"{key}: no such replica in paxi.address; "
+                        + $"it may be {string.Join(", ", remote.Select(replica => replica.Id))} ({file.Locate(name)})");
                 }
 
                 var uri = ParseRest(key, text, file.Locate(name));
@@ -77,19 +84,26 @@ internal static class ReplicaAddresses
     {
         var last = ushort.MaxValue + 1 - replicas.Length;
         return firstPort < 1 || firstPort > last
-            ? throw new ConfigurationException($"--etcd-port {firstPort}: with {replicas.Length} replicas it may be 1 to {last}")
+            ? throw new ConfigurationException(
+                $"--etcd-port {firstPort}: with {replicas.Length} replicas it may be 1 to {last}")
             : [.. replicas.Select((replica, index) => replica with
             {
-                Etcd = new UriBuilder(replica.Remote.Protocol == Secure ? "https" : "http", replica.Remote.Host, firstPort + index).Uri,
+                Etcd = new UriBuilder(
+                    replica.Remote.Protocol == Secure ? "https" : "http", replica.Remote.Host, firstPort + index).Uri,
             })];
     }
 
-    /// <summary>Zones of replicas on this machine: remoting at 4111, 4112, …, 4121, … (zone and node in the port), REST from 8080 in order.</summary>
+    /// <summary>
+    /// Zones of replicas on this machine: remoting at 4111, 4112, …, 4121, … (zone and node in the port), REST from
+    /// 8080 in order.
+    /// </summary>
     public static ImmutableArray<ReplicaAddress> Local(int zones, int nodes)
     {
         if (zones is < 1 or > 9 || nodes is < 1 or > 9 || zones * nodes > Quorums.VoteSet.MaxMembers)
         {
-            throw new ConfigurationException($"--zones {zones} --nodes {nodes}: each may be 1 to 9, and together at most {Quorums.VoteSet.MaxMembers} replicas");
+            throw new ConfigurationException(
+                $"--zones {zones} --nodes {nodes}: "
+                + $"each may be 1 to 9, and together at most {Quorums.VoteSet.MaxMembers} replicas");
         }
 
         return [.. from zone in Enumerable.Range(1, zones)
@@ -97,24 +111,30 @@ internal static class ReplicaAddresses
                    select new ReplicaAddress(
                        new ReplicaId((ushort)zone, (ushort)node),
                        new Address(Plain, PaxiSettings.SystemName, "127.0.0.1", 4100 + (10 * zone) + node),
-                       new Uri(string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{8080 + ((zone - 1) * nodes) + node - 1}")))];
+                       new Uri(string.Create(
+                           CultureInfo.InvariantCulture,
+                           $"http://127.0.0.1:{8080 + ((zone - 1) * nodes) + node - 1}")))];
     }
 
     /// <summary>
     /// Switches the addresses to the TLS schemes if the sections <c>paxi</c> and <c>akka</c> enable TLS.
     /// </summary>
-    public static ImmutableArray<ReplicaAddress> Secured(ImmutableArray<ReplicaAddress> replicas, Config section, Config akka)
+    public static ImmutableArray<ReplicaAddress> Secured(
+        ImmutableArray<ReplicaAddress> replicas, Config section, Config akka)
     {
         var tls = TlsPaths.Of(section);
         return [.. replicas.Select(replica => replica with
         {
             Remote = tls is not null || HasAkkasTls(akka) ? replica.Remote.WithProtocol(Secure) : replica.Remote,
-            Rest = tls?.Certificate is not null && replica.Rest is { } rest ? new UriBuilder(rest) { Scheme = "https" }.Uri : replica.Rest,
+            Rest = tls?.Certificate is not null && replica.Rest is { } rest
+                ? new UriBuilder(rest) { Scheme = "https" }.Uri
+                : replica.Rest,
         })];
     }
 
     /// <summary>Whether a configuration turns on the TLS of Akka's own transport.</summary>
-    public static bool HasAkkasTls(Config config) => !config.IsEmpty && config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
+    public static bool HasAkkasTls(Config config) =>
+        !config.IsEmpty && config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl");
 
     /// <summary>An address of a node's actor system, as in the configuration or behind <c>--join</c>.</summary>
     /// <param name="key">Key and value as written, for the message.</param>
@@ -132,19 +152,26 @@ internal static class ReplicaAddresses
             throw Wrong(key, $"it must be {Form}", where);
         }
 
-        if (address.Protocol is not (Plain or Secure) || string.IsNullOrEmpty(address.Host) || address.Port is null or < 1 or > 65535 || !text.EndsWith($":{address.Port}", StringComparison.Ordinal))
+        if (address.Protocol is not (Plain or Secure) || string.IsNullOrEmpty(address.Host)
+            || address.Port is null or < 1 or > 65535 || !text.EndsWith($":{address.Port}", StringComparison.Ordinal))
         {
             throw Wrong(key, $"it must be {Form}", where);
         }
 
         if (address.System != PaxiSettings.SystemName && !anySystem)
         {
-            throw Wrong(key, $"the actor system is called {PaxiSettings.SystemName}, not {address.System}: {Form}", where);
+            throw Wrong(
+                key, $"the actor system is called {PaxiSettings.SystemName}, not {address.System}: {Form}", where);
         }
 
-        if (IPAddress.TryParse(address.Host.Trim('[', ']'), out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)))
+        if (IPAddress.TryParse(address.Host.Trim('[', ']'), out var ip)
+            && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)))
         {
-            throw Wrong(key, "others cannot reach this address; write the one they know, and set akka.remote.dot-netty.tcp.hostname to listen on all", where);
+            throw Wrong(
+                key,
+                "others cannot reach this address; "
+                    + "write the one they know, and set akka.remote.dot-netty.tcp.hostname to listen on all",
+                where);
         }
 
         return address;
@@ -152,7 +179,8 @@ internal static class ReplicaAddresses
 
     private static Uri ParseRest(string key, string text, string where)
     {
-        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Host.Length == 0 || uri.Port is < 1 or > 65535
+        if (!Uri.TryCreate(text, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https")
+            || uri.Host.Length == 0 || uri.Port is < 1 or > 65535
             || uri.PathAndQuery != "/" || uri.UserInfo.Length > 0 || uri.Fragment.Length > 0)
         {
             throw Wrong(key, "it must be http://HOST:PORT", where);
@@ -173,8 +201,11 @@ internal static class ReplicaAddresses
         {
             if (!ReplicaId.TryParse(key, out var id) || id.ToString() != key)
             {
-                var advice = value.IsObject() ? "write the id in quotes, as \"1.1\"" : "a replica's id is ZONE.NODE in quotes, as \"1.1\"";
-                throw new ConfigurationException($"paxi.{name}.{key.ReplaceLineEndings(" ")}: {advice} ({file.Locate(key)})");
+                var advice = value.IsObject()
+                    ? "write the id in quotes, as \"1.1\""
+                    : "a replica's id is ZONE.NODE in quotes, as \"1.1\"";
+                throw new ConfigurationException(
+                    $"paxi.{name}.{key.ReplaceLineEndings(" ")}: {advice} ({file.Locate(key)})");
             }
 
             if (HoconValues.IsNull(value))
@@ -184,7 +215,8 @@ internal static class ReplicaAddresses
 
             if (!value.IsString())
             {
-                throw new ConfigurationException($"paxi.{name}.\"{id}\" is a section or list; it must be an address in quotes ({file.Locate(key)})");
+                throw new ConfigurationException(
+                    $"paxi.{name}.\"{id}\" is a section or list; it must be an address in quotes ({file.Locate(key)})");
             }
 
             yield return (id, value.GetString().Trim());
@@ -196,9 +228,11 @@ internal static class ReplicaAddresses
         var place = string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
         if (!taken.TryAdd(place, key))
         {
-            throw new ConfigurationException($"{key}: {place} is taken by {taken[place].Split(" = ")[0]} ({file.Locate("address")})");
+            throw new ConfigurationException(
+                $"{key}: {place} is taken by {taken[place].Split(" = ")[0]} ({file.Locate("address")})");
         }
     }
 
-    private static ConfigurationException Wrong(string key, string what, string? where) => new($"{key}: {what}{(where is null ? "" : $" ({where})")}");
+    private static ConfigurationException Wrong(string key, string what, string? where) =>
+        new($"{key}: {what}{(where is null ? "" : $" ({where})")}");
 }

@@ -13,7 +13,9 @@ internal sealed partial class SettingKind
     private SettingKind(string may, Func<string, bool> accepts, Func<string, string>? shortest = null) =>
         (MayBe, _accepts, _shortest) = (may, accepts, shortest);
 
-    /// <summary>What HOCON's null reads as: the parser does not tell the value from the word, in quotes or not.</summary>
+    /// <summary>
+    /// What HOCON's null reads as: the parser does not tell the value from the word, in quotes or not.
+    /// </summary>
     public const string Null = "null";
 
     public const string QuotaKey = "store.quota";
@@ -22,7 +24,8 @@ internal sealed partial class SettingKind
     public const string Auto = "auto";
 
     /// <summary>Akka's log levels. Akka itself would silently accept any other word.</summary>
-    public static SettingKind LogLevel { get; } = OneOf(["DEBUG", "INFO", "WARNING", "ERROR", "OFF"], StringComparer.OrdinalIgnoreCase);
+    public static SettingKind LogLevel { get; } = OneOf(
+        ["DEBUG", "INFO", "WARNING", "ERROR", "OFF"], StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A description of the allowed values, to follow "may be" in a message.</summary>
     public string MayBe { get; }
@@ -97,7 +100,8 @@ internal sealed partial class SettingKind
 
     private static SettingKind Number(long min, long max) => new(
         max == int.MaxValue ? $"a whole number from {min}" : $"a whole number from {min} to {max}",
-        text => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max);
+        text => long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            && number >= min && number <= max);
 
     private static readonly SettingKind Fraction = new("a number from 0 to 1000000, as 3 or 0.6", text =>
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
@@ -108,10 +112,14 @@ internal sealed partial class SettingKind
         "a time from 1ms to 1h, as 250ms or 2s", static text => TimeOf(text) is >= 1 and <= 3_600_000, ShortTime);
 
     private static readonly SettingKind DurationOrZero = new(
-        "0, or a time from 1ms to 1h, as 250ms or 2s", static text => text == "0" || TimeOf(text) is 0 or (>= 1 and <= 3_600_000), ShortTime);
+        "0, or a time from 1ms to 1h, as 250ms or 2s",
+        static text => text == "0" || TimeOf(text) is 0 or (>= 1 and <= 3_600_000),
+        ShortTime);
 
     private static readonly SettingKind Bytes = new(
-        "a size from 1 byte to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 1 and <= 1 << 30, ShortSize);
+        "a size from 1 byte to 1g, as 65536, 256k or 1m",
+        static text => SizeOf(text) is >= 1 and <= 1 << 30,
+        ShortSize);
 
     private static readonly SettingKind BytesOrZero = new(
         "a size from 0 to 1g, as 65536, 256k or 1m", static text => SizeOf(text) is >= 0 and <= 1 << 30, ShortSize);
@@ -148,7 +156,8 @@ internal sealed partial class SettingKind
 
     /// <summary>In milliseconds; null when it is no time.</summary>
     private static double? TimeOf(string text) => DurationForm().Match(text) is { Success: true } match
-        ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * Milliseconds(ShortUnit(match.Groups[2].Value))
+        ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
+            * Milliseconds(ShortUnit(match.Groups[2].Value))
         : null;
 
     /// <summary>In bytes; null when it is no size.</summary>
@@ -156,15 +165,18 @@ internal sealed partial class SettingKind
         ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * Factor(match.Groups[2].Value)
         : null;
 
-    private static string ShortTime(string text) => DurationForm().Match(text) is { Success: true, Groups: [_, var number, { Length: > 2 } unit] }
-        ? number.Value + ShortUnit(unit.Value)
-        : text;
+    private static string ShortTime(string text) =>
+        DurationForm().Match(text) is { Success: true, Groups: [_, var number, { Length: > 2 } unit] }
+            ? number.Value + ShortUnit(unit.Value)
+            : text;
 
-    private static string ShortUnit(string unit) => unit == "ms" || unit.StartsWith("milli", StringComparison.Ordinal) ? "ms" : unit[..1];
+    private static string ShortUnit(string unit) =>
+        unit == "ms" || unit.StartsWith("milli", StringComparison.Ordinal) ? "ms" : unit[..1];
 
-    private static string ShortSize(string text) => SizeForm().Match(text) is { Success: true, Groups: [_, _, { Length: > 1 }] }
-        ? string.Create(CultureInfo.InvariantCulture, $"{SizeOf(text):0}")
-        : text;
+    private static string ShortSize(string text) =>
+        SizeForm().Match(text) is { Success: true, Groups: [_, _, { Length: > 1 }] }
+            ? string.Create(CultureInfo.InvariantCulture, $"{SizeOf(text):0}")
+            : text;
 
     private static double Milliseconds(string unit) => unit switch
     {
@@ -185,7 +197,9 @@ internal sealed partial class SettingKind
         _ => 1 << 30,
     };
 
-    [GeneratedRegex(@"^(\d{1,9}(?:\.\d{1,6})?) ?(ms|millis|milliseconds?|s|seconds?|m|minutes?|h|hours?)$", RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        @"^(\d{1,9}(?:\.\d{1,6})?) ?(ms|millis|milliseconds?|s|seconds?|m|minutes?|h|hours?)$",
+        RegexOptions.CultureInvariant)]
     private static partial Regex DurationForm();
 
     [GeneratedRegex(@"^(\d{1,16}) ?(b|B|bytes?|[kmg]|[KMG](?:iB?)?|[kMG]B)?$", RegexOptions.CultureInvariant)]

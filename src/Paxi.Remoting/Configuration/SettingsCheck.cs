@@ -25,7 +25,9 @@ internal static class SettingsCheck
     /// <summary>The only keys of the section <c>akka</c> that are checked here.</summary>
     private static readonly string[] LogLevelKeys = ["loglevel", "stdout-loglevel"];
 
-    /// <exception cref="ConfigurationException">The first key that is unknown or wrong: its name, what it may be, where.</exception>
+    /// <exception cref="ConfigurationException">
+    /// The first key that is unknown or wrong: its name, what it may be, where.
+    /// </exception>
     public static void Check(HoconFile file)
     {
         if (file.Content.IsEmpty)
@@ -62,7 +64,8 @@ internal static class SettingsCheck
     {
         if (file.Content.HasPath("paxi"))
         {
-            Throw(file, FindFault(file.Content.GetConfig("paxi").Root.GetObject(), Reference.Whole.GetConfig("paxi").Root.GetObject(), ""));
+            var reference = Reference.Whole.GetConfig("paxi").Root.GetObject();
+            Throw(file, FindFault(file.Content.GetConfig("paxi").Root.GetObject(), reference, ""));
         }
     }
 
@@ -89,7 +92,8 @@ internal static class SettingsCheck
 
             var isOpen = OpenSections.Contains(path);
             var fault = !isOpen && !standard.IsObject() ? FindFault(path, key, value, standard.GetString())
-                : !value.IsObject() && value.Values.Count > 0 ? new SettingFault(key, $"paxi.{path} is a section: write {path} {{ … }}")
+                : !value.IsObject() && value.Values.Count > 0
+                    ? new SettingFault(key, $"paxi.{path} is a section: write {path} {{ … }}")
                 : isOpen ? null
                 : FindFault(value.GetObject(), standard.GetObject(), path + ".");
             if (fault is not null)
@@ -124,12 +128,15 @@ internal static class SettingsCheck
     private static SettingFault Wrong(string path, string key, string? text, SettingKind kind) =>
         new(key, $"{path} {(text is null ? "is a section or list" : $"= {OneLine(text)}")}: it may be {kind.MayBe}");
 
-    private static string OneLine(string text) => text.Length > 100 ? text[..100].ReplaceLineEndings(" ") + "…" : text.ReplaceLineEndings(" ");
+    private static string OneLine(string text) =>
+        text.Length > 100 ? text[..100].ReplaceLineEndings(" ") + "…" : text.ReplaceLineEndings(" ");
 
     private static SettingFault Unknown(string prefix, string key, IEnumerable<string> known)
     {
         var names = known.ToList();
-        var hint = NearMiss.Find(key, names) is { } near ? $"; did you mean {near}?" : $"; it may be {string.Join(", ", names)}";
+        var hint = NearMiss.Find(key, names) is { } near
+            ? $"; did you mean {near}?"
+            : $"; it may be {string.Join(", ", names)}";
         return new SettingFault(key, $"{prefix}{OneLine(key)} is no known key{hint}");
     }
 

@@ -107,12 +107,14 @@ internal static class SettingsLoader
         }
     }
 
-    private static ImmutableArray<ReplicaAddress>? Local(SettingsOverrides overrides) => (overrides.Zones, overrides.Nodes) switch
-    {
-        (null, null) => null,
-        ({ } zones, { } nodes) => ReplicaAddresses.Local(zones, nodes),
-        _ => throw new ConfigurationException("--zones and --nodes go together: so many zones, of so many replicas each"),
-    };
+    private static ImmutableArray<ReplicaAddress>? Local(SettingsOverrides overrides) =>
+        (overrides.Zones, overrides.Nodes) switch
+        {
+            (null, null) => null,
+            ({ } zones, { } nodes) => ReplicaAddresses.Local(zones, nodes),
+            _ => throw new ConfigurationException(
+                "--zones and --nodes go together: so many zones, of so many replicas each"),
+        };
 
     public static void CheckOptions(SettingsOverrides overrides)
     {
@@ -133,7 +135,8 @@ internal static class SettingsLoader
     }
 
     public static PaxiSettings CreateFromFile(
-        string source, ImmutableArray<ReplicaAddress> replicas, Config written, Config akka, SettingsOverrides overrides,
+        string source, ImmutableArray<ReplicaAddress> replicas, Config written, Config akka,
+        SettingsOverrides overrides,
         AccessRules? access = null)
     {
         if (!written.IsEmpty)
@@ -150,7 +153,8 @@ internal static class SettingsLoader
         }
 
         var front = ConfigurationFactory.ParseString(Front(replicas, overrides));
-        return Create(source, replicas, Reference.Section(written.IsEmpty ? front : front.WithFallback(written)), akka, overrides, access);
+        return Create(source, replicas, Reference.Section(written.IsEmpty ? front : front.WithFallback(written)), akka,
+            overrides, access);
     }
 
     /// <param name="section">The section <c>paxi</c> with its defaults.</param>
@@ -158,7 +162,8 @@ internal static class SettingsLoader
     /// The access rules if they were already read. A token file may be a pipe, which can be read only once.
     /// </param>
     private static PaxiSettings Create(
-        string source, ImmutableArray<ReplicaAddress> replicas, Config section, Config akka, SettingsOverrides overrides,
+        string source, ImmutableArray<ReplicaAddress> replicas, Config section, Config akka,
+        SettingsOverrides overrides,
         AccessRules? access = null) => new()
         {
             Source = source,
@@ -176,7 +181,8 @@ internal static class SettingsLoader
         };
 
     public static AccessRules ReadAccess(Config section, string source, SettingsOverrides overrides) =>
-        new AccessSection(section, source).Read(overrides.TokenFile, Environment.GetEnvironmentVariable(AccessRules.TokenVariable));
+        new AccessSection(section, source)
+            .Read(overrides.TokenFile, Environment.GetEnvironmentVariable(AccessRules.TokenVariable));
 
     /// <summary>The files of TLS that a section <c>paxi</c> and the command line name.</summary>
     public static TlsFiles? ReadTls(Config written, SettingsOverrides overrides)
@@ -208,15 +214,21 @@ internal static class SettingsLoader
 
         foreach (var replica in replicas)
         {
-            text.AppendLine(CultureInfo.InvariantCulture, $"address.{Quote(replica.Id.ToString())} = {Quote(replica.Remote.ToString())}");
+            text.AppendLine(
+                CultureInfo.InvariantCulture,
+                $"address.{Quote(replica.Id.ToString())} = {Quote(replica.Remote.ToString())}");
             if (replica.Rest is { } rest)
             {
-                text.AppendLine(CultureInfo.InvariantCulture, $"http-address.{Quote(replica.Id.ToString())} = {Quote(rest.GetLeftPart(UriPartial.Authority))}");
+                text.AppendLine(
+                    CultureInfo.InvariantCulture,
+                    $"http-address.{Quote(replica.Id.ToString())} = {Quote(rest.GetLeftPart(UriPartial.Authority))}");
             }
 
             if (replica.Etcd is { } etcd)
             {
-                text.AppendLine(CultureInfo.InvariantCulture, $"etcd-address.{Quote(replica.Id.ToString())} = {Quote(etcd.GetLeftPart(UriPartial.Authority))}");
+                text.AppendLine(
+                    CultureInfo.InvariantCulture,
+                    $"etcd-address.{Quote(replica.Id.ToString())} = {Quote(etcd.GetLeftPart(UriPartial.Authority))}");
             }
         }
 

@@ -35,7 +35,10 @@ public sealed record SettingsOverrides
     /// <summary><c>--key FILE</c>: for <c>paxi.tls.key</c>.</summary>
     public string? Key { get; init; }
 
-    /// <summary><c>--zones Z</c>: with <see cref="Nodes"/>, Z zones of N replicas on this machine instead of the file's addresses.</summary>
+    /// <summary>
+    /// <c>--zones Z</c>: with <see cref="Nodes"/>, Z zones of N replicas on this machine instead of the file's
+    /// addresses.
+    /// </summary>
     public int? Zones { get; init; }
 
     /// <summary><c>--nodes N</c>: replicas in each zone.</summary>

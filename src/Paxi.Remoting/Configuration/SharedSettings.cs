@@ -50,7 +50,8 @@ public static class SharedSettings
         var (section, own) = (settings.Section, Protocols + protocol);
         return Defaults.Keys.Where(IsShared)
             .Select(key => KeyValuePair.Create(
-                key, SettingKind.Of(key, key, Defaults[key]).Shortest(section.GetValue(key).GetString() ?? SettingKind.Null)))
+                key, SettingKind.Of(key, key, Defaults[key])
+                    .Shortest(section.GetValue(key).GetString() ?? SettingKind.Null)))
             .Where(static pair => pair.Value != Defaults[pair.Key])
             .Concat(section.HasPath(own) && section.GetValue(own).IsObject() ? Leaves(own, section.GetValue(own)) : [])
             .ToImmutableSortedDictionary(StringComparer.Ordinal);
@@ -87,7 +88,8 @@ public static class SharedSettings
         if (pairs.FirstOrDefault(pair => pair.Path.Length == depth) is ({ } path, var text))
         {
             value.AppendValue(pairs.Length == 1 ? new HoconLiteral { Value = text }
-                : throw new ConfigurationException($"paxi.{string.Join('.', path)} is a value and a section ({source})"));
+                : throw new ConfigurationException(
+                    $"paxi.{string.Join('.', path)} is a value and a section ({source})"));
             return value;
         }
 
@@ -102,6 +104,7 @@ public static class SharedSettings
     }
 
     private static IEnumerable<KeyValuePair<string, string>> Leaves(string path, HoconValue value) => value.IsObject()
-        ? value.GetObject().Items.SelectMany(item => Leaves(path.Length == 0 ? item.Key : $"{path}.{item.Key}", item.Value))
+        ? value.GetObject().Items.SelectMany(
+            item => Leaves(path.Length == 0 ? item.Key : $"{path}.{item.Key}", item.Value))
         : value.IsString() ? [new(path, value.GetString() ?? SettingKind.Null)] : [];
 }

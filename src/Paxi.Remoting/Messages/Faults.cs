@@ -19,7 +19,9 @@ public sealed record DropFault(ReplicaId To, TimeSpan For) : Fault(For);
 /// <summary>What this replica sends to <paramref name="To"/> arrives later by <paramref name="Delay"/>.</summary>
 public sealed record SlowFault(ReplicaId To, TimeSpan Delay, TimeSpan For) : Fault(For);
 
-/// <summary>Each message that this replica sends to <paramref name="To"/> is lost with this probability (0 to 1).</summary>
+/// <summary>
+/// Each message that this replica sends to <paramref name="To"/> is lost with this probability (0 to 1).
+/// </summary>
 public sealed record FlakyFault(ReplicaId To, double Probability, TimeSpan For) : Fault(For);
 
 /// <summary>Asks the replica to inject a fault; answered with <see cref="FaultInjected"/>.</summary>

@@ -81,11 +81,13 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
         }
     }
 
-    protected override void InternalScheduleTellOnce(TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+    protected override void InternalScheduleTellOnce(
+        TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, new TellWork(receiver, message, sender), cancelable);
 
     protected override void InternalScheduleTellRepeatedly(
-        TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
+        TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender,
+        ICancelable cancelable) =>
         Add(initialDelay, interval, new TellWork(receiver, message, sender), cancelable);
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
@@ -94,10 +96,12 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     protected override void InternalScheduleOnce(TimeSpan delay, IRunnable action, ICancelable cancelable) =>
         Add(delay, TimeSpan.Zero, action, cancelable);
 
-    protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
+    protected override void InternalScheduleRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, Action action, ICancelable cancelable) =>
         Add(initialDelay, interval, new ActionWork(action), cancelable);
 
-    protected override void InternalScheduleRepeatedly(TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
+    protected override void InternalScheduleRepeatedly(
+        TimeSpan initialDelay, TimeSpan interval, IRunnable action, ICancelable cancelable) =>
         Add(initialDelay, interval, action, cancelable);
 
     private void Add(TimeSpan delay, TimeSpan interval, IRunnable work, ICancelable? cancelable)
@@ -137,7 +141,8 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     /// </summary>
     private void SweepCancelled()
     {
-        var live = _queue.UnorderedItems.Where(static item => item.Element.Cancelable is not { IsCancellationRequested: true }).ToArray();
+        var live = _queue.UnorderedItems
+            .Where(static item => item.Element.Cancelable is not { IsCancellationRequested: true }).ToArray();
         _queue.Clear();
         _queue.EnqueueRange(live);
         _sweepAt = Math.Max(SmallQueue, 2 * live.Length);
@@ -189,7 +194,9 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
                     return true;
                 }
 
-                Monitor.Wait(_gate, _queue.TryPeek(out var next, out _) ? Milliseconds(Math.Min(next.Due - now, LongestSleep)) : Timeout.Infinite);
+                Monitor.Wait(_gate, _queue.TryPeek(out var next, out _)
+                    ? Milliseconds(Math.Min(next.Due - now, LongestSleep))
+                    : Timeout.Infinite);
             }
 
             return false;
@@ -197,7 +204,8 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     }
 
     /// <summary>Rounded up: a timer never fires early.</summary>
-    private static int Milliseconds(long ticks) => (int)((ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
+    private static int Milliseconds(long ticks) =>
+        (int)((ticks + TimeSpan.TicksPerMillisecond - 1) / TimeSpan.TicksPerMillisecond);
 
     private void Fire(Entry entry)
     {

@@ -3,7 +3,10 @@ namespace Paxi.Actors.Replicas;
 /// <summary>The dispatchers that the reference configuration defines.</summary>
 public static class Dispatchers
 {
-    /// <summary>Runs links, replica and roles, one at a time, so that a hop between them costs no wake-up (<see cref="Scheduling.RoleDispatcher"/>).</summary>
+    /// <summary>
+    /// Runs links, replica and roles, one at a time, so that a hop between them costs no wake-up
+    /// (<see cref="Scheduling.RoleDispatcher"/>).
+    /// </summary>
     public const string Roles = "paxi.dispatcher";
 
     /// <summary>Runs client actors.</summary>

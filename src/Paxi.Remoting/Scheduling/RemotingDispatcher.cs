@@ -32,7 +32,10 @@ public sealed class RemotingDispatcher : MessageDispatcher
     }
 }
 
-/// <summary>For <c>type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is <c>throughput</c>.</summary>
+/// <summary>
+/// For <c>type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is
+/// <c>throughput</c>.
+/// </summary>
 public sealed class RemotingDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RemotingDispatcher _dispatcher;

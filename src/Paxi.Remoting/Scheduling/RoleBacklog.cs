@@ -16,7 +16,8 @@ internal sealed class RoleBacklog : IExtension
     /// The counter is striped to avoid contention between cores. The number is a power of two and as small as possible,
     /// because each socket read sums all stripes.
     /// </summary>
-    private static readonly int Stripes = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Min(Environment.ProcessorCount, 16));
+    private static readonly int Stripes = (int)BitOperations.RoundUpToPowerOf2(
+        (uint)Math.Min(Environment.ProcessorCount, 16));
 
     /// <summary>Only the sum is meaningful, because one core may subtract what another has added.</summary>
     private readonly long[] _stripes = new long[(Stripes + 1) * Line];

@@ -27,7 +27,8 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     private const int StallMilliseconds = 20;
 
     private static readonly Histogram<double> Stalls =
-        new Meter("Paxi").CreateHistogram<double>("paxi.roles.stall.duration", "s", "Times of more than 20 ms for which one role kept all others waiting");
+        new Meter("Paxi").CreateHistogram<double>(
+            "paxi.roles.stall.duration", "s", "Times of more than 20 ms for which one role kept all others waiting");
 
     private readonly ConcurrentQueue<IRunnable> _queue = new();
     private readonly object _gate = new();
@@ -179,13 +180,17 @@ public sealed class RoleDispatcher : MessageDispatcher, IRunnable
     }
 }
 
-/// <summary>For <c>type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is <c>throughput</c>.</summary>
+/// <summary>
+/// For <c>type = "Paxi.Actors.Scheduling.RoleDispatcherConfigurator, Paxi.Remoting"</c>; its one setting is
+/// <c>throughput</c>.
+/// </summary>
 public sealed class RoleDispatcherConfigurator : MessageDispatcherConfigurator
 {
     private readonly RoleDispatcher _dispatcher;
 
     public RoleDispatcherConfigurator(Config config, IDispatcherPrerequisites prerequisites)
-        : base(config, prerequisites) => _dispatcher = new RoleDispatcher(this, "paxi roles", config.GetInt("throughput"));
+        : base(config, prerequisites) =>
+            _dispatcher = new RoleDispatcher(this, "paxi roles", config.GetInt("throughput"));
 
     public override MessageDispatcher Dispatcher() => _dispatcher;
 }

@@ -7,7 +7,10 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Scheduling;
 
-/// <summary>For <c>mailbox-type = "Paxi.Actors.Scheduling.RoleMailbox, Paxi.Remoting"</c>: counts the bytes that wait in the mailboxes of a system's roles (<see cref="RoleBacklog"/>).</summary>
+/// <summary>
+/// For <c>mailbox-type = "Paxi.Actors.Scheduling.RoleMailbox, Paxi.Remoting"</c>: counts the bytes that wait in the
+/// mailboxes of a system's roles (<see cref="RoleBacklog"/>).
+/// </summary>
 public sealed class RoleMailbox(Settings settings, Config config) : MailboxType(settings, config)
 {
     public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new Queue(RoleBacklog.Of(system));

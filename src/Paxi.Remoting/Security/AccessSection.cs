@@ -29,7 +29,8 @@ internal sealed partial class AccessSection(Config section, string source)
         ["replicate"] = Rights.All,
     };
 
-    private static readonly string TokenForm = $"a token has 1 to {AccessRules.MaxTokenLength} visible ASCII characters";
+    private static readonly string TokenForm =
+        $"a token has 1 to {AccessRules.MaxTokenLength} visible ASCII characters";
 
     /// <param name="tokenFile">The token file from the command line. It overrides the variable.</param>
     /// <param name="variable">The value of <see cref="AccessRules.TokenVariable"/>.</param>
@@ -41,7 +42,8 @@ internal sealed partial class AccessSection(Config section, string source)
         var named = Entries($"{Root}.users", access.GetValueOrDefault("users"), null);
         if (named.Count == 0 && anonymous != Rights.None)
         {
-            throw Wrong($"{Root}.anonymous has no effect without users: everybody may do everything; name one in {Root}.users");
+            throw Wrong(
+                $"{Root}.anonymous has no effect without users: everybody may do everything; name one in {Root}.users");
         }
 
         if (named.Count > MaxUsers)
@@ -74,12 +76,14 @@ internal sealed partial class AccessSection(Config section, string source)
     {
         if (!NameForm().IsMatch(name) || name == Caller.AnonymousName)
         {
-            throw Wrong($"{Root}.users: a name has 1 to 64 letters, digits, - and _, and is not {Caller.AnonymousName}");
+            throw Wrong(
+                $"{Root}.users: a name has 1 to 64 letters, digits, - and _, and is not {Caller.AnonymousName}");
         }
 
         var path = $"{Root}.users.{name}";
         var user = Entries(path, value, UserKeys);
-        var (token, hex, file) = (Text(path, user, "token"), Text(path, user, "token-sha256"), Text(path, user, "token-file"));
+        var (token, hex, file) =
+            (Text(path, user, "token"), Text(path, user, "token-sha256"), Text(path, user, "token-file"));
         var certificates = List(path, user, "certificate");
         var tokens = new[] { token, hex, file }.Count(static given => given is not null);
         if (tokens > 1 || tokens + certificates.Length == 0)
@@ -100,10 +104,13 @@ internal sealed partial class AccessSection(Config section, string source)
         var digest = hex is not null ? Convert.FromHexString(hex)
             : token is not null ? AccessRules.Digest(Token($"{path}.token", token, $" ({source})"))
             : null;
-        var made = new AccessUser(new Caller(name, RightsOf(path, user, "may") | anonymous), digest, certificates, null);
+        var made = new AccessUser(
+            new Caller(name, RightsOf(path, user, "may") | anonymous), digest, certificates, null);
         try
         {
-            return file is null ? made : made with { Digest = AccessRules.Digest(FromFile($"{path}.token-file", file, $" ({source})")) };
+            return file is null
+                ? made
+                : made with { Digest = AccessRules.Digest(FromFile($"{path}.token-file", file, $" ({source})")) };
         }
         catch (ConfigurationException fault)
         {
@@ -111,7 +118,8 @@ internal sealed partial class AccessSection(Config section, string source)
         }
     }
 
-    private void RequireDistinct(ImmutableArray<AccessUser> users, string what, Func<AccessUser, IEnumerable<string>> marks)
+    private void RequireDistinct(
+        ImmutableArray<AccessUser> users, string what, Func<AccessUser, IEnumerable<string>> marks)
     {
         var owners = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (var user in users)
@@ -120,7 +128,9 @@ internal sealed partial class AccessSection(Config section, string source)
             {
                 if (!owners.TryAdd(mark, user.Caller.Name) && owners[mark] != user.Caller.Name)
                 {
-                    throw Wrong($"{Root}.users: {owners[mark]} and {user.Caller.Name} have the same {what}; each needs its own");
+                    throw Wrong(
+                        $"{Root}.users: {owners[mark]} and {user.Caller.Name} have the same {what}; "
+                        + "each needs its own");
                 }
             }
         }
@@ -147,7 +157,8 @@ internal sealed partial class AccessSection(Config section, string source)
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or ArgumentException)
         {
             // A missing file's name is not shown, because the user may have written the token itself there.
-            throw new ConfigurationException(File.Exists(path) ? $"{what} {path} cannot be read{where}" : $"{what} names no file{where}");
+            throw new ConfigurationException(
+                File.Exists(path) ? $"{what} {path} cannot be read{where}" : $"{what} names no file{where}");
         }
     }
 
@@ -160,7 +171,9 @@ internal sealed partial class AccessSection(Config section, string source)
             return [];
         }
 
-        var items = value.IsObject() ? value.GetObject().Items : throw Wrong($"{path} is a section: write {path} {{ … }}");
+        var items = value.IsObject()
+            ? value.GetObject().Items
+            : throw Wrong($"{path} is a section: write {path} {{ … }}");
         if (known is not null && items.Keys.FirstOrDefault(key => !known.Contains(key)) is { } unknown)
         {
             throw Wrong(NearMiss.Find(unknown, known) is { } near

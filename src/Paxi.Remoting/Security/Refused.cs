@@ -23,7 +23,8 @@ public sealed class Refused(string port, Action<string> say)
     private static readonly Meter Meter = new("Paxi");
 
     private static readonly Counter<long> Counter =
-        Meter.CreateCounter<long>("paxi.security.refused", "{refusal}", "Connections and requests of peers that were turned away");
+        Meter.CreateCounter<long>(
+            "paxi.security.refused", "{refusal}", "Connections and requests of peers that were turned away");
 
     private readonly HashSet<(string Peer, string Kind)> _named = [];
     private long _count;
@@ -36,13 +37,16 @@ public sealed class Refused(string port, Action<string> say)
     /// <param name="reason">
     /// The reason, as part of a log line. It may quote the peer, but must contain no secret.
     /// </param>
-    /// <param name="kind">One of a few fixed words, the tag <c>reason</c>: <c>certificate</c>, <c>token</c>, <c>rights</c>, <c>limit</c>.</param>
+    /// <param name="kind">
+    /// One of a few fixed words, the tag <c>reason</c>: <c>certificate</c>, <c>token</c>, <c>rights</c>, <c>limit</c>.
+    /// </param>
     public void Report(string peer, string reason, string kind = "certificate")
     {
         ArgumentNullException.ThrowIfNull(peer);
         ArgumentNullException.ThrowIfNull(reason);
         Interlocked.Increment(ref _count);
-        Counter.Add(1, new KeyValuePair<string, object?>("port", port), new KeyValuePair<string, object?>("reason", kind));
+        Counter.Add(
+            1, new KeyValuePair<string, object?>("port", port), new KeyValuePair<string, object?>("reason", kind));
         bool isLast;
         lock (_named)
         {
@@ -65,5 +69,6 @@ public sealed class Refused(string port, Action<string> say)
     /// Truncates untrusted text and removes control characters, so that it cannot forge log lines or control a
     /// terminal.
     /// </summary>
-    internal static string Line(string text) => string.Concat(text.Take(MaxLength).Select(static one => char.IsControl(one) ? ' ' : one));
+    internal static string Line(string text) =>
+        string.Concat(text.Take(MaxLength).Select(static one => char.IsControl(one) ? ' ' : one));
 }

@@ -21,7 +21,8 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
     /// <exception cref="ConfigurationException">A file has the wrong content or is truncated.</exception>
     public static TlsCertificates Parse(TlsPaths paths, TlsContent content) => new(
         paths.Certificate is null ? null : Parsed(
-            $"certificate = {paths.Certificate}", "a PEM chain whose key is paxi.tls.key, or PKCS#12, with its paxi.tls.password",
+            $"certificate = {paths.Certificate}",
+            "a PEM chain whose key is paxi.tls.key, or PKCS#12, with its paxi.tls.password",
             () => CertificateReader.ReadOwn(paths, content)),
         paths.Authority is null ? null : Parsed(
             $"authority = {paths.Authority}", "certificates as PEM",
@@ -38,7 +39,8 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
             return "it showed no certificate";
         }
 
-        var status = chain?.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status) ?? default;
+        var status = chain?.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, static (all, one) => all | one.Status)
+            ?? default;
         var listed = (status & NoRoot) == 0 ? null : FindListedIssuer(chain!);
         if (listed is not null && !Authority!.Any(IsRoot))
         {
@@ -58,7 +60,8 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
                     + "add that root, or list no root at all"
             : (status & (NoRoot | X509ChainStatusFlags.NotSignatureValid)) != 0 ? "is not from paxi.tls.authority"
             : status.HasFlag(X509ChainStatusFlags.NotTimeValid) ? "has expired or is not valid yet"
-            : status.HasFlag(X509ChainStatusFlags.NotValidForUsage) ? "is not for this use: a replica's needs serverAuth and clientAuth"
+            : status.HasFlag(X509ChainStatusFlags.NotValidForUsage)
+                ? "is not for this use: a replica's needs serverAuth and clientAuth"
             : errors == SslPolicyErrors.RemoteCertificateNameMismatch ? $"does not name {host}"
             : $"is not valid ({status})");
     }
@@ -66,7 +69,8 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
     /// <summary>Nothing is downloaded, because an untrusted certificate could name any URL.</summary>
     public X509ChainPolicy Policy()
     {
-        var policy = new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
+        var policy =
+            new X509ChainPolicy { RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true };
         if (Authority is not null)
         {
             policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
@@ -84,7 +88,8 @@ internal sealed record TlsCertificates(SslStreamCertificateContext? Own, X509Cer
         }
         catch (Exception fault) when (fault is CryptographicException or ArgumentException or NotSupportedException)
         {
-            throw new ConfigurationException($"paxi.tls.{setting}: {fault.Message.ReplaceLineEndings(" ").TrimEnd('.')}; it may be {mayBe}", fault);
+            throw new ConfigurationException(
+                $"paxi.tls.{setting}: {fault.Message.ReplaceLineEndings(" ").TrimEnd('.')}; it may be {mayBe}", fault);
         }
     }
 

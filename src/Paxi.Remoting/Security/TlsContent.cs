@@ -23,17 +23,26 @@ internal sealed class TlsPaths
     /// <exception cref="ConfigurationException">A key is named and no certificate.</exception>
     public static TlsPaths? Of(Config? section)
     {
-        var paths = new TlsPaths { Certificate = File("certificate"), Key = File("key"), Password = Text("password"), Authority = File("authority") };
+        var paths = new TlsPaths
+        {
+            Certificate = File("certificate"),
+            Key = File("key"),
+            Password = Text("password"),
+            Authority = File("authority"),
+        };
         return paths is { Certificate: null, Key: not null }
-            ? throw new ConfigurationException("paxi.tls.key is set and paxi.tls.certificate is not: name the certificate of that key")
+            ? throw new ConfigurationException(
+                "paxi.tls.key is set and paxi.tls.certificate is not: name the certificate of that key")
             : paths is { Certificate: null, Authority: null } ? null : paths;
 
-        string? Text(string key) => section is { IsEmpty: false } && section.GetString($"tls.{key}") is { Length: > 0 } text ? text : null;
+        string? Text(string key) =>
+            section is { IsEmpty: false } && section.GetString($"tls.{key}") is { Length: > 0 } text ? text : null;
         string? File(string key) => Text(key) is { } path ? Path.GetFullPath(path) : null;
     }
 
     /// <summary>As <c>paxi.tls { … }</c>.</summary>
-    public static Config ToConfig(string? certificate, string? key, string? password, string? authority) => ConfigurationFactory.ParseString($$"""
+    public static Config ToConfig(string? certificate, string? key, string? password, string? authority) =>
+        ConfigurationFactory.ParseString($$"""
         paxi.tls {
           certificate = {{HoconValues.Quote(certificate ?? "")}}
           key = {{HoconValues.Quote(key ?? "")}}
@@ -76,8 +85,10 @@ internal sealed class TlsContent(byte[] certificate, byte[] key, byte[] authorit
 
         try
         {
-            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
-            var bytes = new byte[file.Length <= MaxBytes ? file.Length : throw new IOException("it is larger than 1 MiB")];
+            using var file = new FileStream(
+                path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            var length = file.Length <= MaxBytes ? file.Length : throw new IOException("it is larger than 1 MiB");
+            var bytes = new byte[length];
             file.ReadExactly(bytes);
             return bytes;
         }

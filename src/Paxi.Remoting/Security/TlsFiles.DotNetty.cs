@@ -25,18 +25,22 @@ public sealed partial class TlsFiles
     {
         RequireBothSides(this, "paxi.tls");
         Refused? refused = null;
-        return new DotNettySslSetup(Current().Own!.TargetCertificate, suppressValidation: false, requireMutualAuthentication: true, IsValid);
+        return new DotNettySslSetup(
+            Current().Own!.TargetCertificate, suppressValidation: false, requireMutualAuthentication: true, IsValid);
 
-        bool IsValid(X509Certificate2? certificate, X509Chain? sent, string peer, SslPolicyErrors errors, ILoggingAdapter log)
+        bool IsValid(
+            X509Certificate2? certificate, X509Chain? sent, string peer, SslPolicyErrors errors, ILoggingAdapter log)
         {
             // Akka identifies an outbound peer by its address, and an inbound peer by its endpoint.
             var host = peer.Contains("://", StringComparison.Ordinal) ? Address.Parse(peer).Host : null;
-            if (ValidationError(Current(line => log.Warning("{0}", line)), certificate, sent, host) is not { } validationError)
+            if (ValidationError(Current(line => log.Warning("{0}", line)), certificate, sent, host)
+                is not { } validationError)
             {
                 return true;
             }
 
-            LazyInitializer.EnsureInitialized(ref refused, () => new Refused(Refused.RemotePort, line => log.Warning("{0}", line)))
+            LazyInitializer
+                .EnsureInitialized(ref refused, () => new Refused(Refused.RemotePort, line => log.Warning("{0}", line)))
                 .Report(host ?? HostOf(peer), validationError);
             return false;
         }
@@ -47,9 +51,11 @@ public sealed partial class TlsFiles
     {
         if (tls is { HasCertificate: false } or { HasAuthority: false })
         {
-            throw new ConfigurationException($"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
-                + "on Akka.Remote both sides show a certificate, and check the other's against the authority"
-                + $"; on a command line name {(tls.HasCertificate ? "--authority" : "--certificate and --key")} ({source})");
+            throw new ConfigurationException(
+                $"paxi.tls.{(tls.HasCertificate ? "authority" : "certificate")} is not set: "
+                    + "on Akka.Remote both sides show a certificate, and check the other's against the authority"
+                    + $"; on a command line name "
+                    + $"{(tls.HasCertificate ? "--authority" : "--certificate and --key")} ({source})");
         }
     }
 
@@ -61,7 +67,8 @@ public sealed partial class TlsFiles
     /// <param name="certificate">The peer's certificate.</param>
     /// <param name="sent">A chain with the other certificates that the peer sent.</param>
     /// <param name="host">The host that was dialled, or null for an inbound connection.</param>
-    private static string? ValidationError(TlsCertificates now, X509Certificate2? certificate, X509Chain? sent, string? host)
+    private static string? ValidationError(
+        TlsCertificates now, X509Certificate2? certificate, X509Chain? sent, string? host)
     {
         using var chain = new X509Chain { ChainPolicy = now.Policy() };
         chain.ChainPolicy.ApplicationPolicy.Add(new Oid(host is null ? ClientUse : ServerUse));

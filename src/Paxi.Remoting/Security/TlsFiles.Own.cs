@@ -26,7 +26,8 @@ public sealed partial class TlsFiles
             var isKnown = ReferenceEquals(_lastChecked.Files, now) && _lastChecked.ValidationError == validationError;
             _lastChecked = (now, validationError);
             return isKnown || validationError is null ? null
-                : $"paxi.tls.certificate = {_paths.Certificate}: peers with this authority will refuse this replica: {Refused.Line(validationError)}";
+                : $"paxi.tls.certificate = {_paths.Certificate}: peers with this authority will refuse this replica: "
+                    + $"{Refused.Line(validationError)}";
         }
     }
 
@@ -43,7 +44,8 @@ public sealed partial class TlsFiles
         {
             return ValidationError(now, own.TargetCertificate, sent, null) ?? hosts
                 .Where(static host => Uri.CheckHostName(host) != UriHostNameType.Unknown)
-                .Select(host => ValidationError(now, own.TargetCertificate, sent, host)).FirstOrDefault(static one => one is not null);
+                .Select(host => ValidationError(now, own.TargetCertificate, sent, host))
+                .FirstOrDefault(static one => one is not null);
         }
         catch (Exception fault) when (fault is CryptographicException or ArgumentException)
         {

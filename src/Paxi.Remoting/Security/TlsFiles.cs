@@ -40,7 +40,9 @@ public sealed partial class TlsFiles
     /// <summary>The section that names these files, as <c>paxi.tls { … }</c>.</summary>
     internal Config Section => _paths.ToConfig();
 
-    /// <summary>Reads the files that a section <c>paxi</c> names; null when it names neither a certificate nor an authority.</summary>
+    /// <summary>
+    /// Reads the files that a section <c>paxi</c> names; null when it names neither a certificate nor an authority.
+    /// </summary>
     /// <exception cref="ConfigurationException">
     /// A file is missing or has the wrong content. The message is one line for the user.
     /// </exception>
@@ -52,7 +54,9 @@ public sealed partial class TlsFiles
     /// </summary>
     /// <param name="requireClientCertificate">Whether to reject a client without a certificate.</param>
     /// <param name="refused">Called with the reason if the peer's certificate is rejected.</param>
-    /// <exception cref="ConfigurationException">No certificate is named, or no authority to check the required one against.</exception>
+    /// <exception cref="ConfigurationException">
+    /// No certificate is named, or no authority to check the required one against.
+    /// </exception>
     public SslServerAuthenticationOptions ServerOptions(bool requireClientCertificate, Action<string>? refused = null)
     {
         var now = Current();

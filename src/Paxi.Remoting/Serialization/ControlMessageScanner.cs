@@ -31,7 +31,11 @@ internal sealed class ControlMessageScanner
     /// <param name="lists">By their name on the wire.</param>
     public ControlMessageScanner(IReadOnlyList<Type> objects, Dictionary<string, Type> lists)
     {
-        _objects = [.. objects.Select(type => new Shape(type, [.. ControlMessageTypes.FieldsOf(type).Select(field => field.FieldType)]))];
+        _objects =
+        [
+            .. objects.Select(
+                type => new Shape(type, [.. ControlMessageTypes.FieldsOf(type).Select(field => field.FieldType)])),
+        ];
         _lists = lists;
     }
 
@@ -41,7 +45,8 @@ internal sealed class ControlMessageScanner
     {
         if (bytes.Length > HyperionCodec.MaxBytes)
         {
-            throw new WireFormatException($"a control-plane message of {bytes.Length} bytes; at most {HyperionCodec.MaxBytes} are taken");
+            throw new WireFormatException(
+                $"a control-plane message of {bytes.Length} bytes; at most {HyperionCodec.MaxBytes} are taken");
         }
 
         var reader = new WireReader(bytes);
@@ -104,7 +109,8 @@ internal sealed class ControlMessageScanner
         }
         else
         {
-            throw new WireFormatException($"a control-plane message with the type number {number}, which is not allowed");
+            throw new WireFormatException(
+                $"a control-plane message with the type number {number}, which is not allowed");
         }
     }
 
@@ -173,10 +179,14 @@ internal sealed class ControlMessageScanner
     private Type ByName(ref WireReader reader)
     {
         var name = Encoding.UTF8.GetString(reader.Raw(Length(ref reader)).Span);
-        return _lists.TryGetValue(name, out var type) ? type : throw new WireFormatException($"type '{Cut(name)}' is not allowed");
+        return _lists.TryGetValue(name, out var type)
+            ? type
+            : throw new WireFormatException($"type '{Cut(name)}' is not allowed");
     }
 
-    /// <summary>A length or count (i32) of things that take at least <paramref name="bytesEach"/> bytes of what is left.</summary>
+    /// <summary>
+    /// A length or count (i32) of things that take at least <paramref name="bytesEach"/> bytes of what is left.
+    /// </summary>
     private static int Length(ref WireReader reader, int bytesEach = 1)
     {
         var length = reader.UInt32();

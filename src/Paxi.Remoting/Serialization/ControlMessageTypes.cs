@@ -72,7 +72,9 @@ internal sealed class ControlMessageTypes
         }
     }
 
-    /// <summary>Whatever read-only list a message holds is written as an array; a list that is declared as one stays one.</summary>
+    /// <summary>
+    /// Whatever read-only list a message holds is written as an array; a list that is declared as one stays one.
+    /// </summary>
     private void AddList(Type element, string path)
     {
         AddValue(element, path);
@@ -87,11 +89,13 @@ internal sealed class ControlMessageTypes
 
     private void AddObject(Type type, string path)
     {
-        if (type.IsPointer || type.IsByRefLike || typeof(Delegate).IsAssignableFrom(type) || typeof(IEnumerable).IsAssignableFrom(type)
-            || typeof(Exception).IsAssignableFrom(type) || !(type.IsSealed || type.IsValueType) || type == typeof(IntPtr)
-            || type == typeof(UIntPtr))
+        if (type.IsPointer || type.IsByRefLike || typeof(Delegate).IsAssignableFrom(type)
+            || typeof(IEnumerable).IsAssignableFrom(type) || typeof(Exception).IsAssignableFrom(type)
+            || !(type.IsSealed || type.IsValueType) || type == typeof(IntPtr) || type == typeof(UIntPtr))
         {
-            throw new ArgumentException($"{path}: {type.Name} is not plain data; write a sealed record of numbers, text, enums, arrays and such records");
+            throw new ArgumentException(
+                $"{path}: {type.Name} is not plain data; write a sealed record of numbers, text, enums, "
+                + "arrays and such records");
         }
 
         // Added before its fields, so that a recursive type terminates.
@@ -118,7 +122,8 @@ internal sealed class ControlMessageTypes
             return type.GetElementType();
         }
 
-        return type.IsGenericType && type.GetGenericTypeDefinition() is var open && (open == typeof(List<>) || open == typeof(IReadOnlyList<>))
+        return type.IsGenericType && type.GetGenericTypeDefinition() is var open
+            && (open == typeof(List<>) || open == typeof(IReadOnlyList<>))
             ? type.GetGenericArguments()[0]
             : null;
     }

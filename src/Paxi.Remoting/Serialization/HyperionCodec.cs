@@ -63,7 +63,8 @@ internal sealed class HyperionCodec
 
         return stream.Length <= MaxBytes
             ? WithNames(stream.ToArray(), _wireNames).ToArray()
-            : throw new WireFormatException($"a {message.GetType().Name} of {stream.Length} bytes; at most {MaxBytes} travel");
+            : throw new WireFormatException(
+                $"a {message.GetType().Name} of {stream.Length} bytes; at most {MaxBytes} travel");
     }
 
     /// <exception cref="WireFormatException">The bytes are no message of the list.</exception>
@@ -72,7 +73,9 @@ internal sealed class HyperionCodec
         bytes = WithNames(bytes, _localNames);
         try
         {
-            var segment = MemoryMarshal.TryGetArray(bytes, out var array) ? array : new ArraySegment<byte>(bytes.ToArray());
+            var segment = MemoryMarshal.TryGetArray(bytes, out var array)
+                ? array
+                : new ArraySegment<byte>(bytes.ToArray());
             using var stream = new MemoryStream(segment.Array!, segment.Offset, segment.Count, writable: false);
             return _serializer.Deserialize<object>(stream);
         }
@@ -122,7 +125,8 @@ internal sealed class HyperionCodec
     }
 
     /// <summary>
-    /// Hyperion asks for the long name of a type that it writes and for the short name of one that it reads; a set built from one of them refuses the other.
+    /// Hyperion asks for the long name of a type that it writes and for the short name of one that it reads; a set
+    /// built from one of them refuses the other.
     /// </summary>
     private sealed class Filter : ITypeFilter
     {
@@ -134,8 +138,8 @@ internal sealed class HyperionCodec
     }
 
     /// <summary>
-    /// Writes whatever stands behind an <see cref="IReadOnlyList{T}"/> as an array. What the compiler makes of a collection expression is a type without a name,
-    /// which nobody could put on a list.
+    /// Writes whatever stands behind an <see cref="IReadOnlyList{T}"/> as an array. What the compiler makes of a
+    /// collection expression is a type without a name, which nobody could put on a list.
     /// </summary>
     private sealed class ReadOnlyListFactory : ValueSerializerFactory
     {
@@ -147,19 +151,23 @@ internal sealed class HyperionCodec
             Serializer serializer, Type type, ConcurrentDictionary<Type, ValueSerializer> typeMapping)
         {
             var element = ElementOf(type)!;
-            return typeMapping.GetOrAdd(type, new AsArray(element, serializer.GetSerializerByType(element.MakeArrayType())));
+            return typeMapping.GetOrAdd(
+                type, new AsArray(element, serializer.GetSerializerByType(element.MakeArrayType())));
         }
 
         private static Type? ElementOf(Type type) =>
-            type.IsArray || type.IsValueType || type == typeof(string) || ControlMessageTypes.ElementOf(type) is not null
+            type.IsArray || type.IsValueType || type == typeof(string)
+            || ControlMessageTypes.ElementOf(type) is not null
                 ? null
-                : Array.Find(type.GetInterfaces(), known => known.IsGenericType && known.GetGenericTypeDefinition() == typeof(IReadOnlyList<>))
+                : Array.Find(type.GetInterfaces(), known =>
+                    known.IsGenericType && known.GetGenericTypeDefinition() == typeof(IReadOnlyList<>))
                     ?.GetGenericArguments()[0];
     }
 
     private sealed class AsArray(Type element, ValueSerializer array) : ValueSerializer
     {
-        public override void WriteManifest(Stream stream, SerializerSession session) => array.WriteManifest(stream, session);
+        public override void WriteManifest(Stream stream, SerializerSession session) =>
+            array.WriteManifest(stream, session);
 
         public override void WriteValue(Stream stream, object value, SerializerSession session)
         {
@@ -170,7 +178,8 @@ internal sealed class HyperionCodec
             array.WriteValue(stream, copy, session);
         }
 
-        public override object ReadValue(Stream stream, DeserializerSession session) => array.ReadValue(stream, session);
+        public override object ReadValue(Stream stream, DeserializerSession session) =>
+            array.ReadValue(stream, session);
 
         public override Type GetElementType() => array.GetElementType();
     }

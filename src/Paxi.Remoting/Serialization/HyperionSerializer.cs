@@ -41,7 +41,8 @@ public sealed class HyperionSerializer(ExtendedActorSystem system) : SerializerW
         {
             return Codec.Value.Read(bytes) switch
             {
-                IAdminMessage when !_admin => throw new WireFormatException("this node rejects administrative messages because paxi.admin is off"),
+                IAdminMessage when !_admin => throw new WireFormatException(
+                    "this node rejects administrative messages because paxi.admin is off"),
                 IColdMessage message => message,
                 var part => throw new WireFormatException($"{part.GetType().Name} does not travel by itself"),
             };

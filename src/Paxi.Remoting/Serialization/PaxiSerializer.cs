@@ -10,7 +10,8 @@ namespace Paxi.Actors.Wire;
 /// <summary>
 /// Carries <see cref="IWireMessage"/>s in their compact binary form. The manifest is one letter: what the bytes hold.
 /// <code>
-/// E  Envelope          as in EnvelopeCodec: from u32, settings u32, epoch varint, { tag u8, length u32, body{length} }*
+/// E  Envelope          as in EnvelopeCodec: from u32, settings u32, epoch varint,
+///                      { tag u8, length u32, body{length} }*
 /// X  Envelope          cluster u64, then as E; never sent: the receiving transport adds the sender's cluster ID
 /// Q  ClientRequests    its binary form
 /// R  ClientReplies     its binary form
@@ -61,7 +62,8 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
         ClientRefusal => RefusalManifest,
         ClientInterrupted => InterruptedManifest,
         CommandTraces => TracesManifest,
-        _ => throw new WireFormatException($"{o.GetType().Name} does not travel by itself; the links put it into an envelope"),
+        _ => throw new WireFormatException(
+            $"{o.GetType().Name} does not travel by itself; the links put it into an envelope"),
     };
 
     public override byte[] ToBinary(object obj)
@@ -129,7 +131,8 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
                 CommandTraces.Write(traces, writer);
                 break;
             default:
-                throw new WireFormatException($"{message.GetType().Name} does not travel by itself; the links put it into an envelope");
+                throw new WireFormatException(
+                    $"{message.GetType().Name} does not travel by itself; the links put it into an envelope");
         }
     }
 
@@ -153,6 +156,8 @@ public sealed class PaxiSerializer(ExtendedActorSystem system) : SerializerWithS
             TracesManifest => CommandTraces.Read(ref reader),
             _ => throw new WireFormatException($"no message has the manifest '{manifest}'"),
         };
-        return reader.End ? message : throw new WireFormatException($"{reader.Remaining} bytes too many after a message '{manifest}'");
+        return reader.End
+            ? message
+            : throw new WireFormatException($"{reader.Remaining} bytes too many after a message '{manifest}'");
     }
 }

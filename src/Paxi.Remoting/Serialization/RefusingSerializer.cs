@@ -19,7 +19,8 @@ public abstract class RefusingSerializer(ExtendedActorSystem system) : Serialize
     public override string Manifest(object o) => "";
 
     public override byte[] ToBinary(object obj) =>
-        throw new WireFormatException($"{obj.GetType().FullName} does not travel: it is neither an IWireMessage nor an IColdMessage");
+        throw new WireFormatException(
+            $"{obj.GetType().FullName} does not travel: it is neither an IWireMessage nor an IColdMessage");
 
     /// <summary>Describes the rejected bytes for the log, without deserializing them.</summary>
     protected virtual string KindOf(ReadOnlySpan<byte> bytes) => $"serializer {Identifier}";

@@ -48,7 +48,8 @@ internal sealed class HoconFile
         {
             // The parser throws exceptions of many types. After its first line, the message quotes the file.
             throw MayHoldSecret(text)
-                ? new ConfigurationException($"{path} is not HOCON: {fault.Message.Split('\n', '`')[0].TrimEnd(' ', ':', '\r')}")
+                ? new ConfigurationException(
+                    $"{path} is not HOCON: {fault.Message.Split('\n', '`')[0].TrimEnd(' ', ':', '\r')}")
                 : new ConfigurationException($"{path} is not HOCON: {fault.Message.ReplaceLineEndings(" ")}", fault);
         }
 
@@ -85,7 +86,8 @@ internal sealed class HoconFile
         try
         {
             var bytes = ReadBytes(path)
-                ?? throw new ConfigurationException($"{path} has more than {MaxBytes} bytes; it is no configuration{from}");
+                ?? throw new ConfigurationException(
+                    $"{path} has more than {MaxBytes} bytes; it is no configuration{from}");
             text = TextFile.Decode(bytes, (lines, _) =>
             {
                 if (lines.IsGuess)
@@ -98,10 +100,12 @@ internal sealed class HoconFile
         {
             throw new ConfigurationException($"{path}:{fault.Line}: {fault.Problem}{from}", fault);
         }
-        catch (Exception fault) when (fault is FileNotFoundException or DirectoryNotFoundException || Directory.Exists(path))
+        catch (Exception fault)
+            when (fault is FileNotFoundException or DirectoryNotFoundException || Directory.Exists(path))
         {
-            throw new ConfigurationException(Directory.Exists(path) ? $"{path} is a directory, not a configuration file{from}"
-                : $"{path} is not there{from}; name a configuration file with --config FILE", fault);
+            throw new ConfigurationException(
+                Directory.Exists(path) ? $"{path} is a directory, not a configuration file{from}"
+                    : $"{path} is not there{from}; name a configuration file with --config FILE", fault);
         }
         catch (TimeoutException fault)
         {
@@ -109,7 +113,8 @@ internal sealed class HoconFile
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
         {
-            throw new ConfigurationException($"{path} cannot be read{from}: {fault.Message.ReplaceLineEndings(" ")}", fault);
+            throw new ConfigurationException(
+                $"{path} cannot be read{from}: {fault.Message.ReplaceLineEndings(" ")}", fault);
         }
 
         _texts.Add((path, text));
@@ -125,7 +130,10 @@ internal sealed class HoconFile
     {
         using var file = Within(OpenTimeout, () => File.OpenRead(path), "nobody writes to it");
         var bytes = new byte[MaxBytes + 1];
-        var length = Within(ReadTimeout, () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false), "whoever writes to it does not come to an end");
+        var length = Within(
+            ReadTimeout,
+            () => file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false),
+            "whoever writes to it does not come to an end");
         return length > MaxBytes ? null : bytes[..length];
     }
 
@@ -134,7 +142,8 @@ internal sealed class HoconFile
     /// </summary>
     private static T Within<T>(TimeSpan timeout, Func<T> work, string problem)
     {
-        var task = Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        var task = Task.Factory.StartNew(
+            work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         return Task.WaitAny([task], timeout) == 0 ? task.GetAwaiter().GetResult() : throw new TimeoutException(problem);
     }
 
@@ -179,6 +188,7 @@ internal sealed class HoconFile
 
         var before = at == 0 ? ' ' : line[at - 1];
         var after = line[(at + key.Length)..].TrimStart("\" \t");
-        return (before is '"' or '.' or '{' or ',' || char.IsWhiteSpace(before)) && !after.IsEmpty && after[0] is '=' or ':' or '{' or '.';
+        return (before is '"' or '.' or '{' or ',' || char.IsWhiteSpace(before)) && !after.IsEmpty
+            && after[0] is '=' or ':' or '{' or '.';
     }
 }

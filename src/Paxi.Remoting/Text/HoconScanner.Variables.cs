@@ -18,7 +18,9 @@ internal sealed partial class HoconScanner
         {
             if (optional)
             {
-                throw Wrong(_line, $"${{?{name}}} is understood for variables of the environment only, whose names are ALL_CAPS");
+                throw Wrong(
+                    _line,
+                    $"${{?{name}}} is understood for variables of the environment only, whose names are ALL_CAPS");
             }
 
             // A reference to another key: the parser's business; in quotes it is text.
@@ -34,7 +36,9 @@ internal sealed partial class HoconScanner
         }
         else if (!optional)
         {
-            throw Wrong(_line, $"the environment has no variable {name}; set it, or write ${{?{name}}} where it may be missing");
+            throw Wrong(
+                _line,
+                $"the environment has no variable {name}; set it, or write ${{?{name}}} where it may be missing");
         }
         else if (!quoted)
         {
@@ -43,10 +47,12 @@ internal sealed partial class HoconScanner
     }
 
     private static bool IsVariable(string name) =>
-        name.Length > 0 && !char.IsAsciiDigit(name[0]) && name.All(letter => letter == '_' || char.IsAsciiLetterUpper(letter) || char.IsAsciiDigit(letter));
+        name.Length > 0 && !char.IsAsciiDigit(name[0])
+        && name.All(letter => letter == '_' || char.IsAsciiLetterUpper(letter) || char.IsAsciiDigit(letter));
 
     private static string Escape(string value) =>
-        value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).ReplaceLineEndings("\\n");
+        value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)
+            .ReplaceLineEndings("\\n");
 
     private static string Bare(string value) =>
         value.Length > 0 && !value.Contains("//", StringComparison.Ordinal)
@@ -62,7 +68,8 @@ internal sealed partial class HoconScanner
     {
         var before = Statement;
         var next = _text.AsSpan(_index, EndOfLine() - _index).TrimStart(" \t");
-        var isWhole = (before.Length == 0 || EndsWithSign(before)) && (next.IsEmpty || next[0] is ',' or '}' or ']' or '#' || next.StartsWith("//"));
+        var isWhole = (before.Length == 0 || EndsWithSign(before))
+            && (next.IsEmpty || next[0] is ',' or '}' or ']' or '#' || next.StartsWith("//"));
         if (!isWhole)
         {
             return;

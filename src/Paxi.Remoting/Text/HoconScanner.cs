@@ -21,7 +21,10 @@ internal sealed partial class HoconScanner
     private int _index;
     private int _line = 1;
 
-    /// <summary>Where in the output the current <c>key = value</c> (or element of a list) begins, and how many <c>=</c> it has had.</summary>
+    /// <summary>
+    /// Where in the output the current <c>key = value</c> (or element of a list) begins, and how many <c>=</c> it has
+    /// had.
+    /// </summary>
     private int _statement;
     private int _assignments;
 
@@ -37,7 +40,8 @@ internal sealed partial class HoconScanner
     /// <param name="guessed">The lines that are no UTF-8.</param>
     /// <exception cref="ConfigurationException">One line that begins with <c>file:line</c>.</exception>
     public static string Expand(HoconFile file, string path, string text, HashSet<int> guessed) =>
-        new HoconScanner(file, path, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), guessed).Expand();
+        new HoconScanner(file, path, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), guessed)
+            .Expand();
 
     private bool AtEnd => _index >= _text.Length;
 
@@ -65,7 +69,9 @@ internal sealed partial class HoconScanner
         return _output.ToString();
     }
 
-    /// <summary>Outside of comments no code page is guessed: a wrong letter in <c>data</c> would be another directory.</summary>
+    /// <summary>
+    /// Outside of comments no code page is guessed: a wrong letter in <c>data</c> would be another directory.
+    /// </summary>
     private void RequireUtf8(ReadOnlySpan<char> part, int line)
     {
         foreach (var letter in part)
@@ -73,7 +79,9 @@ internal sealed partial class HoconScanner
             line += letter == '\n' ? 1 : 0;
             if (!char.IsAscii(letter) && _guessed.Contains(line))
             {
-                throw Wrong(line, "a letter of this line is not UTF-8, and its code page cannot be told; save the file as UTF-8");
+                throw Wrong(
+                    line,
+                    "a letter of this line is not UTF-8, and its code page cannot be told; save the file as UTF-8");
             }
         }
     }
@@ -161,7 +169,9 @@ internal sealed partial class HoconScanner
     {
         if (++_assignments > 1)
         {
-            throw Wrong(_line, $"a second {sign} in one statement; is the value of the first missing, or does a text need quotes?");
+            throw Wrong(
+                _line,
+                $"a second {sign} in one statement; is the value of the first missing, or does a text need quotes?");
         }
 
         if (Statement.Length == 0)
@@ -202,7 +212,8 @@ internal sealed partial class HoconScanner
 
         if (statement.Length > 0 && _assignments == 0 && !InList)
         {
-            throw Wrong(_line, $"{(HoconFile.MayHoldSecret(_text) ? "this" : statement)} is neither key = value nor key {{ }}");
+            throw Wrong(
+                _line, $"{(HoconFile.MayHoldSecret(_text) ? "this" : statement)} is neither key = value nor key {{ }}");
         }
 
         _assignments = 0;
@@ -257,7 +268,10 @@ internal sealed partial class HoconScanner
         _assignments = 0;
     }
 
-    /// <summary>Whether a value ends just before, on the same line: then a bracket goes on with it, as HOCON's concatenation of objects and lists.</summary>
+    /// <summary>
+    /// Whether a value ends just before, on the same line: then a bracket goes on with it, as HOCON's concatenation of
+    /// objects and lists.
+    /// </summary>
     private bool FollowsValue()
     {
         for (var at = _output.Length - 1; at >= 0 && _output[at] != '\n'; at--)
@@ -294,7 +308,8 @@ internal sealed partial class HoconScanner
             _output.Append(InList ? ',' : '\n');
         }
 
-        // What closes is a value, or ends one; a statement may go on behind a list (concatenation), which needs no check.
+        // What closes is a value, or ends one; a statement may go on behind a list (concatenation), which needs no
+        // check.
         _statement = _output.Length;
         _assignments = 0;
     }
@@ -362,7 +377,8 @@ internal sealed partial class HoconScanner
         }
 
         var rest = _text.AsSpan(_index + Word.Length, EndOfLine() - _index - Word.Length).Trim();
-        if (rest.StartsWith("required(") || rest.StartsWith("file(") || rest.StartsWith("url(") || rest.StartsWith("classpath("))
+        if (rest.StartsWith("required(") || rest.StartsWith("file(") || rest.StartsWith("url(")
+            || rest.StartsWith("classpath("))
         {
             throw Wrong(_line, "only include \"FILE\" is understood, relative to this file");
         }
@@ -380,7 +396,9 @@ internal sealed partial class HoconScanner
 
         var name = rest.Slice(1, length).ToString();
         RequireUtf8(name, _line);
-        _output.Append('\n').Append(_file.Read(Path.Combine(Path.GetDirectoryName(_path) ?? "", name), $"{_path}:{_line}")).Append('\n');
+        _output.Append('\n')
+            .Append(_file.Read(Path.Combine(Path.GetDirectoryName(_path) ?? "", name), $"{_path}:{_line}"))
+            .Append('\n');
         _index = _text.IndexOf('"', _text.IndexOf('"', _index) + 1) + 1;
         if (NextMark() == ',')
         {
@@ -391,5 +409,6 @@ internal sealed partial class HoconScanner
         return true;
     }
 
-    private ConfigurationException Wrong(int line, string what) => new($"{_path}:{line}: {what.ReplaceLineEndings(" ")}");
+    private ConfigurationException Wrong(int line, string what) =>
+        new($"{_path}:{line}: {what.ReplaceLineEndings(" ")}");
 }

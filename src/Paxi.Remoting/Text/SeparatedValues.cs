@@ -111,7 +111,9 @@ public sealed class SeparatedValues(int longestRow)
             var plain = (next < 0 ? rest : rest[..next]).Trim(blanks);
             _fields.Add(!wasQuoted ? plain.ToString()
                 : plain.IsEmpty ? _quoted.ToString()
-                : throw new TextException(number, $"field {_fields.Count + 1} goes on behind its closing quote; write a \" within quotes as \"\""));
+                : throw new TextException(
+                    number,
+                    $"field {_fields.Count + 1} goes on behind its closing quote; write a \" within quotes as \"\""));
             if (next < 0)
             {
                 return;

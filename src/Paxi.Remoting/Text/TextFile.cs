@@ -20,7 +20,12 @@ public static class TextFile
         var piece = new byte[1 << 14];
         while (file.Read(piece) is > 0 and var count)
         {
-            bytes.Write(piece, 0, bytes.Length + count <= MaxBytes ? count : throw new IOException($"it has more than {MaxBytes} bytes"));
+            if (bytes.Length + count > MaxBytes)
+            {
+                throw new IOException($"it has more than {MaxBytes} bytes");
+            }
+
+            bytes.Write(piece, 0, count);
         }
 
         return Decode(bytes.ToArray());
@@ -41,7 +46,8 @@ public static class TextFile
 
         if (lines.IsGuess && !IsWestern(said))
         {
-            throw new TextException(lines.Number, "it is not UTF-8, and its code page cannot be told; save the file as UTF-8");
+            throw new TextException(
+                lines.Number, "it is not UTF-8, and its code page cannot be told; save the file as UTF-8");
         }
     });
 

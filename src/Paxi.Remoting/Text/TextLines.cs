@@ -74,7 +74,8 @@ public sealed class TextLines(Stream stream, int longestLine)
     {
         if (_firstGuess > 0 && _firstUtf8 > 0)
         {
-            throw new TextException(_firstGuess, $"it is not UTF-8, and line {_firstUtf8} is; save the whole file as UTF-8");
+            throw new TextException(
+                _firstGuess, $"it is not UTF-8, and line {_firstUtf8} is; save the whole file as UTF-8");
         }
     }
 
@@ -176,11 +177,13 @@ public sealed class TextLines(Stream stream, int longestLine)
         var (decoder, _, letters) = _wide!.Value;
         try
         {
-            _end += Encoding.UTF8.GetBytes(letters.AsSpan(0, decoder.GetChars(bytes, letters, _isDrained)), _buffer.AsSpan(_end));
+            _end += Encoding.UTF8.GetBytes(
+                letters.AsSpan(0, decoder.GetChars(bytes, letters, _isDrained)), _buffer.AsSpan(_end));
         }
         catch (DecoderFallbackException)
         {
-            throw new TextException(Number + 1, "the file begins as UTF-16 or UTF-32, and is damaged here or further on; save it as UTF-8");
+            throw new TextException(
+                Number + 1, "the file begins as UTF-16 or UTF-32, and is damaged here or further on; save it as UTF-8");
         }
     }
 }

@@ -73,7 +73,9 @@ internal readonly record struct AkkaHandshake(Address Origin, ulong Uid, string 
     {
         try
         {
-            return AkkaInstruction.CommandOf(frame) == AkkaCommand.Associate ? Read(ProtoFields.Find(ProtoFields.Find(frame, 2), 2)) : null;
+            return AkkaInstruction.CommandOf(frame) == AkkaCommand.Associate
+                ? Read(ProtoFields.Find(ProtoFields.Find(frame, 2), 2))
+                : null;
         }
         catch (WireFormatException)
         {
@@ -159,8 +161,11 @@ internal readonly record struct AkkaPayload(ReadOnlyMemory<byte> Bytes, int Seri
 /// <param name="Recipient">A path with its address.</param>
 /// <param name="Payload">The message.</param>
 /// <param name="Sender">A path with its address; empty for none.</param>
-/// <param name="Sequence"><see cref="NoSequence"/>, but for the messages by which Akka watches, deploys and stops actors.</param>
-internal readonly record struct AkkaMessage(string Recipient, AkkaPayload Payload, string Sender, ulong Sequence = AkkaMessage.NoSequence)
+/// <param name="Sequence">
+/// <see cref="NoSequence"/>, but for the messages by which Akka watches, deploys and stops actors.
+/// </param>
+internal readonly record struct AkkaMessage(
+    string Recipient, AkkaPayload Payload, string Sender, ulong Sequence = AkkaMessage.NoSequence)
 {
     public const ulong NoSequence = ulong.MaxValue;
 
@@ -189,11 +194,15 @@ internal readonly record struct AkkaMessage(string Recipient, AkkaPayload Payloa
 
     /// <summary>What follows the address; empty when that is no path with one.</summary>
     public static string PathOf(string whole) =>
-        whole.IndexOf('@', StringComparison.Ordinal) is >= 0 and var host && whole.IndexOf('/', host) is >= 0 and var path ? whole[path..] : "";
+        whole.IndexOf('@', StringComparison.Ordinal) is >= 0 and var host
+        && whole.IndexOf('/', host) is >= 0 and var path
+            ? whole[path..]
+            : "";
 
     public ByteString ToFrame()
     {
-        var (recipient, sender) = (ProtoFields.SizeOf(Encoding.UTF8.GetByteCount(Recipient)), ProtoFields.SizeOf(Encoding.UTF8.GetByteCount(Sender)));
+        var (recipient, sender) = (ProtoFields.SizeOf(Encoding.UTF8.GetByteCount(Recipient)),
+            ProtoFields.SizeOf(Encoding.UTF8.GetByteCount(Sender)));
         var envelope = ProtoFields.SizeOf(recipient) + ProtoFields.SizeOf(Payload.Size)
             + (Sender.Length > 0 ? ProtoFields.SizeOf(sender) : 0) + 1 + sizeof(ulong);
         var writer = new WireWriter(envelope + 32);

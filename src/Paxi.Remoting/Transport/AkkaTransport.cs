@@ -41,7 +41,8 @@ public sealed class AkkaTransport : ITransport, IClientTransport
         ActorSystem system, ImmutableArray<KeyValuePair<ReplicaId, Address>> addresses, ulong? cluster)
     {
         _system = (ExtendedActorSystem)system;
-        if (_system.Provider.DefaultAddress.HasGlobalScope && FrameSize.Fault(system.Settings.Config, $"configuration of the actor system {system.Name}") is { } fault)
+        if (_system.Provider.DefaultAddress.HasGlobalScope
+            && FrameSize.Fault(system.Settings.Config, $"configuration of the actor system {system.Name}") is { } fault)
         {
             // Only a warning, because a caller that creates a transport without the extension may know that its
             // messages are small.

@@ -105,7 +105,10 @@ internal sealed class ClientConnection : AssociationHandle, IHandleEventListener
 
                 // A dropped message still shows that the peer is alive.
                 return passed is not { } accepted ? Heartbeat
-                    : new AkkaMessage(_addresses.Own + accepted.Path, accepted.Payload, sender.Length > 0 ? _addresses.Alias + sender : "").ToFrame();
+                    : new AkkaMessage(
+                        _addresses.Own + accepted.Path,
+                        accepted.Payload,
+                        sender.Length > 0 ? _addresses.Alias + sender : "").ToFrame();
             case AkkaCommand.None:
                 return null;
             case AkkaCommand.Associate:

@@ -33,7 +33,8 @@ namespace Paxi.Actors.Security;
 /// <param name="caller">The authenticated caller, or null for an unknown token.</param>
 /// <param name="peer">Its host, for the log.</param>
 /// <param name="shown">Its certificate; null without TLS.</param>
-internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess access, Caller? caller, string peer, X509Certificate? shown)
+internal sealed partial class ClientFilter(
+    ActorSystem system, RemoteAccess access, Caller? caller, string peer, X509Certificate? shown)
 {
     private const string UnknownToken = "the token is that of no user in paxi.access.users";
 
@@ -64,7 +65,8 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
             throw new WireFormatException("a system message");
         }
 
-        if (path.Length > MaxPathLength || sender.Length > MaxPathLength || !Recipient().IsMatch(path) || !Sender().IsMatch(sender))
+        if (path.Length > MaxPathLength || sender.Length > MaxPathLength || !Recipient().IsMatch(path)
+            || !Sender().IsMatch(sender))
         {
             throw new WireFormatException($"a message to {path}");
         }
@@ -72,11 +74,14 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         var (passed, answer) = payload switch
         {
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => CheckRequests(payload),
-            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } => (Rights == Rights.None ? null : payload, null),
+            { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } =>
+                (Rights == Rights.None ? null : payload, null),
             { Serializer: HyperionSerializer.FixedIdentifier } => CheckControlMessage(payload with { Manifest = "" }),
             { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
-            { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) => (MayAny() ? payload : null, null),
-            _ => throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),
+            { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) =>
+                (MayAny() ? payload : null, null),
+            _ =>
+                throw new WireFormatException($"a message '{payload.Manifest}' of the serializer {payload.Serializer}"),
         };
         return (passed is { } some ? (path, some) : null, answer);
     }
@@ -86,7 +91,10 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
     /// <param name="what">The message of the exception that <see cref="Check"/> threw.</param>
     public void ReportStray(string what) => access.Refused.Report(
-        peer, $"it sent {what}, which no client sends{(Rights.HasFlag(Rights.Replicate) ? "" : $"; {Refusal(Rights.Replicate)}")}", "rights");
+        peer,
+        $"it sent {what}, "
+            + $"which no client sends{(Rights.HasFlag(Rights.Replicate) ? "" : $"; {Refusal(Rights.Replicate)}")}",
+        "rights");
 
     /// <summary>A selection by names is the same as a message to the path of those names.</summary>
     private static (string Path, AkkaPayload Payload) Unwrap(AkkaMessage message)
@@ -117,7 +125,9 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         var writer = new WireWriter();
         if (!id.IsEmpty)
         {
-            var inner = AkkaPayload.Read(id) is { Serializer: Primitives } plain ? plain : throw new WireFormatException("an Identify of no text or number");
+            var inner = AkkaPayload.Read(id) is { Serializer: Primitives } plain
+                ? plain
+                : throw new WireFormatException("an Identify of no text or number");
             ProtoFields.Begin(writer, 1, inner.Size);
             inner.Write(writer);
         }
@@ -139,7 +149,8 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         StatusRequest => (May(Rights.Read) ? payload : null, null),
         InjectFault => (May(Rights.Faults) ? payload : null, null),
         ChangeMembers when May(Rights.Members) => (payload, null),
-        ChangeMembers => (null, Write(new ChangeEnded(new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
+        ChangeMembers => (null, Write(new ChangeEnded(
+            new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
         var other => throw new WireFormatException($"a {other.GetType().Name}"),
     };
 
@@ -153,7 +164,8 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
 
         if (!BatchReader.TryValidate(requests.Block, out _))
         {
-            return (null, Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Unsupported, null)));
+            return (null,
+                Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Unsupported, null)));
         }
 
         var block = new BatchReader(requests.Block);
@@ -190,7 +202,9 @@ internal sealed partial class ClientFilter(ActorSystem system, RemoteAccess acce
         }
 
         return denied.Count == 0 ? (payload, null) : (
-            kept.Count == 0 ? null : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
+            kept.Count == 0
+                ? null
+                : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
             Write(
                 Denials.Of(requests.Session, denied, Report(mayWrite ? Rights.Members : Rights.Read | Rights.Write))));
     }

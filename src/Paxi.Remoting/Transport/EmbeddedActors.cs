@@ -25,7 +25,9 @@ internal sealed class EmbeddedActors(ActorSystem system)
         ? parent.Ask<IActorRef>(new Child(props, name), s_timeout).GetAwaiter().GetResult()
         : system.ActorOf(props, topName);
 
-    /// <summary>For replicas and clients that look at <c>/user/links</c> and <c>/user/replica</c>, where those are free.</summary>
+    /// <summary>
+    /// For replicas and clients that look at <c>/user/links</c> and <c>/user/replica</c>, where those are free.
+    /// </summary>
     public void Forward(params IActorRef[] targets)
     {
         if (_parent.Value is null)
@@ -35,7 +37,8 @@ internal sealed class EmbeddedActors(ActorSystem system)
 
         foreach (var target in targets)
         {
-            TryStart(system, Props.Create(() => new Forwarder(target)).WithDispatcher(Dispatchers.Roles), target.Path.Name);
+            TryStart(
+                system, Props.Create(() => new Forwarder(target)).WithDispatcher(Dispatchers.Roles), target.Path.Name);
         }
     }
 

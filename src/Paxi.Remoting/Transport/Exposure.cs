@@ -25,7 +25,9 @@ public static class Exposure
         ArgumentNullException.ThrowIfNull(akka);
         var bound = akka.IsEmpty ? null : akka.GetString(BindKey) is "" ? "0.0.0.0" : akka.GetString(BindKey);
         // Where a container maps it, the port of the address is not the one that is open here.
-        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0 ? number : null;
+        int? inner = !akka.IsEmpty && ushort.TryParse(akka.GetString(PortKey), out var number) && number > 0
+            ? number
+            : null;
         var open = replicas.SelectMany(replica => Ports(replica, bound, inner))
             .Where(port => !IsLoopback(port.Host) && !(port.HasTls && settings.Access.IsOn)).ToList();
         if (open.Count == 0)
@@ -33,7 +35,8 @@ public static class Exposure
             return null;
         }
 
-        var places = string.Join(", ", open.Take(2).Select(static port => $"{SocketSettings.Bracketed(port.Host)}:{port.Port}"))
+        var places = string.Join(
+            ", ", open.Take(2).Select(static port => $"{SocketSettings.Bracketed(port.Host)}:{port.Port}"))
             + (open.Count > 2 ? $" and {open.Count - 2} more" : "");
         return $"listens at {places} " + (settings.Access.IsOn, open.TrueForAll(static port => port.HasTls)) switch
         {
@@ -43,9 +46,11 @@ public static class Exposure
         } + " (docs/security.md)";
     }
 
-    private static IEnumerable<(string Host, int? Port, bool HasTls)> Ports(ReplicaAddress replica, string? bound, int? inner)
+    private static IEnumerable<(string Host, int? Port, bool HasTls)> Ports(
+        ReplicaAddress replica, string? bound, int? inner)
     {
-        yield return (bound ?? replica.Remote.Host, inner ?? replica.Remote.Port, replica.Remote.Protocol == ReplicaAddresses.Secure);
+        var remote = replica.Remote;
+        yield return (bound ?? remote.Host, inner ?? remote.Port, remote.Protocol == ReplicaAddresses.Secure);
         if (replica.Rest is { } rest)
         {
             yield return (rest.Host, rest.Port, rest.Scheme == Uri.UriSchemeHttps);

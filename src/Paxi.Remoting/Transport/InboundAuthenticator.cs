@@ -54,7 +54,8 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
     /// <param name="socket">Just accepted.</param>
     /// <param name="own">The transport's address.</param>
     /// <param name="shutdown">Ends all waiting.</param>
-    [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the entrant, or are disposed of at the end.")]
+    [SuppressMessage(
+        "Reliability", "CA2000", Justification = "The streams go with the peer, or are disposed of at the end.")]
     public async Task<AdmittedPeer?> AdmitAsync(Socket socket, Address own, CancellationToken shutdown)
     {
         var from = (IPEndPoint)socket.RemoteEndPoint!;
@@ -82,7 +83,9 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 
             if (tls is not null)
             {
-                await tls.AuthenticateAsServerAsync(trust.Tls!.ServerOptions(true, reason => validationError = reason), end.Token).ConfigureAwait(false);
+                await tls.AuthenticateAsServerAsync(
+                    trust.Tls!.ServerOptions(true, reason => validationError = reason), end.Token)
+                    .ConfigureAwait(false);
             }
 
             var stream = tls ?? (Stream)raw;
@@ -91,7 +94,8 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             var certificate = tls?.RemoteCertificate as X509Certificate2;
             if (!trust.Takes(handshake.Origin, certificate))
             {
-                _access.Refused.Report(peer, $"it could not be verified as {ClientConnection.Whole(handshake.Origin)}, and a client accepts connections only from its replicas");
+                _access.Refused.Report(peer, $"it could not be verified as {ClientConnection.Whole(handshake.Origin)}, "
+                    + "and a client accepts connections only from its replicas");
                 return null;
             }
 
@@ -121,15 +125,18 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             log.Warning(SocketConnection.NoFrame, SocketSettings.Bracketed(peer));
             return null;
         }
-        catch (Exception fault) when (fault is IOException or SocketException or OperationCanceledException or ObjectDisposedException
-            or AuthenticationException or CryptographicException)
+        catch (Exception fault)
+            when (fault is IOException or SocketException or OperationCanceledException or ObjectDisposedException
+                or AuthenticationException or CryptographicException)
         {
             var limit = isCrowded ? "too many connections that are not authenticated yet"
                 : raw.IsExhausted ? $"it sent {UnauthenticatedStream.MaxBytes} bytes and is not authenticated"
                 : end.IsCancellationRequested && !isKnown ? $"no handshake within {timeout.TotalSeconds:0.###} s"
                 : null;
             // A peer that just closes the connection was probing the port, and is not reported.
-            validationError ??= fault is AuthenticationException ? $"TLS failed: {fault.GetBaseException().Message}" : null;
+            validationError ??= fault is AuthenticationException
+                ? $"TLS failed: {fault.GetBaseException().Message}"
+                : null;
             if (!shutdown.IsCancellationRequested && (limit ?? validationError) is { } reason)
             {
                 _access.Refused.Report(peer, reason, limit is null ? "certificate" : "limit");
@@ -153,7 +160,9 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
         var header = new byte[FrameReader.HeaderBytes];
         await stream.ReadExactlyAsync(header, end).ConfigureAwait(false);
         var length = BinaryPrimitives.ReadUInt32LittleEndian(header);
-        var frame = new byte[length <= MaxFrameBytes ? length : throw new WireFormatException($"a frame of {length} bytes")];
+        var frame = length <= MaxFrameBytes
+            ? new byte[length]
+            : throw new WireFormatException($"a frame of {length} bytes");
         await stream.ReadExactlyAsync(frame, end).ConfigureAwait(false);
         return frame;
     }
@@ -179,7 +188,8 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             return count > 0;
         }
 
-        _access.Refused.Report(peer, isTls ? "it speaks TLS, and paxi.tls is not set here" : "it speaks no TLS, and paxi.tls is set here");
+        _access.Refused.Report(
+            peer, isTls ? "it speaks TLS, and paxi.tls is not set here" : "it speaks no TLS, and paxi.tls is set here");
         if (!isTls)
         {
             // A socket that is closed with bytes unread resets the connection, and the answer is lost.
@@ -205,7 +215,8 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             while (true)
             {
                 if (AkkaMessage.Find(await ReadFrameAsync(stream, end).ConfigureAwait(false)) is { } message
-                    && filter.Check(message).Answer is { } denial && AkkaMessage.PathOf(message.Sender) is { Length: > 0 } sender)
+                    && filter.Check(message).Answer is { } denial
+                    && AkkaMessage.PathOf(message.Sender) is { Length: > 0 } sender)
                 {
                     var frame = new AkkaMessage(ClientConnection.Whole(claimed) + sender, denial, "").ToFrame();
                     await WriteFrameAsync(stream, frame, end).ConfigureAwait(false);
@@ -225,4 +236,5 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 /// <param name="Frame">Its first frame, which was already read.</param>
 /// <param name="Handshake">The handshake in that frame.</param>
 /// <param name="Caller">Its identity, with at least one permission.</param>
-internal sealed record AdmittedPeer(IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller);
+internal sealed record AdmittedPeer(
+    IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller);

@@ -75,7 +75,8 @@ internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
     {
         try
         {
-            var found = await system.ActorSelection(_embeddedPath).Ask<ActorIdentity>(new Identify(null), s_timeout).ConfigureAwait(false);
+            var found = await system.ActorSelection(_embeddedPath).Ask<ActorIdentity>(new Identify(null), s_timeout)
+                .ConfigureAwait(false);
             if (found.Subject is not null || !IsTakenHere())
             {
                 // Otherwise it is an embedded replica that is still starting.
@@ -83,7 +84,8 @@ internal sealed class LinksFinder(ExtendedActorSystem system, Address address)
                 Volatile.Write(ref _askAt, Environment.TickCount64 + AnsweredMilliseconds);
             }
         }
-        catch (Exception silence) when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
+        catch (Exception silence)
+            when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
         {
             // The peer is away, or this system ends.
         }

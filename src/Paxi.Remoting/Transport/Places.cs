@@ -4,8 +4,9 @@ using System.Net.Sockets;
 namespace Paxi.Actors.Remoting;
 
 /// <summary>
-/// Room for a bounded number of connections. Where it is full the newcomer gets in, and the oldest of the address that has most
-/// goes: who holds connections open loses its own, and locks out nobody, not even others at its address. Thread-safe.
+/// Room for a bounded number of connections. Where it is full the newcomer gets in, and the oldest of the address that
+/// has most goes: who holds connections open loses its own, and locks out nobody, not even others at its address.
+/// Thread-safe.
 /// </summary>
 /// <param name="most">In all.</param>
 /// <param name="mostOfOne">From one address, or one /64 of IPv6, which one machine may have to itself.</param>
@@ -46,7 +47,8 @@ internal sealed class Places(int most, int mostOfOne)
 
     private static IPAddress Network(IPAddress address) =>
         address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
-        : address.AddressFamily == AddressFamily.InterNetworkV6 ? new IPAddress([.. address.GetAddressBytes()[..8], .. new byte[8]])
+        : address.AddressFamily == AddressFamily.InterNetworkV6
+            ? new IPAddress([.. address.GetAddressBytes()[..8], .. new byte[8]])
         : address;
 
     private void Free(Place place)

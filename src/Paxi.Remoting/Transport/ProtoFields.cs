@@ -57,7 +57,8 @@ internal ref struct ProtoFields(ReadOnlyMemory<byte> message)
         writer.Raw(bytes);
     }
 
-    public static void Write(WireWriter writer, int number, string text) => Write(writer, number, Encoding.UTF8.GetBytes(text));
+    public static void Write(WireWriter writer, int number, string text) =>
+        Write(writer, number, Encoding.UTF8.GetBytes(text));
 
     public static void WriteVarint(WireWriter writer, int number, ulong value)
     {

@@ -20,7 +20,8 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     private volatile string? _connectionError;
     private volatile Failure? _unreached;
 
-    public Refused Refused { get; } = new(Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
+    public Refused Refused { get; } = new(
+        Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
 
     /// <summary>Whether the transport enforces access rules. It is set when the transport is created.</summary>
     public bool HasRules { get; set; }
@@ -40,7 +41,10 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// <summary>
     /// Which replica a standalone client recently failed to reach, and why. Null if it has been reached since.
     /// </summary>
-    public string? Unreached => IsClientAlone && _unreached is { } failure && system.Scheduler.MonotonicClock - failure.At < Recent ? failure.Line : null;
+    public string? Unreached =>
+        IsClientAlone && _unreached is { } failure && system.Scheduler.MonotonicClock - failure.At < Recent
+            ? failure.Line
+            : null;
 
     public bool KnowsCommands => _machine is not null;
 
@@ -63,7 +67,10 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
     /// <param name="fault">Null when there is a connection.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null
-        ? new Failure(peer, system.Scheduler.MonotonicClock, FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
+        ? new Failure(
+            peer,
+            system.Scheduler.MonotonicClock,
+            FormattableString.Invariant($"{peer.Host}:{peer.Port} cannot be reached: {fault}"))
         : _unreached is { } other && other.Peer != peer ? other : null;
 
     /// <summary>Only where it <see cref="KnowsCommands"/>.</summary>
@@ -98,9 +105,11 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
         lock (_gate)
         {
-            // One protocol takes this wrapper off, and the others give it to the machine; the store does nothing with it.
+            // One protocol takes this wrapper off, and the others give it to the machine; the store does nothing with
+            // it.
             return SiblingsCodec.TrySplit(command, out var context, out var wrapped)
-                ? context is null && !wrapped.IsEmpty && _machine!.IsReadOnly(wrapped.Span) && (_machine is IBuiltInStore || _machine.IsReadOnly(command.Span))
+                ? context is null && !wrapped.IsEmpty && _machine!.IsReadOnly(wrapped.Span)
+                    && (_machine is IBuiltInStore || _machine.IsReadOnly(command.Span))
                 : _machine!.IsReadOnly(command.Span);
         }
     }

@@ -6,11 +6,13 @@ using Akka.Remote.Transport;
 
 namespace Paxi.Actors.Remoting;
 
-/// <content>Reading and writing through TLS. Both go on on the thread on which the socket's operation ends, as without it.</content>
+/// <content>Reading and writing through TLS. Both go on on the thread on which the socket's operation ends, as without
+/// it.</content>
 internal sealed partial class SocketConnection
 {
     private static bool IsEnd(Exception fault) =>
-        fault is IOException or InvalidOperationException or AuthenticationException or CryptographicException or NotSupportedException;
+        fault is IOException or InvalidOperationException or AuthenticationException or CryptographicException
+            or NotSupportedException;
 
     private static DisassociateInfo Reason(Exception fault) =>
         fault.InnerException is SocketException cause ? Reason(cause.SocketErrorCode) : DisassociateInfo.Unknown;

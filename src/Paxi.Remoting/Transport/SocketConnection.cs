@@ -16,11 +16,13 @@ namespace Paxi.Actors.Remoting;
 /// already writing and takes it along. The frames of one read are delivered in one inline run. The connection closes
 /// once, for any reason, and notifies its listener.
 /// </summary>
-[SuppressMessage("Reliability", "CA1001", Justification = "An operation may still end when the socket is closed; after that the arguments hold nothing but memory.")]
+[SuppressMessage("Reliability", "CA1001", Justification = "An operation may still end when the socket is closed; "
+    + "after that the arguments hold nothing but memory.")]
 internal sealed partial class SocketConnection : AssociationHandle
 {
     /// <summary>A warning, with the peer's host.</summary>
-    public const string NoFrame = "refused what {0} sent to the port of Akka.Remote, which is no frame; the connection is closed";
+    public const string NoFrame =
+        "refused what {0} sent to the port of Akka.Remote, which is no frame; the connection is closed";
 
     /// <summary>
     /// How many bytes may wait to be sent, plus one frame. Beyond it, Akka keeps its frames and retries.
@@ -64,19 +66,24 @@ internal sealed partial class SocketConnection : AssociationHandle
     /// <param name="socket">Connected; closed with the connection.</param>
     /// <param name="closed">Called once, at the end.</param>
     /// <param name="system">Whose roles get what comes.</param>
-    public SocketConnection(Socket socket, int maxFrameBytes, Address local, Address remote, Action<SocketConnection> closed, ActorSystem system, ILoggingAdapter log)
+    public SocketConnection(Socket socket, int maxFrameBytes, Address local, Address remote,
+        Action<SocketConnection> closed, ActorSystem system, ILoggingAdapter log)
         : base(local, remote)
     {
-        (_socket, _closed, _scheduler, _backlog, _log) = (socket, closed, system.Scheduler.Advanced, RoleBacklog.Of(system), log);
+        (_socket, _closed, _scheduler, _backlog, _log) =
+            (socket, closed, system.Scheduler.Advanced, RoleBacklog.Of(system), log);
         _frames = new FrameReader(maxFrameBytes);
         _reading = new Reading(this);
         _receiving.Completed += (_, _) => GoOnReceiving();
         _sending.Completed += (_, _) => GoOnSending();
         _ = ReadHandlerSource.Task.ContinueWith(
-            task => Listen(task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+            task => Listen(task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
+            TaskScheduler.Default);
     }
 
-    /// <summary>Over the socket, with its handshake done; null without TLS. It is disposed of with the connection.</summary>
+    /// <summary>
+    /// Over the socket, with its handshake done; null without TLS. It is disposed of with the connection.
+    /// </summary>
     public SslStream? Tls { get; init; }
 
     /// <summary>
@@ -223,7 +230,9 @@ internal sealed partial class SocketConnection : AssociationHandle
     }
 
     private static DisassociateInfo Reason(SocketError error) =>
-        error is SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.OperationAborted ? DisassociateInfo.Shutdown : DisassociateInfo.Unknown;
+        error is SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.OperationAborted
+            ? DisassociateInfo.Shutdown
+            : DisassociateInfo.Unknown;
 
     // Reading.
 
@@ -356,7 +365,10 @@ internal sealed partial class SocketConnection : AssociationHandle
 
     // Writing.
 
-    /// <summary>Sends what waits until nothing does, or the kernel has enough. One thread at a time is here, the one that has set <see cref="_isSending"/>.</summary>
+    /// <summary>
+    /// Sends what waits until nothing does, or the kernel has enough. One thread at a time is here, the one that has
+    /// set <see cref="_isSending"/>.
+    /// </summary>
     private void Send()
     {
         if (Tls is { } tls)

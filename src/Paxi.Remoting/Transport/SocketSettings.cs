@@ -103,7 +103,9 @@ internal sealed class SocketSettings
 
     /// <summary>As it stands in an address: a literal one of IPv6 in brackets.</summary>
     public static string Bracketed(string host) =>
-        IPAddress.TryParse(host, out var literal) && literal.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{host.Trim('[', ']')}]" : host;
+        IPAddress.TryParse(host, out var literal) && literal.AddressFamily == AddressFamily.InterNetworkV6
+            ? $"[{host.Trim('[', ']')}]"
+            : host;
 
     /// <summary>
     /// Linux caps an explicit buffer size, often at 208 KiB, and then stops tuning the buffer (socket(7), tcp(7)). Left
@@ -115,7 +117,9 @@ internal sealed class SocketSettings
     {
         try
         {
-            return OperatingSystem.IsLinux() ? long.Parse(File.ReadAllText($"/proc/sys/net/core/{name}"), CultureInfo.InvariantCulture) : long.MaxValue;
+            return OperatingSystem.IsLinux()
+                ? long.Parse(File.ReadAllText($"/proc/sys/net/core/{name}"), CultureInfo.InvariantCulture)
+                : long.MaxValue;
         }
         catch (Exception fault) when (fault is IOException or UnauthorizedAccessException or FormatException)
         {

@@ -44,7 +44,8 @@ public sealed partial class SocketTransport
         try
         {
             _settings.Apply(socket);
-            if (await InboundAuthenticator.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false) is { } admitted)
+            if (await InboundAuthenticator.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false)
+                is { } admitted)
             {
                 associations.Notify(new InboundAssociation(Open(socket, admitted)));
             }
@@ -85,7 +86,8 @@ public sealed partial class SocketTransport
         var alias = FormattableString.Invariant($"{ClientConnection.AliasPrefix}{Interlocked.Increment(ref _aliases)}");
         return new ClientConnection(connection, filter, remote.WithSystem(alias), admitted.Handshake.Origin)
         {
-            Notice = InboundAuthenticator.IsFromReplica(admitted.Frame.Memory, _address!) && !admitted.Caller.May(Rights.Replicate)
+            Notice = InboundAuthenticator.IsFromReplica(admitted.Frame.Memory, _address!)
+                && !admitted.Caller.May(Rights.Replicate)
                 ? filter.Refusal(Rights.Replicate)
                 : null,
         };
@@ -132,8 +134,11 @@ public sealed partial class SocketTransport
     /// <param name="remote">The address that was dialled.</param>
     /// <param name="probe">Gets the connection in place of Akka; null for Akka.</param>
     /// <param name="deadline">Ends the TLS handshake.</param>
-    /// <exception cref="InvalidAssociationException">The peer is refused, or refuses; the socket is closed then.</exception>
-    [SuppressMessage("Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
+    /// <exception cref="InvalidAssociationException">
+    /// The peer is refused, or refuses; the socket is closed then.
+    /// </exception>
+    [SuppressMessage(
+        "Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
     private async Task<AssociationHandle> AuthenticateOutboundAsync(
         Socket socket, Address remote, HandshakeProbe? probe, CancellationToken deadline)
     {
@@ -147,7 +152,9 @@ public sealed partial class SocketTransport
                 var raw = new UnauthenticatedStream(socket);
                 tls = new SslStream(raw);
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                await tls.AuthenticateAsClientAsync(files.ClientOptions(remote.Host, reason => validationError = reason), deadline).ConfigureAwait(false);
+                await tls.AuthenticateAsClientAsync(
+                    files.ClientOptions(remote.Host, reason => validationError = reason), deadline)
+                    .ConfigureAwait(false);
                 raw.Admit();
             }
 
@@ -155,23 +162,26 @@ public sealed partial class SocketTransport
             var (caller, token) = _trust.Dialled(remote, certificate);
             if (caller is null)
             {
-                validationError = $"it is at a replica's address, and its certificate {certificate?.Subject} is of no user who may replicate";
+                validationError = $"it is at a replica's address, and its certificate {certificate?.Subject} is of no "
+                    + "user who may replicate";
                 throw new AuthenticationException(validationError);
             }
 
-            var connection = Keep(new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
-            {
-                Tls = tls,
-                ReadsOnOwnThread = _access.IsClientAlone && probe is null && !SocketDefaults.CompletesInline,
-                Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
-                AnsweredNoFrame = () => _access.ConnectionError = OtherProtocol(peer),
-                Cluster = probe is null
-                    ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
-                    : null,
-            });
+            var connection = Keep(
+                new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
+                {
+                    Tls = tls,
+                    ReadsOnOwnThread = _access.IsClientAlone && probe is null && !SocketDefaults.CompletesInline,
+                    Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
+                    AnsweredNoFrame = () => _access.ConnectionError = OtherProtocol(peer),
+                    Cluster = probe is null
+                        ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
+                        : null,
+                });
             probe?.Use(connection, token);
             return !caller.May(Rights.Replicate)
-                ? new ClientConnection(connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
+                ? new ClientConnection(
+                    connection, new ClientFilter(System, _access, caller, peer, tls?.RemoteCertificate), remote, remote)
                 : token is null ? connection
                 : new TokenConnection(connection, token);
         }
@@ -190,7 +200,8 @@ public sealed partial class SocketTransport
 
             var reason = validationError is not null
                 ? $"{peer} is refused: {validationError}"
-                : $"{peer} did not finish the handshake of TLS (it may have none, or be the wrong port): {fault.GetBaseException().Message}";
+                : $"{peer} did not finish the handshake of TLS (it may have none, or be the wrong port): "
+                    + $"{fault.GetBaseException().Message}";
             _access.ConnectionError = probe is null ? Refused.Line(reason) : _access.ConnectionError;
             throw new InvalidAssociationException(Refused.Line(reason), fault);
         }
@@ -198,7 +209,8 @@ public sealed partial class SocketTransport
 
     private string OtherProtocol(string peer)
     {
-        var line = $"{peer} answers, but not as Akka.Remote does; it may be the wrong port, as that of REST: the replica's is in paxi.address";
+        var line = $"{peer} answers, but not as Akka.Remote does; it may be the wrong port, as that of REST: "
+            + "the replica's is in paxi.address";
         _log.Warning("{0}", line);
         return line;
     }

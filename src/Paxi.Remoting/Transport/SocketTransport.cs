@@ -71,13 +71,16 @@ public sealed partial class SocketTransport : Transport
         if (_trust.Tls is null && config.GetBoolean("enable-ssl"))
         {
             throw new ConfigurationException(
-                "enable-ssl = on needs Akka's own transport: transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"; "
+                "enable-ssl = on needs Akka's own transport: "
+                + "transport-class = \"Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote\"; "
                 + "this one has its TLS from paxi.tls");
         }
 
         if (string.Equals(config.GetString("byte-order"), "big-endian", StringComparison.OrdinalIgnoreCase))
         {
-            _log.Warning("byte-order = big-endian is ignored: this transport is little-endian and cannot talk to a big-endian peer");
+            _log.Warning(
+                "byte-order = big-endian is ignored: "
+                + "this transport is little-endian and cannot talk to a big-endian peer");
         }
 
         _access = RemoteAccess.Of(system);
@@ -123,20 +126,26 @@ public sealed partial class SocketTransport : Transport
         _listener = listener;
         if (OperatingSystem.IsLinux())
         {
-            _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(SilenceCheckInterval, SilenceCheckInterval, EndSilent);
+            _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
+                SilenceCheckInterval, SilenceCheckInterval, EndSilent);
         }
 
         if (_trust.Tls is { } files)
         {
             // Connections are long-lived, so a broken file is reported now instead of at the next connection.
             _rereading = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(
-                RereadInterval, RereadInterval, () => ThreadPool.QueueUserWorkItem(static files => files.Current(), files, preferLocal: false));
+                RereadInterval,
+                RereadInterval,
+                () => ThreadPool.QueueUserWorkItem(static files => files.Current(), files, preferLocal: false));
         }
 
-        _address = new Address(SchemeIdentifier, System.Name, _settings.PublicHost, _settings.PublicPort ?? ((IPEndPoint)listener.LocalEndPoint!).Port);
-        var ready = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var port = _settings.PublicPort ?? ((IPEndPoint)listener.LocalEndPoint!).Port;
+        _address = new Address(SchemeIdentifier, System.Name, _settings.PublicHost, port);
+        var ready = new TaskCompletionSource<IAssociationEventListener>(
+            TaskCreationOptions.RunContinuationsAsynchronously);
         _ = ready.Task.ContinueWith(
-            task => AcceptAsync(listener, task.Result), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
+            task => AcceptAsync(listener, task.Result), CancellationToken.None,
+            TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
         return (_address, ready);
     }
 
@@ -159,7 +168,9 @@ public sealed partial class SocketTransport : Transport
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
-            var reason = cause is OperationCanceledException ? $"no connection within {_settings.ConnectTimeout}" : cause.Message;
+            var reason = cause is OperationCanceledException
+                ? $"no connection within {_settings.ConnectTimeout}"
+                : cause.Message;
             _access.NoteDialled(remoteAddress, reason);
             throw new InvalidAssociationException($"{remoteAddress}: {reason}", cause);
         }
@@ -240,14 +251,18 @@ public sealed partial class SocketTransport : Transport
             await rest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var (taken, left) = second.IsCompletedSuccessfully && !first.IsCompletedSuccessfully ? (second, first) : (first, second);
+        var (taken, left) = second.IsCompletedSuccessfully && !first.IsCompletedSuccessfully
+            ? (second, first)
+            : (first, second);
         await timeout.CancelAsync().ConfigureAwait(false);
         Discard(left);
         return await taken.ConfigureAwait(false);
     }
 
     private static void Discard(Task<Socket> late) =>
-        _ = late.ContinueWith(static task => (task.Exception is null && !task.IsCanceled ? task.Result : null)?.Dispose(), TaskScheduler.Default);
+        _ = late.ContinueWith(
+            static task => (task.Exception is null && !task.IsCanceled ? task.Result : null)?.Dispose(),
+            TaskScheduler.Default);
 
     /// <summary>Starts overlapping attempts. The first one that succeeds or fails cancels the others.</summary>
     private async Task<Socket> ConnectWithRetriesAsync(IPEndPoint place, CancellationToken cancellation)

@@ -26,7 +26,9 @@ internal sealed class TrustPolicy
     /// <summary>Of a client: the certificates of the replicas that it has dialled.</summary>
     private readonly ConcurrentDictionary<(string Host, int? Port), string> _dialled = new();
 
-    /// <exception cref="Configuration.ConfigurationException">One line that says what is wrong with the sections.</exception>
+    /// <exception cref="Configuration.ConfigurationException">
+    /// One line that says what is wrong with the sections.
+    /// </exception>
     public TrustPolicy(ActorSystem system, Config transport)
     {
         var (config, source) = (system.Settings.Config, $"configuration of the actor system {system.Name}");
@@ -34,7 +36,9 @@ internal sealed class TrustPolicy
         _ownName = system.Name;
         Tls = TlsFiles.Of(section);
         Rules = section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source);
-        Token = transport.GetString(TokenKey) is { Length: > 0 } token ? Encoding.ASCII.GetString(Convert.FromBase64String(token)) : Rules.OwnToken;
+        Token = transport.GetString(TokenKey) is { Length: > 0 } token
+            ? Encoding.ASCII.GetString(Convert.FromBase64String(token))
+            : Rules.OwnToken;
         AnswersWhereAsked = config.GetBoolean("akka.remote.use-passive-connections", true);
         TlsFiles.RequireBothSides(Tls, source);
         if (Rules.IsOn && !AnswersWhereAsked)
@@ -43,7 +47,8 @@ internal sealed class TrustPolicy
                 $"paxi.access needs akka.remote.use-passive-connections = on: a replica dials no client ({source})");
         }
 
-        foreach (var value in (section.HasPath("address") ? section.GetValue("address").GetObject()?.Items.Values.ToArray() : null) ?? [])
+        var addresses = section.HasPath("address") ? section.GetValue("address").GetObject() : null;
+        foreach (var value in addresses?.Items.Values.ToArray() ?? [])
         {
             if (value.IsString() && value.GetString() is { } text && Address.TryParse(text, out var address))
             {
@@ -67,7 +72,8 @@ internal sealed class TrustPolicy
     /// is, regardless of its permissions. It is then never dialled, so it needs no server certificate and no open port.
     /// </summary>
     public bool IsCaller(Caller caller, AkkaHandshake handshake) => !caller.May(Rights.Replicate)
-        || (handshake.Origin.System == ActorNames.ClientSystem && AnswersWhereAsked && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
+        || (handshake.Origin.System == ActorNames.ClientSystem && AnswersWhereAsked
+            && (Tls is not null || Rules.IsOn || handshake.Cookie.Length > 0));
 
     /// <summary>
     /// Whether an inbound connection may be accepted at all. A client may not know the access rules, and would send its
@@ -75,7 +81,8 @@ internal sealed class TrustPolicy
     /// present the certificate that the client saw at that address.
     /// </summary>
     public bool Takes(Address claimed, X509Certificate2? certificate) => !IsClient || (Tls is null && Token is null)
-        || (certificate is not null && _dialled.GetValueOrDefault((claimed.Host, claimed.Port)) == Fingerprint(certificate));
+        || (certificate is not null
+            && _dialled.GetValueOrDefault((claimed.Host, claimed.Port)) == Fingerprint(certificate));
 
     /// <summary>
     /// The identity of the peer at a dialled address, and the token to present to it. The identity is null if the peer
@@ -84,7 +91,8 @@ internal sealed class TrustPolicy
     public (Caller? Caller, string? Token) Dialled(Address address, X509Certificate2? certificate)
     {
         // Callers cannot introduce addresses, so this one came from the configuration, the application or a replica.
-        var isReplicas = address.System == PaxiSettings.SystemName || address.System == _ownName || _listed.Contains((address.Host, address.Port));
+        var isReplicas = address.System == PaxiSettings.SystemName || address.System == _ownName
+            || _listed.Contains((address.Host, address.Port));
         var caller = Rules.Identify(null, certificate)!;
         if (IsClient && certificate is not null)
         {
@@ -101,5 +109,6 @@ internal sealed class TrustPolicy
     private static string Fingerprint(X509Certificate2 certificate) =>
         certificate.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256);
 
-    private bool ReplicasUseCertificates() => Tls?.Current().Own?.TargetCertificate is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
+    private bool ReplicasUseCertificates() =>
+        Tls?.Current().Own?.TargetCertificate is { } own && Rules.Identify(null, own)!.May(Rights.Replicate);
 }

@@ -14,7 +14,9 @@ public sealed class AcknowledgedWriteCheck(StoreModel model) : Check
 
     public override string Name => "acknowledged writes survive";
 
-    public override string Source => "Gray and Lamport, Consensus on Transaction Commit (2006), section 2: stability; Herlihy and Wing (1990), section 2";
+    public override string Source =>
+        "Gray and Lamport, Consensus on Transaction Commit (2006), section 2: stability; "
+        + "Herlihy and Wing (1990), section 2";
 
     public override void Answered(ClientAnswer answer)
     {
@@ -33,7 +35,9 @@ public sealed class AcknowledgedWriteCheck(StoreModel model) : Check
         }
         else if (!results.Any(result => Agrees(parts, result)))
         {
-            Violate($"{Describe(operation)} was answered with {Answer(parts)}; the decided order gives {Answer(results[^1])}");
+            Violate(
+                $"{Describe(operation)} was answered with {Answer(parts)}; "
+                + $"the decided order gives {Answer(results[^1])}");
         }
     }
 
@@ -53,7 +57,9 @@ public sealed class AcknowledgedWriteCheck(StoreModel model) : Check
 
     private static string Describe(Operation operation) => $"client {operation.Client}'s {operation.Describe()}";
 
-    private static string Answer(IReadOnlyList<Operation> parts) => string.Join(", ", parts.Select(part => Operation.Quote(part.Result)));
+    private static string Answer(IReadOnlyList<Operation> parts) =>
+        string.Join(", ", parts.Select(part => Operation.Quote(part.Result)));
 
-    private static string Answer(IReadOnlyList<ModelResult> results) => string.Join(", ", results.Select(result => Operation.Quote(result.Found)));
+    private static string Answer(IReadOnlyList<ModelResult> results) =>
+        string.Join(", ", results.Select(result => Operation.Quote(result.Found)));
 }

@@ -14,9 +14,11 @@ public sealed class AgreementCheck : Check
 
     public override string Source => "Lamport, Paxos Made Simple (2001), section 2.1: only a single value is chosen";
 
-    public override void Decided(ReplicaId replica, string log, long slot, BatchView batch) => Compare(replica, log, slot, batch);
+    public override void Decided(ReplicaId replica, string log, long slot, BatchView batch) =>
+        Compare(replica, log, slot, batch);
 
-    public override void Executed(ReplicaId replica, string log, long slot, BatchView batch) => Compare(replica, log, slot, batch);
+    public override void Executed(ReplicaId replica, string log, long slot, BatchView batch) =>
+        Compare(replica, log, slot, batch);
 
     private void Compare(ReplicaId replica, string log, long slot, BatchView batch)
     {

@@ -52,6 +52,7 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
     }
 
     /// <summary>As messages show it: the kind of the share or how many commands, and a part of the digest.</summary>
-    public override string ToString() => Share is { } share ? $"{share.ToString().ToLowerInvariant()} #{(uint)Digest:x8}"
-        : Count == 0 ? "no-op" : $"{Count} command{(Count == 1 ? "" : "s")} #{(uint)Digest:x8}";
+    public override string ToString() =>
+        Share is { } share ? $"{share.ToString().ToLowerInvariant()} #{(uint)Digest:x8}"
+            : Count == 0 ? "no-op" : $"{Count} command{(Count == 1 ? "" : "s")} #{(uint)Digest:x8}";
 }

@@ -13,7 +13,9 @@ namespace Paxi.TestKit.Checks;
 public sealed record Violation(string Check, string Source, string Message, TimeSpan At)
 {
     public override string ToString() =>
-        string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{Check} at {At.TotalMilliseconds:0.###} ms: {Message} ({Source})");
+        string.Create(
+            System.Globalization.CultureInfo.InvariantCulture,
+            $"{Check} at {At.TotalMilliseconds:0.###} ms: {Message} ({Source})");
 }
 
 /// <summary>A run violated a property. It is thrown so that no caller can overlook it.</summary>
@@ -49,7 +51,9 @@ public abstract class Check
     /// <summary>An acceptor's vote is durable.</summary>
     public virtual void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) { }
 
-    /// <summary>A batch is durable at an acceptor, for a slot above <paramref name="after"/> that it does not know yet.</summary>
+    /// <summary>
+    /// A batch is durable at an acceptor, for a slot above <paramref name="after"/> that it does not know yet.
+    /// </summary>
     public virtual void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) { }
 
     /// <summary>A replica has won phase 1 and leads.</summary>
@@ -67,7 +71,10 @@ public abstract class Check
     /// <summary>A replica has applied the slot to its state machine.</summary>
     public virtual void Executed(ReplicaId replica, string log, long slot, BatchView batch) { }
 
-    /// <summary>What the slot changed in the replica's state machine; called after <see cref="Executed(ReplicaId, string, long, BatchView)"/>.</summary>
+    /// <summary>
+    /// What the slot changed in the replica's state machine; called after
+    /// <see cref="Executed(ReplicaId, string, long, BatchView)"/>.
+    /// </summary>
     public virtual void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects) { }
 
     /// <summary>
@@ -91,13 +98,16 @@ public abstract class Check
     public virtual void Spreads(ReplicaId replica, Spread spread) { }
 
     /// <inheritdoc cref="IReplicaObserver.Writes"/>
-    public virtual void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command) { }
+    public virtual void Writes(
+        ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command) { }
 
     /// <inheritdoc cref="IReplicaObserver.Shows"/>
-    public virtual void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }
+    public virtual void Shows(
+        ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }
 
     /// <summary>A replica's vote for an instance is durable.</summary>
-    public virtual void Accepted(ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) { }
+    public virtual void Accepted(
+        ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) { }
 
     /// <summary>A replica knows the instance's batch and what it depends on.</summary>
     public virtual void Committed(ReplicaId replica, Instance instance, Batch batch, InstanceSet dependencies) { }
@@ -117,7 +127,10 @@ public abstract class Check
     /// </summary>
     public virtual void LostDisk(ReplicaId replica) { }
 
-    /// <summary>A client has the answer to an operation: it is completed, or has failed for certain (its <c>Ok</c> is then false).</summary>
+    /// <summary>
+    /// A client has the answer to an operation: it is completed, or has failed for certain (its <c>Ok</c> is then
+    /// false).
+    /// </summary>
     public virtual void Answered(ClientAnswer answer) { }
 
     /// <summary>The faults have ended, and all replicas are quiescent.</summary>
@@ -129,7 +142,8 @@ public abstract class Check
     protected void Violate(string message) => Violate(Name, Source, message);
 
     private protected void Violate(string name, string source, string message) =>
-        (_suite ?? throw new InvalidOperationException($"the check {Name} belongs to no suite")).Report(name, source, message);
+        (_suite ?? throw new InvalidOperationException($"the check {Name} belongs to no suite"))
+            .Report(name, source, message);
 
     /// <summary>The log in a message: nothing where there is only one.</summary>
     protected static string In(string log) => log.Length == 0 ? "" : $" of {log}";

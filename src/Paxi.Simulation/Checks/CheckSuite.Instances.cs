@@ -28,7 +28,8 @@ public sealed partial class CheckSuite
     }
 
     /// <inheritdoc cref="Check.Writes"/>
-    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
+    public void Writes(
+        ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
         Observations++;
         foreach (var check in _checks)

@@ -179,7 +179,8 @@ public sealed partial class CheckSuite
     }
 
     /// <inheritdoc cref="Check.Decided"/>
-    public void Decided(ReplicaId replica, string log, long slot, Batch batch) => Decided(replica, log, slot, batch, null);
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch) =>
+        Decided(replica, log, slot, batch, null);
 
     /// <inheritdoc cref="Check.Decided"/>
     public void Decided(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
@@ -197,7 +198,8 @@ public sealed partial class CheckSuite
     }
 
     /// <inheritdoc cref="Check.Executed(ReplicaId, string, long, BatchView)"/>
-    public void Executed(ReplicaId replica, string log, long slot, Batch batch) => Executed(replica, log, slot, batch, null);
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch) =>
+        Executed(replica, log, slot, batch, null);
 
     /// <inheritdoc cref="Check.Executed(ReplicaId, string, long, BatchView)"/>
     public void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
@@ -303,5 +305,6 @@ public sealed partial class CheckSuite
     }
 
     /// <summary>Reports a violation that the run itself found. Only the first report is kept.</summary>
-    public void Report(string check, string source, string message) => Violation ??= new Violation(check, source, message, _now());
+    public void Report(string check, string source, string message) =>
+        Violation ??= new Violation(check, source, message, _now());
 }

@@ -13,7 +13,8 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
     private readonly SortedDictionary<ReplicaId, Places> _executed = [];
 
     /// <summary>
-    /// By the first execution anywhere. Of two that conflict that one came first everywhere: whoever executed the later one had executed it before.
+    /// By the first execution anywhere. Of two that conflict that one came first everywhere: whoever executed the later
+    /// one had executed it before.
     /// </summary>
     private readonly Dictionary<Instance, int> _order = [];
 
@@ -21,7 +22,8 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
 
     public override string Name => "one order of conflicts";
 
-    public override string Source => "Ryabinin, Gotsman and Sutra, Making Democracy Work (2025): the execution protocol";
+    public override string Source =>
+        "Ryabinin, Gotsman and Sutra, Making Democracy Work (2025): the execution protocol";
 
     public override void Restarted(ReplicaId replica) => _executed.Remove(replica);
 
@@ -39,7 +41,9 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
         }
         else if (FindOvertaken(instance, executed) is { } other)
         {
-            Violate($"{replica} executes {instance} before {other}, which conflicts with it; another start of a replica had them the other way round");
+            Violate(
+                $"{replica} executes {instance} before {other}, which conflicts with it; "
+                + "another start of a replica had them the other way round");
         }
     }
 
@@ -69,7 +73,8 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
         var (own, committed) = (_order[instance], book.Find(instance));
         for (var place = executed.FirstMissing; place < own && committed is not null; place++)
         {
-            if (!executed.Contains(place) && book.Find(_ordered[place]) is { } other && book.Conflict(committed, other, writesOnly: true))
+            if (!executed.Contains(place) && book.Find(_ordered[place]) is { } other
+                && book.Conflict(committed, other, writesOnly: true))
             {
                 return other.Instance;
             }

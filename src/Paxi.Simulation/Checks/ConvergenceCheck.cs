@@ -8,7 +8,8 @@ public sealed class ConvergenceCheck : Check
 {
     public override string Name => "states equal";
 
-    public override string Source => "Schneider, Implementing Fault-Tolerant Services (1990), section 2: replica coordination";
+    public override string Source =>
+        "Schneider, Implementing Fault-Tolerant Services (1990), section 2: replica coordination";
 
     public override void Converged(IReadOnlyList<FinalState> states)
     {

@@ -12,13 +12,16 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 {
     private readonly Dictionary<(string Log, long Slot), Slot> _slots = [];
     private readonly FastBallots _fast = new();
-    private readonly Dictionary<(string Log, BatchView Batch), List<(long Epoch, Ballot Ballot, long After, int Member)>> _witnesses = [];
+    private readonly Dictionary<(string Log, BatchView Batch),
+        List<(long Epoch, Ballot Ballot, long After, int Member)>> _witnesses = [];
 
     public override string Name => "decided by a quorum";
 
-    public override string Source => "Lamport, Paxos Made Simple (2001), section 2.2; Howard et al., Flexible Paxos (2016), section 4";
+    public override string Source =>
+        "Lamport, Paxos Made Simple (2001), section 2.2; Howard et al., Flexible Paxos (2016), section 4";
 
-    public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) => _fast.Open(log, ballot, firstSlot);
+    public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) =>
+        _fast.Open(log, ballot, firstSlot);
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch)
     {
@@ -46,10 +49,15 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
 
     public override void Decided(ReplicaId replica, string log, long slot, BatchView batch)
     {
-        if (!_slots.TryGetValue((log, slot), out var votes) || !(votes.IsChosen(batch, book, log) || IsChosenWithWitness(votes, log, slot, batch)))
+        if (!_slots.TryGetValue((log, slot), out var votes)
+            || !(votes.IsChosen(batch, book, log) || IsChosenWithWitness(votes, log, slot, batch)))
         {
-            var quorum = votes?.HasFastVotes == true ? "phase-2 quorum (in a fast ballot: fast quorum)" : "phase-2 quorum";
-            Violate($"{replica} decides slot {slot}{In(log)} as {batch}, but no {quorum} has voted for it in one ballot and epoch");
+            var quorum = votes?.HasFastVotes == true
+                ? "phase-2 quorum (in a fast ballot: fast quorum)"
+                : "phase-2 quorum";
+            Violate(
+                $"{replica} decides slot {slot}{In(log)} as {batch}, "
+                + $"but no {quorum} has voted for it in one ballot and epoch");
         }
         else if (votes.FastChosenBeside(batch, book, log) is { } other)
         {
@@ -61,7 +69,8 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
     /// <summary>One witness may stand in for one vote.</summary>
     private bool IsChosenWithWitness(Slot votes, string log, long slot, BatchView batch) =>
         _witnesses.TryGetValue((log, batch), out var witnesses) && witnesses.Exists(witness => witness.After < slot
-            && book.QuorumsOf(witness.Epoch, log).IsPhase2Quorum(votes.For(witness.Epoch, witness.Ballot, batch).With(witness.Member)));
+            && book.QuorumsOf(witness.Epoch, log)
+                .IsPhase2Quorum(votes.For(witness.Epoch, witness.Ballot, batch).With(witness.Member)));
 
     private sealed class Slot
     {
@@ -90,7 +99,8 @@ public sealed class DecidedByQuorumCheck(EpochBook book) : Check
         {
             foreach (var known in _ballots)
             {
-                if (known.IsFast && known.Batch != batch && FastBallots.IsQuorum(book.QuorumsOf(known.Epoch, log), known.Votes))
+                if (known.IsFast && known.Batch != batch
+                    && FastBallots.IsQuorum(book.QuorumsOf(known.Epoch, log), known.Votes))
                 {
                     return known.Batch;
                 }

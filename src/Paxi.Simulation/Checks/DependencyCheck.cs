@@ -27,9 +27,12 @@ public sealed class DependencyCheck(InstanceBook book) : Check
         var committed = book.Commit(replica, instance, batch, dependencies);
         foreach (var other in book.Outside(dependencies))
         {
-            if (other != committed && !other.Dependencies.Contains(instance) && book.Conflict(committed, other, writesOnly: false))
+            if (other != committed && !other.Dependencies.Contains(instance)
+                && book.Conflict(committed, other, writesOnly: false))
             {
-                Violate($"{instance} and {other.Instance} conflict, and neither depends on the other: {dependencies} and {other.Dependencies}");
+                Violate(
+                    $"{instance} and {other.Instance} conflict, and neither depends on the other: "
+                    + $"{dependencies} and {other.Dependencies}");
                 return;
             }
         }

@@ -15,7 +15,8 @@ namespace Paxi.TestKit.Checks;
 /// </param>
 public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
 {
-    private readonly SortedDictionary<long, (Epoch Epoch, QuorumSystem Quorums)> _epochs = new() { [1] = (new Epoch(1, first.Members), first) };
+    private readonly SortedDictionary<long, (Epoch Epoch, QuorumSystem Quorums)> _epochs =
+        new() { [1] = (new Epoch(1, first.Members), first) };
     private readonly Dictionary<ReplicaId, long> _of = [];
     private readonly Dictionary<string, QuorumSystem> _placed = [];
 
@@ -23,7 +24,8 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     public Epoch Newest => _epochs.Last().Value.Epoch;
 
     /// <summary>The replicas that are in that epoch.</summary>
-    public IEnumerable<ReplicaId> Those(long epoch) => _of.Where(pair => pair.Value == epoch).Select(pair => pair.Key).Order();
+    public IEnumerable<ReplicaId> Those(long epoch) =>
+        _of.Where(pair => pair.Value == epoch).Select(pair => pair.Key).Order();
 
     /// <summary>Whether some epoch had no vote for it.</summary>
     internal bool WasEverOut(ReplicaId replica) => _epochs.Values.Any(known => !known.Epoch.Members.Contains(replica));
@@ -36,23 +38,30 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     public QuorumSystem QuorumsOf(long epoch) => _epochs[epoch].Quorums;
 
     /// <summary>The quorums that decide the log in that epoch. They are the log's own if it has any.</summary>
-    public QuorumSystem QuorumsOf(long epoch, string log) => _placed.TryGetValue(log, out var own) ? own : QuorumsOf(epoch);
+    public QuorumSystem QuorumsOf(long epoch, string log) =>
+        _placed.TryGetValue(log, out var own) ? own : QuorumsOf(epoch);
 
     /// <summary>
     /// The quorum systems that must all have a quorum for the newest epoch, or its automatic successor, to serve
     /// requests.
     /// </summary>
-    public IReadOnlyCollection<QuorumSystem> InForce => leavesOut ? [QuorumSystem.Majority(Newest.Voters)] : _placed.Count > 0 ? _placed.Values : [QuorumsOf(Newest.Number)];
+    public IReadOnlyCollection<QuorumSystem> InForce =>
+        leavesOut ? [QuorumSystem.Majority(Newest.Voters)]
+        : _placed.Count > 0 ? _placed.Values
+        : [QuorumsOf(Newest.Number)];
 
     /// <summary>Whether the replica holds that log.</summary>
-    public bool Holds(ReplicaId replica, string log) => !_placed.TryGetValue(log, out var own) || own.IndexOf(replica) >= 0;
+    public bool Holds(ReplicaId replica, string log) =>
+        !_placed.TryGetValue(log, out var own) || own.IndexOf(replica) >= 0;
 
     /// <summary>That log is decided by these quorums, in every epoch.</summary>
     /// <returns>The same as <see cref="Begin"/>.</returns>
     public string? Place(ReplicaId replica, string log, QuorumSystem quorums) =>
-        _placed.TryAdd(log, quorums) || _placed[log].Members.SequenceEqual(quorums.Members) && _placed[log].Name == quorums.Name
+        _placed.TryAdd(log, quorums)
+        || _placed[log].Members.SequenceEqual(quorums.Members) && _placed[log].Name == quorums.Name
             ? null
-            : $"{replica} places the log of {log} on {string.Join(", ", quorums.Members)}, others on {string.Join(", ", _placed[log].Members)}";
+            : $"{replica} places the log of {log} on {string.Join(", ", quorums.Members)}, "
+                + $"others on {string.Join(", ", _placed[log].Members)}";
 
     /// <returns>What is wrong, in one line; null when nothing is.</returns>
     public string? Begin(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
@@ -75,6 +84,8 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
             return null;
         }
 
-        return _epochs[epoch.Number].Epoch == epoch ? null : $"{replica} begins {epoch}, but {_epochs[epoch.Number].Epoch} has that number";
+        return _epochs[epoch.Number].Epoch == epoch
+            ? null
+            : $"{replica} begins {epoch}, but {_epochs[epoch.Number].Epoch} has that number";
     }
 }

@@ -12,7 +12,8 @@ public sealed class EpochCheck(EpochBook book) : Check
 {
     public override string Name => "epochs agree";
 
-    public override string Source => "Lamport, Paxos Made Simple (2001), section 2.1; Lamport et al., Vertical Paxos (2009), section 2";
+    public override string Source =>
+        "Lamport, Paxos Made Simple (2001), section 2.1; Lamport et al., Vertical Paxos (2009), section 2";
 
     public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {

@@ -5,8 +5,9 @@ using Paxi.Actors.OwnMachines;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A command, named by its session and its sequence number in it, takes effect at most once, however often it was sent, proposed and decided; and a slot has the
-/// same effects on every replica, because the sessions are part of the replicated state.
+/// A command, named by its session and its sequence number in it, takes effect at most once, however often it was sent,
+/// proposed and decided; and a slot has the same effects on every replica, because the sessions are part of the
+/// replicated state.
 /// </summary>
 public sealed class ExactlyOnceCheck : Check
 {
@@ -14,7 +15,9 @@ public sealed class ExactlyOnceCheck : Check
 
     public override string Name => "exactly once";
 
-    public override string Source => "Lee et al., Implementing Linearizability at Large Scale and Low Latency (SOSP 2015), section 3: exactly-once semantics";
+    public override string Source =>
+        "Lee et al., Implementing Linearizability at Large Scale and Low Latency (SOSP 2015), section 3: "
+        + "exactly-once semantics";
 
     public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
@@ -24,12 +27,16 @@ public sealed class ExactlyOnceCheck : Check
         }
         else if (!effects.Bodies.SequenceEqual(effects.First))
         {
-            Violate($"slot {slot}{In(log)} has {effects.Bodies.Count} effects on {replica} and other ones, {effects.First.Count}, "
+            Violate(
+                $"slot {slot}{In(log)} has {effects.Bodies.Count} effects on {replica} and other ones, "
+                + $"{effects.First.Count}, "
                 + "on the replica that executed it first");
         }
     }
 
-    /// <summary>Finds for each effect the command of the batch that it came from, of those that had not taken effect before.</summary>
+    /// <summary>
+    /// Finds for each effect the command of the batch that it came from, of those that had not taken effect before.
+    /// </summary>
     private void Match(ReplicaId replica, string log, long slot, Batch batch, IReadOnlyList<UInt128> bodies)
     {
         var next = 0;
@@ -62,7 +69,8 @@ public sealed class ExactlyOnceCheck : Check
         }
 
         Violate(repeated is var (session, sequence)
-            ? $"command {sequence} of session {session:x} takes effect a second time in slot {slot}{In(log)} on {replica}"
+            ? $"command {sequence} of session {session:x} takes effect a second time in slot "
+                + $"{slot}{In(log)} on {replica}"
             : $"in slot {slot}{In(log)} on {replica} a command takes effect that is not in the slot, or out of order");
     }
 }

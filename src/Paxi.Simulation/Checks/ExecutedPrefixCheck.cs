@@ -3,8 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A replica executes the slots in order, without a gap and none twice, from the start of the log or from the snapshot that it was restored from; so at any time
-/// each replica has executed a prefix of the same sequence.
+/// A replica executes the slots in order, without a gap and none twice, from the start of the log or from the snapshot
+/// that it was restored from; so at any time each replica has executed a prefix of the same sequence.
 /// </summary>
 public sealed class ExecutedPrefixCheck : Check
 {
@@ -28,7 +28,8 @@ public sealed class ExecutedPrefixCheck : Check
         executed[log] = slot;
     }
 
-    public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) => Of(replica)[log] = slot;
+    public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) =>
+        Of(replica)[log] = slot;
 
     public override void Restarted(ReplicaId replica) => Of(replica).Clear();
 

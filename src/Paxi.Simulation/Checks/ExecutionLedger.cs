@@ -21,10 +21,14 @@ public sealed class ExecutionLedger
     private readonly Func<IStateMachine> _machine;
     private readonly SortedDictionary<ReplicaId, ReplicaExecution> _replicas = [];
 
-    /// <summary>Where each log has a state machine of its own: that of a log on a replica, and what all of them must come to.</summary>
+    /// <summary>
+    /// Where each log has a state machine of its own: that of a log on a replica, and what all of them must come to.
+    /// </summary>
     private readonly SortedDictionary<(string Log, ReplicaId Replica), ReplicaExecution> _parts = new(
         Comparer<(string Log, ReplicaId Replica)>.Create(static (left, right) =>
-            string.CompareOrdinal(left.Log, right.Log) is not 0 and var order ? order : left.Replica.CompareTo(right.Replica)));
+            string.CompareOrdinal(left.Log, right.Log) is not 0 and var order
+                ? order
+                : left.Replica.CompareTo(right.Replica)));
     private readonly SortedDictionary<string, IStateMachine> _references = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Log, long Slot), (UInt128[] Bodies, UInt128 Chain)> _slots = [];
     private readonly Dictionary<string, UInt128> _chains = [];
@@ -34,7 +38,10 @@ public sealed class ExecutionLedger
     /// <summary>Those that any replica has executed, with what took effect in them, and a digest of that.</summary>
     private readonly Dictionary<Instance, (UInt128[] Bodies, UInt128 Chain)> _instances = [];
 
-    /// <summary>Commands over several objects that took effect in the log of the first, and not yet in the log of this one on any replica.</summary>
+    /// <summary>
+    /// Commands over several objects that took effect in the log of the first, and not yet in the log of this one on
+    /// any replica.
+    /// </summary>
     private readonly HashSet<(UInt128 Command, string Log)> _halves = [];
 
     public ExecutionLedger(Func<IStateMachine> machine)
@@ -60,13 +67,17 @@ public sealed class ExecutionLedger
     /// </summary>
     public bool IsWhole => _halves.Count == 0;
 
-    /// <summary>Called with the digest of each command of a slot that is executed for the first time, in order.</summary>
+    /// <summary>
+    /// Called with the digest of each command of a slot that is executed for the first time, in order.
+    /// </summary>
     public event Action<UInt128>? TookEffectFirst;
 
     /// <summary>The same with the command's bytes, just before.</summary>
     internal event Action<UInt128, byte[]>? ExecutedFirst;
 
-    /// <summary>Called once, when the first replica's state machine is told <see cref="IObjectStateMachine.OrderEachObject"/>.</summary>
+    /// <summary>
+    /// Called once, when the first replica's state machine is told <see cref="IObjectStateMachine.OrderEachObject"/>.
+    /// </summary>
     internal event Action? OrdersEachObject;
 
     /// <summary>Raised when a replica starts and creates its state machine.</summary>
@@ -86,7 +97,10 @@ public sealed class ExecutionLedger
         return execution.Machine;
     }
 
-    /// <summary>The state machine of one log of a replica, which has one for each; made after <see cref="Create(ReplicaId)"/>, which tells that the replica starts anew.</summary>
+    /// <summary>
+    /// The state machine of one log of a replica, which has one for each; made after <see cref="Create(ReplicaId)"/>,
+    /// which tells that the replica starts anew.
+    /// </summary>
     public IStateMachine Create(ReplicaId replica, string log)
     {
         var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _machine)());
@@ -102,15 +116,21 @@ public sealed class ExecutionLedger
     /// <summary>The last slot of each log that any replica ever executed.</summary>
     public IReadOnlyCollection<KeyValuePair<string, long>> Positions => _positions;
 
-    /// <summary>The last slot of each log that the replica's state machine holds, in the order of the logs' names.</summary>
+    /// <summary>
+    /// The last slot of each log that the replica's state machine holds, in the order of the logs' names.
+    /// </summary>
     public IReadOnlyList<KeyValuePair<string, long>> PositionsOf(ReplicaId replica) =>
-        [.. (_replicas.GetValueOrDefault(replica)?.Positions ?? []).Concat(_parts.Where(part => part.Key.Replica == replica).SelectMany(part => part.Value.Positions))];
+        [
+            .. (_replicas.GetValueOrDefault(replica)?.Positions ?? []).Concat(
+                _parts.Where(part => part.Key.Replica == replica).SelectMany(part => part.Value.Positions)),
+        ];
 
     /// <summary>The logs that have a state machine of their own; none where a replica has one for everything.</summary>
     public IReadOnlyList<string> Parts => [.. _references.Keys];
 
     /// <summary>The replicas that have a state machine for that log, in the order of their ids.</summary>
-    public IReadOnlyList<ReplicaId> ReplicasOf(string log) => [.. _parts.Keys.Where(part => part.Log == log).Select(part => part.Replica)];
+    public IReadOnlyList<ReplicaId> ReplicasOf(string log) =>
+        [.. _parts.Keys.Where(part => part.Log == log).Select(part => part.Replica)];
 
     /// <summary>The snapshot of one replica's state machine; null before it has one.</summary>
     /// <param name="log">Of that log alone; null where the replica has one for everything.</param>
@@ -155,7 +175,8 @@ public sealed class ExecutionLedger
         UInt128[] bodies = [.. effects.Where(effect => effect.IsNew).Select(effect => effect.Effect.Digest)];
         UInt128[] chained = [.. effects.Select(effect => effect.Effect.Digest)];
         execution.Advance(log, slot, Histories is null ? chained : []);
-        Histories?.Follow(replica, log, slot, effects.Select(static effect => effect.Effect), isFirst: !_slots.ContainsKey((log, slot)));
+        Histories?.Follow(replica, log, slot, effects.Select(static effect => effect.Effect),
+            isFirst: !_slots.ContainsKey((log, slot)));
         if (_slots.TryGetValue((log, slot), out var known))
         {
             return new SlotEffects(bodies, known.Bodies, IsFirst: false);
@@ -165,7 +186,8 @@ public sealed class ExecutionLedger
         var chain = Chain(_chains.GetValueOrDefault(log), chained);
         _chains[log] = chain;
         _slots.Add((log, slot), (bodies, chain));
-        if (effects.Count == 0 && _halves.Any(half => half.Log == log) && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
+        if (effects.Count == 0 && _halves.Any(half => half.Log == log)
+            && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
         {
             // The object was given the state that the command makes of it, instead of the command.
             _halves.RemoveWhere(half => half.Log == log);
@@ -260,7 +282,9 @@ public sealed class ExecutionLedger
         return new RestoredState(execution.Chains.GetValueOrDefault(log), expected, execution.Machine.IsFaithful);
     }
 
-    /// <summary>The replica's state machine was restored from a snapshot in which these instances were executed.</summary>
+    /// <summary>
+    /// The replica's state machine was restored from a snapshot in which these instances were executed.
+    /// </summary>
     internal RestoredState Restored(ReplicaId replica, InstanceSet executed)
     {
         var execution = _replicas[replica];
@@ -276,7 +300,8 @@ public sealed class ExecutionLedger
         return new RestoredState(execution.Chains.GetValueOrDefault(""), expected, execution.Machine.IsFaithful);
     }
 
-    private ReplicaExecution Of(ReplicaId replica, string log) => _parts.GetValueOrDefault((log, replica)) ?? _replicas[replica];
+    private ReplicaExecution Of(ReplicaId replica, string log) =>
+        _parts.GetValueOrDefault((log, replica)) ?? _replicas[replica];
 
     internal void TakeEffect(ReplicaExecution execution, ReadOnlySpan<byte> body)
     {
@@ -284,7 +309,8 @@ public sealed class ExecutionLedger
         {
             if (IsFollowed)
             {
-                throw new InvalidOperationException($"more than {LargestPending} commands took effect and no slot was reported as executed");
+                throw new InvalidOperationException(
+                    $"more than {LargestPending} commands took effect and no slot was reported as executed");
             }
 
             execution.Pending.Clear();
@@ -317,9 +343,10 @@ public sealed class ExecutionLedger
 /// <summary>One start of one replica.</summary>
 internal sealed class ReplicaExecution
 {
-    public ReplicaExecution(ExecutionLedger ledger, IStateMachine machine) => Machine = machine is IPartedStateMachine parted
-        ? new ObservedPartedStateMachine(ledger, this, parted)
-        : new ObservedStateMachine(ledger, this, machine);
+    public ReplicaExecution(ExecutionLedger ledger, IStateMachine machine) =>
+        Machine = machine is IPartedStateMachine parted
+            ? new ObservedPartedStateMachine(ledger, this, parted)
+            : new ObservedStateMachine(ledger, this, machine);
 
     public ObservedStateMachine Machine { get; }
 
@@ -332,8 +359,9 @@ internal sealed class ReplicaExecution
     public SortedDictionary<string, long> Positions { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// What took effect in a slot of that log. Where logs are those of objects, a command over several of them is in the chain of each, and new in that of the first: whether it is executed in all at one
-    /// instant and reported once for each, or in each by itself. Where a log is none of the objects, everything is its.
+    /// What took effect in a slot of that log. Where logs are those of objects, a command over several of them is in
+    /// the chain of each, and new in that of the first: whether it is executed in all at one instant and reported once
+    /// for each, or in each by itself. Where a log is none of the objects, everything is its.
     /// </summary>
     public IReadOnlyList<(PendingEffect Effect, bool IsNew)> Take(string log)
     {
@@ -385,7 +413,9 @@ internal sealed class PendingEffect(UInt128 digest, byte[] body, IReadOnlyList<s
     /// <summary>Those in whose logs it was not reported yet.</summary>
     public HashSet<string> Left { get; } = [.. objects];
 
-    /// <summary>Where objects move: for each of <see cref="Objects"/> a digest of the writes that it had before.</summary>
+    /// <summary>
+    /// Where objects move: for each of <see cref="Objects"/> a digest of the writes that it had before.
+    /// </summary>
     public UInt128[] Found { get; set; } = [];
 
     public bool IsReported { get; set; }

@@ -18,7 +18,9 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
 
     public override string Name => "failed means without effect";
 
-    public override string Source => "Herlihy and Wing (1990), section 2; Kingsbury and Alvaro, Elle (VLDB 2020), section 4.1: failed and indeterminate operations";
+    public override string Source =>
+        "Herlihy and Wing (1990), section 2; Kingsbury and Alvaro, Elle (VLDB 2020), section 4.1: "
+        + "failed and indeterminate operations";
 
     public override void Answered(ClientAnswer answer)
     {
@@ -27,7 +29,9 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
         {
             if (part.Result is { } value && _values.TryGetValue((part.Key, value), out var write))
             {
-                Violate($"client {answer.Operation.Client}'s {answer.Operation.Describe()} finds client {write.Client}'s {write.Describe()}, which was answered as failed");
+                Violate(
+                    $"client {answer.Operation.Client}'s {answer.Operation.Describe()} finds client {write.Client}'s "
+                    + $"{write.Describe()}, which was answered as failed");
             }
         }
 
@@ -41,7 +45,9 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
 
             if (model.ResultsOf(answer.Body).Count > 0)
             {
-                Violate($"client {answer.Operation.Client}'s {answer.Operation.Describe()} was answered as failed, and has taken effect");
+                Violate(
+                    $"client {answer.Operation.Client}'s {answer.Operation.Describe()} was answered as failed, "
+                    + "and has taken effect");
             }
         }
     }
@@ -52,12 +58,15 @@ public sealed class FailedCommandCheck(StoreModel model) : Check
         {
             if (_failed.TryGetValue(body, out var operation))
             {
-                Violate($"client {operation.Client}'s {operation.Describe()} was answered as failed, and takes effect in slot {slot}{In(log)} on {replica}");
+                Violate(
+                    $"client {operation.Client}'s {operation.Describe()} was answered as failed, "
+                    + $"and takes effect in slot {slot}{In(log)} on {replica}");
             }
         }
     }
 
     /// <summary>A delete looks like every other delete of its key.</summary>
     private static bool IsUnique(Operation operation) =>
-        (operation.Kind == OperationKind.Transaction ? operation.Parts : [operation]).Any(part => part.Value is not null);
+        (operation.Kind == OperationKind.Transaction ? operation.Parts : [operation])
+            .Any(part => part.Value is not null);
 }

@@ -18,5 +18,6 @@ internal sealed class FastBallots
     /// <summary>Only the first report counts, because a slot never changes its kind.</summary>
     public void Open(string log, Ballot ballot, long firstSlot) => _firstSlots.TryAdd((log, ballot), firstSlot);
 
-    public bool Has(string log, Ballot ballot, long slot) => _firstSlots.TryGetValue((log, ballot), out var first) && slot >= first;
+    public bool Has(string log, Ballot ballot, long slot) =>
+        _firstSlots.TryGetValue((log, ballot), out var first) && slot >= first;
 }

@@ -52,7 +52,8 @@ public sealed class InstanceBook(IStateMachine machine)
         {
             foreach (var (otherBody, isOtherRead) in other.Commands)
             {
-                if (!(writesOnly ? isRead || isOtherRead : isRead && isOtherRead) && machine.Conflicts(body, otherBody) && !AreApart(body, otherBody))
+                if (!(writesOnly ? isRead || isOtherRead : isRead && isOtherRead) && machine.Conflicts(body, otherBody)
+                    && !AreApart(body, otherBody))
                 {
                     return true;
                 }
@@ -62,7 +63,9 @@ public sealed class InstanceBook(IStateMachine machine)
         return false;
     }
 
-    /// <summary>Commands about different objects commute, also where a cautious state machine says that they may not.</summary>
+    /// <summary>
+    /// Commands about different objects commute, also where a cautious state machine says that they may not.
+    /// </summary>
     private bool AreApart(ReadOnlySpan<byte> one, ReadOnlySpan<byte> other)
     {
         List<ObjectKey> ones = [], others = [];
@@ -115,7 +118,8 @@ public sealed class InstanceBook(IStateMachine machine)
 /// <summary>An instance as it was committed first.</summary>
 public sealed class CommittedInstance
 {
-    internal CommittedInstance(ReplicaId by, Instance instance, BatchView batch, InstanceSet dependencies, List<(byte[] Body, bool IsRead)> commands) =>
+    internal CommittedInstance(ReplicaId by, Instance instance, BatchView batch, InstanceSet dependencies,
+        List<(byte[] Body, bool IsRead)> commands) =>
         (By, Instance, Batch, Dependencies, Commands) = (by, instance, batch, dependencies, commands);
 
     /// <summary>The replica that reported it first.</summary>

@@ -6,7 +6,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// An instance is committed only when a phase-2 quorum has durable votes for its batch in one ballot, and it depends on all that these votes depend on.
+/// An instance is committed only when a phase-2 quorum has durable votes for its batch in one ballot, and it depends on
+/// all that these votes depend on.
 /// </summary>
 /// <param name="book">Votes count in the epoch in which they were given.</param>
 public sealed class InstanceVotesCheck(EpochBook book) : Check
@@ -18,7 +19,8 @@ public sealed class InstanceVotesCheck(EpochBook book) : Check
 
     public override string Source => "Ryabinin, Gotsman and Sutra, Making Democracy Work (2025): the commit protocol";
 
-    public override void Accepted(ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies)
+    public override void Accepted(
+        ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies)
     {
         if (!_votes.TryGetValue(instance, out var votes))
         {
@@ -40,12 +42,16 @@ public sealed class InstanceVotesCheck(EpochBook book) : Check
         }
 
         var view = BatchView.Of(batch);
-        var chosen = (_votes.GetValueOrDefault(instance) ?? []).Where(vote => vote.Batch == view && vote.Dependencies.IsWithin(dependencies))
+        var chosen = (_votes.GetValueOrDefault(instance) ?? [])
+            .Where(vote => vote.Batch == view && vote.Dependencies.IsWithin(dependencies))
             .GroupBy(static vote => (vote.Epoch, vote.Ballot))
-            .Any(votes => book.QuorumsOf(votes.Key.Epoch).IsPhase2Quorum(votes.Aggregate(VoteSet.Empty, static (all, vote) => all.With(vote.Member))));
+            .Any(votes => book.QuorumsOf(votes.Key.Epoch)
+                .IsPhase2Quorum(votes.Aggregate(VoteSet.Empty, static (all, vote) => all.With(vote.Member))));
         if (!chosen)
         {
-            Violate($"{replica} commits {instance} as {view} after {dependencies}, but no phase-2 quorum has voted for that in one ballot and epoch");
+            Violate(
+                $"{replica} commits {instance} as {view} after {dependencies}, "
+                + "but no phase-2 quorum has voted for that in one ballot and epoch");
         }
     }
 

@@ -15,7 +15,9 @@ public sealed class MonotonicReadsCheck(StoreModel model) : Check
 
     public override string Name => "monotonic reads";
 
-    public override string Source => "Terry et al., Session Guarantees for Weakly Consistent Replicated Data (1994), section 2: Read Your Writes, Monotonic Reads";
+    public override string Source =>
+        "Terry et al., Session Guarantees for Weakly Consistent Replicated Data (1994), section 2: "
+        + "Read Your Writes, Monotonic Reads";
 
     public override void Answered(ClientAnswer answer)
     {
@@ -56,7 +58,9 @@ public sealed class MonotonicReadsCheck(StoreModel model) : Check
         }
         else if (model.VersionOf(read.Key, read.Result, 0) is >= 0 and var old)
         {
-            Violate($"client {client}'s {read.Describe()} is version {old} of the key, older than version {least}, which it had seen by {earlier.Describe()}");
+            Violate(
+                $"client {client}'s {read.Describe()} is version {old} of the key, older than version {least}, "
+                + $"which it had seen by {earlier.Describe()}");
         }
         else
         {

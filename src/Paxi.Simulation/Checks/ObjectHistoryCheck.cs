@@ -13,7 +13,8 @@ internal sealed class ObjectHistoryCheck : Check
 
     public override string Name => "one history per object";
 
-    public override string Source => "Lamport, Malkhi and Zhou, Vertical Paxos and Primary-Backup Replication (PODC 2009)";
+    public override string Source =>
+        "Lamport, Malkhi and Zhou, Vertical Paxos and Primary-Backup Replication (PODC 2009)";
 
     /// <summary>Adds a write to the digests that travel with its objects.</summary>
     /// <returns>The digests before.</returns>
@@ -40,7 +41,9 @@ internal sealed class ObjectHistoryCheck : Check
                 var history = ExecutionLedger.Chain(found, [write.Digest]);
                 if (isFirst && _newest.TryGetValue(key, out var newest) && newest.History != found)
                 {
-                    Violate($"{replica} writes {key} in slot {slot}{In(log)}, and lacks the write before it{In(newest.Log)}");
+                    Violate(
+                        $"{replica} writes {key} in slot {slot}{In(log)}, "
+                        + $"and lacks the write before it{In(newest.Log)}");
                 }
                 else if (isFirst)
                 {
@@ -49,7 +52,8 @@ internal sealed class ObjectHistoryCheck : Check
                 }
                 else if (!_histories.Contains(history))
                 {
-                    Violate($"in slot {slot}{In(log)} {replica} has another {key} than the replica that executed it first");
+                    Violate(
+                        $"in slot {slot}{In(log)} {replica} has another {key} than the replica that executed it first");
                 }
             }
         }

@@ -3,8 +3,12 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>As <see cref="ObservedStateMachine"/>, of a state machine that writes and reads its state in parts: it does so here too.</summary>
-internal sealed class ObservedPartedStateMachine(ExecutionLedger ledger, ReplicaExecution execution, IPartedStateMachine inner)
+/// <summary>
+/// As <see cref="ObservedStateMachine"/>, of a state machine that writes and reads its state in parts: it does so here
+/// too.
+/// </summary>
+internal sealed class ObservedPartedStateMachine(
+    ExecutionLedger ledger, ReplicaExecution execution, IPartedStateMachine inner)
     : ObservedStateMachine(ledger, execution, inner), IPartedStateMachine
 {
     /// <summary>So short that a small state too comes in several.</summary>
@@ -45,7 +49,9 @@ internal sealed class ObservedPartedStateMachine(ExecutionLedger ledger, Replica
         public void Dispose() => parts.Dispose();
     }
 
-    /// <summary>Keeps everything until the end: the ledger compares it with what the state machine writes then.</summary>
+    /// <summary>
+    /// Keeps everything until the end: the ledger compares it with what the state machine writes then.
+    /// </summary>
     private sealed class Target(Action<ReadOnlyMemory<byte>> read) : ISnapshotTarget
     {
         private readonly ArrayBufferWriter<byte> _whole = new();

@@ -6,10 +6,12 @@ using Paxi.Actors.Wire;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A replica's state machine, which tells the ledger what takes effect. Its snapshots carry, before the state machine's own, a digest of all that took effect, so that
-/// the ledger can tell whether a restored replica holds exactly what the snapshot claims to cover.
+/// A replica's state machine, which tells the ledger what takes effect. Its snapshots carry, before the state machine's
+/// own, a digest of all that took effect, so that the ledger can tell whether a restored replica holds exactly what the
+/// snapshot claims to cover.
 /// </summary>
-internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution execution, IStateMachine inner) : IObjectStateMachine, IWrappedMachine
+internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution execution, IStateMachine inner)
+    : IObjectStateMachine, IWrappedMachine
 {
     public IStateMachine Inner { get; } = inner;
 
@@ -97,13 +99,19 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         return [.. keys.Select(key => key.ToString())];
     }
 
-    /// <summary>Protocols that can do without objects treat a command whose objects are not told as one of a machine that has none.</summary>
+    /// <summary>
+    /// Protocols that can do without objects treat a command whose objects are not told as one of a machine that has
+    /// none.
+    /// </summary>
     public void ListObjects(ReadOnlySpan<byte> command, ICollection<ObjectKey> objects) =>
-        (Inner as IObjectStateMachine ?? throw new InvalidCommandException($"{Inner.GetType().Name} has no objects")).ListObjects(command, objects);
+        (Inner as IObjectStateMachine ?? throw new InvalidCommandException($"{Inner.GetType().Name} has no objects"))
+            .ListObjects(command, objects);
 
-    public bool TouchesAll(ReadOnlySpan<byte> command) => Inner is IObjectStateMachine objects && objects.TouchesAll(command);
+    public bool TouchesAll(ReadOnlySpan<byte> command) =>
+        Inner is IObjectStateMachine objects && objects.TouchesAll(command);
 
-    public bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) => Objects.TryOverwrite(command, result);
+    public bool TryOverwrite(ReadOnlySpan<byte> command, IBufferWriter<byte> result) =>
+        Objects.TryOverwrite(command, result);
 
     public bool Removes(ReadOnlySpan<byte> command) => Objects.Removes(command);
 

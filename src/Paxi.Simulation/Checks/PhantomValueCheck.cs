@@ -13,7 +13,8 @@ public sealed class PhantomValueCheck(StoreModel model) : Check
 {
     public override string Name => "no phantom values";
 
-    public override string Source => "Lamport, Paxos Made Simple (2001), section 2.1: only a value that has been proposed may be chosen";
+    public override string Source =>
+        "Lamport, Paxos Made Simple (2001), section 2.1: only a value that has been proposed may be chosen";
 
     public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
@@ -30,7 +31,9 @@ public sealed class PhantomValueCheck(StoreModel model) : Check
         {
             if (operation.Ok == true && part.Result is { } value && !model.WasIssued(part.Key, value))
             {
-                Violate($"client {operation.Client}'s {operation.Describe()} found {Operation.Quote(value)} in {part.Key}, which no client has written");
+                Violate(
+                    $"client {operation.Client}'s {operation.Describe()} found {Operation.Quote(value)} in {part.Key}, "
+                    + "which no client has written");
             }
         }
     }

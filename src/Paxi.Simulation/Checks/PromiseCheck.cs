@@ -11,7 +11,8 @@ public sealed class PromiseCheck : Check
 
     public override string Name => "promises";
 
-    public override string Source => "Lamport, Paxos Made Simple (2001), section 2.2, P1a; section 2.3: an acceptor remembers across failures";
+    public override string Source =>
+        "Lamport, Paxos Made Simple (2001), section 2.2, P1a; section 2.3: an acceptor remembers across failures";
 
     public override void Promised(ReplicaId replica, string log, Ballot ballot)
     {

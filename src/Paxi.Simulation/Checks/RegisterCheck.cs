@@ -16,12 +16,16 @@ public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
     private readonly HashSet<ReplicaId> _lost = [];
 
     /// <summary>Each time that a replica began anew: the epoch in which, and what it had had until then.</summary>
-    private readonly Dictionary<ReplicaId, List<(long Epoch, SortedDictionary<string, RegisterVersion> Held)>> _before = [];
-    private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion>> _held = new(StringComparer.Ordinal);
+    private readonly Dictionary<ReplicaId, List<(long Epoch, SortedDictionary<string, RegisterVersion> Held)>>
+        _before = [];
+    private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion>> _held =
+        new(StringComparer.Ordinal);
 
     public override string Name => "registers";
 
-    public override string Source => "Attiya, Bar-Noy and Dolev, Sharing Memory Robustly in Message-Passing Systems (1995), section 4; Lynch and Shvartsman (1997), section 4";
+    public override string Source =>
+        "Attiya, Bar-Noy and Dolev, Sharing Memory Robustly in Message-Passing Systems (1995), section 4; "
+        + "Lynch and Shvartsman (1997), section 4";
 
     /// <summary>A voter that has not seen a deletion would undo it with its older value.</summary>
     public override void Forgets(ReplicaId replica, string register, RegisterVersion version)
@@ -92,23 +96,28 @@ public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
 
         if (!quorums.IsPhase2Quorum(holders))
         {
-            Violate($"{replica} answers by version {version} of {register}, which no quorum has on disk in epoch {epoch}: only {quorums.Show(holders)} of {quorums.Members.Length} voters");
+            Violate(
+                $"{replica} answers by version {version} of {register}, which no quorum has on disk in epoch {epoch}: "
+                + $"only {quorums.Show(holders)} of {quorums.Members.Length} voters");
         }
     }
 
     /// <summary>
-    /// What it had said counts for as long as nobody votes in its place: a quorum that answers without it meets the others who have the version.
+    /// What it had said counts for as long as nobody votes in its place: a quorum that answers without it meets the
+    /// others who have the version.
     /// </summary>
     public override void LostDisk(ReplicaId replica) => _lost.Add(replica);
 
     /// <summary>Whether it has told those in that epoch that it has the version or a later one.</summary>
     private bool Has(ReplicaId replica, string register, RegisterVersion version, long epoch)
     {
-        if (_before.TryGetValue(replica, out var all) && all.FindIndex(before => before.Epoch > epoch) is >= 0 and var index)
+        if (_before.TryGetValue(replica, out var all)
+            && all.FindIndex(before => before.Epoch > epoch) is >= 0 and var index)
         {
             return all[index].Held.TryGetValue(register, out var past) && past >= version;
         }
 
-        return _held.TryGetValue(register, out var versions) && versions.TryGetValue(replica, out var held) && held >= version;
+        return _held.TryGetValue(register, out var versions) && versions.TryGetValue(replica, out var held)
+            && held >= version;
     }
 }

@@ -12,7 +12,8 @@ namespace Paxi.TestKit.Checks;
 /// <param name="book">Who votes, and which registers have places of their own.</param>
 public sealed class ReplicasConvergeCheck(EpochBook book) : Check
 {
-    private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion[]>> _held = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, SortedDictionary<ReplicaId, RegisterVersion[]>> _held =
+        new(StringComparer.Ordinal);
     private (long Epoch, Spread? Spread) _newest;
 
     public override string Name => "replicas converge";
@@ -28,21 +29,26 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
         }
     }
 
-    public override void Holds(ReplicaId replica, string register, RegisterVersion version) => Hold(replica, register, [version]);
+    public override void Holds(ReplicaId replica, string register, RegisterVersion version) =>
+        Hold(replica, register, [version]);
 
-    public override void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings) => Hold(replica, register, [.. siblings.Distinct().Order()]);
+    public override void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings) =>
+        Hold(replica, register, [.. siblings.Distinct().Order()]);
 
-    public override void Forgets(ReplicaId replica, string register, RegisterVersion version) => Hold(replica, register, []);
+    public override void Forgets(ReplicaId replica, string register, RegisterVersion version) =>
+        Hold(replica, register, []);
 
     public override void Spreads(ReplicaId replica, Spread spread) =>
         _newest = book.EpochOf(replica) >= _newest.Epoch ? (book.EpochOf(replica), spread) : _newest;
 
     /// <summary>Who is to hold it in the newest epoch.</summary>
-    internal IReadOnlyCollection<ReplicaId> OwnersOf(string register) => _newest.Epoch == book.Newest.Number && _newest.Spread is { } spread
-        ? spread.OwnersOf(register)
-        : [.. book.Newest.Voters.Where(voter => book.Holds(voter, register))];
+    internal IReadOnlyCollection<ReplicaId> OwnersOf(string register) =>
+        _newest.Epoch == book.Newest.Number && _newest.Spread is { } spread
+            ? spread.OwnersOf(register)
+            : [.. book.Newest.Voters.Where(voter => book.Holds(voter, register))];
 
-    internal RegisterVersion[] HeldBy(ReplicaId replica, string register) => _held.GetValueOrDefault(register)?.GetValueOrDefault(replica) ?? [];
+    internal RegisterVersion[] HeldBy(ReplicaId replica, string register) =>
+        _held.GetValueOrDefault(register)?.GetValueOrDefault(replica) ?? [];
 
     /// <summary>A register of which two voters hold different versions, in one line; null when there is none.</summary>
     /// <param name="broken">Voters that do not count.</param>
@@ -70,9 +76,11 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
 
             // For an owner that stays away others keep what they have.
             if (_newest.Spread is not null && !owners.Any(broken.Contains)
-                && replicas.Keys.Except(owners).Except(broken).Where(other => replicas[other].Length > 0).ToArray() is [var stray, ..])
+                && replicas.Keys.Except(owners).Except(broken).Where(other => replicas[other].Length > 0).ToArray()
+                    is [var stray, ..])
             {
-                return $"{stray} still holds {Show(replicas[stray])} of {register}, whose owners are {string.Join(", ", owners)}";
+                return $"{stray} still holds {Show(replicas[stray])} of {register}, "
+                    + $"whose owners are {string.Join(", ", owners)}";
             }
         }
 
@@ -82,7 +90,8 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
     /// <summary>The replicas did not come to that.</summary>
     public void Fail(string message) => Violate(message);
 
-    private static string Show(RegisterVersion[] versions) => versions.Length == 0 ? "nothing" : $"version {string.Join(" and ", versions)}";
+    private static string Show(RegisterVersion[] versions) =>
+        versions.Length == 0 ? "nothing" : $"version {string.Join(" and ", versions)}";
 
     private void Hold(ReplicaId replica, string register, RegisterVersion[] versions)
     {

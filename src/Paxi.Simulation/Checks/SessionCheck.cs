@@ -16,9 +16,11 @@ public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order
 {
     private readonly Dictionary<(long Client, string Key), (string Value, Operation What)> _seen = [];
 
-    public override string Name => guarantee == SessionGuarantees.MonotonicReads ? "monotonic reads" : "read your writes";
+    public override string Name =>
+        guarantee == SessionGuarantees.MonotonicReads ? "monotonic reads" : "read your writes";
 
-    public override string Source => "Terry et al., Session Guarantees for Weakly Consistent Replicated Data (1994), section 2";
+    public override string Source =>
+        "Terry et al., Session Guarantees for Weakly Consistent Replicated Data (1994), section 2";
 
     public override void Answered(ClientAnswer answer)
     {
@@ -54,13 +56,16 @@ public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order
             // Which deletion left it absent nothing tells.
             if (!model.WasDeleted(read.Key))
             {
-                Violate($"client {read.Client}'s {read.Describe()} finds nothing after {before.What.Describe()}, and nobody has deleted the key");
+                Violate(
+                    $"client {read.Client}'s {read.Describe()} finds nothing after {before.What.Describe()}, "
+                    + "and nobody has deleted the key");
             }
         }
         else if (order.Add(before.Value, read) is { } contrary)
         {
-            Violate($"client {read.Client}'s {read.Describe()} is older than what it had seen by {before.What.Describe()}: "
-                + $"client {contrary.Client}'s {contrary.Describe()} came later");
+            Violate(
+                $"client {read.Client}'s {read.Describe()} is older than what it had seen by {before.What.Describe()}: "
+                    + $"client {contrary.Client}'s {contrary.Describe()} came later");
         }
     }
 }

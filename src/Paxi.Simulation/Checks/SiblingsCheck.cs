@@ -26,20 +26,23 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
 
     public override void Restarted(ReplicaId replica) => _starts[replica] = _starts.GetValueOrDefault(replica) + 1;
 
-    public override void Shows(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
+    public override void Shows(
+        ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
     {
         var known = Find(register);
         known.Shown.Add((context, [.. siblings.OrderDescending()]));
         known.Contexts[context] = known.PastOf(siblings).Union(known.Contexts.GetValueOrDefault(context, Past.None));
     }
 
-    public override void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
+    public override void Writes(
+        ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
         var known = Find(register);
         known.Values[version] = _issued.GetValueOrDefault(BatchView.DigestOf(command.Span));
         var seen = context is null ? new Past(version, []) : known.Contexts.GetValueOrDefault(context, Past.None);
         var start = _starts.GetValueOrDefault(replica);
-        if (known.Pasts.ContainsKey(version) && !(known.OnlyInMemory.TryGetValue(version, out var givenIn) && givenIn < start))
+        if (known.Pasts.ContainsKey(version)
+            && !(known.OnlyInMemory.TryGetValue(version, out var givenIn) && givenIn < start))
         {
             Violate($"{replica} gives version {version} of {register} to a second write");
         }
@@ -50,7 +53,8 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
             known.OnlyInMemory[version] = start;
         }
 
-        if (placed.OwnersOf(register).Count is var owners && owners < Math.Min(_spread?.Copies ?? 0, book.Newest.Voters.Length))
+        if (placed.OwnersOf(register).Count is var owners
+            && owners < Math.Min(_spread?.Copies ?? 0, book.Newest.Voters.Length))
         {
             Violate($"{register} has {owners} distinct owners, not {_spread!.Copies}");
         }
@@ -90,11 +94,13 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     {
         var known = Find(register);
         known.Acknowledged.Add(version);
-        var holders = known.EverHeld.Where(held => known.Cover([held.Version], version)).DistinctBy(static held => held.Replica).Count();
+        var holders = known.EverHeld.Where(held => known.Cover([held.Version], version))
+            .DistinctBy(static held => held.Replica).Count();
         var needed = Math.Min(_spread?.Acknowledging ?? 1, book.QuorumsOf(book.EpochOf(replica)).Members.Length);
         if (holders < needed)
         {
-            Violate($"{replica} acknowledges version {version} of {register}, which {holders} had on disk, not {needed}");
+            Violate(
+                $"{replica} acknowledges version {version} of {register}, which {holders} had on disk, not {needed}");
         }
     }
 
@@ -112,14 +118,18 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     {
         foreach (var (register, known) in _registers)
         {
-            var reachable = known.PastOf(known.Held.Where(held => !broken.Contains(held.Key)).SelectMany(static held => held.Value));
-            var away = known.PastOf(broken.SelectMany(replica => known.Held.GetValueOrDefault(replica, [])).Concat(known.Lost));
+            var reachable = known.PastOf(
+                known.Held.Where(held => !broken.Contains(held.Key)).SelectMany(static held => held.Value));
+            var away = known.PastOf(
+                broken.SelectMany(replica => known.Held.GetValueOrDefault(replica, [])).Concat(known.Lost));
             foreach (var owner in placed.OwnersOf(register).Except(broken))
             {
                 var own = known.PastOf(placed.HeldBy(owner, register));
-                if (known.Acknowledged.FindIndex(one => !own.Has(one) && (reachable.Has(one) || !away.Has(one))) is >= 0 and var at)
+                if (known.Acknowledged.FindIndex(one => !own.Has(one) && (reachable.Has(one) || !away.Has(one)))
+                    is >= 0 and var at)
                 {
-                    return $"{owner} has neither the acknowledged version {known.Acknowledged[at]} of {register} nor one that replaced it";
+                    return $"{owner} has neither the acknowledged version {known.Acknowledged[at]} of {register} nor "
+                        + "one that replaced it";
                 }
             }
         }
@@ -134,15 +144,19 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
     internal void Read(string register, string?[] values, string context)
     {
         var known = Find(register);
-        if (!known.Shown.Exists(shown => shown.Context == context && shown.Versions.Select(known.Values.GetValueOrDefault).SequenceEqual(values)))
+        if (!known.Shown.Exists(shown =>
+            shown.Context == context && shown.Versions.Select(known.Values.GetValueOrDefault).SequenceEqual(values)))
         {
-            Violate($"a client reads {values.Length} siblings of {register} that are not the values of the versions under their context");
+            Violate(
+                $"a client reads {values.Length} siblings of {register} that are not the values of the versions "
+                + "under their context");
         }
     }
 
     /// <summary>What a client has written in the latest version that these owners hold.</summary>
     internal string? LatestValue(string register, IEnumerable<ReplicaId> owners) =>
-        Find(register).Values.GetValueOrDefault(owners.SelectMany(owner => placed.HeldBy(owner, register)).DefaultIfEmpty().Max());
+        Find(register).Values.GetValueOrDefault(
+            owners.SelectMany(owner => placed.HeldBy(owner, register)).DefaultIfEmpty().Max());
 
     private Register Find(string register) =>
         _registers.TryGetValue(register, out var known) ? known : _registers[register] = new Register();
@@ -163,8 +177,8 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
         public Dictionary<RegisterVersion, Past> Pasts { get; } = [];
 
         /// <summary>
-        /// Writes with a context that no disk has had, and in which start of their coordinator they were given. Nobody hears of
-        /// one before its sync, so after a crash its version is free.
+        /// Writes with a context that no disk has had, and in which start of their coordinator they were given. Nobody
+        /// hears of one before its sync, so after a crash its version is free.
         /// </summary>
         public Dictionary<RegisterVersion, int> OnlyInMemory { get; } = [];
 

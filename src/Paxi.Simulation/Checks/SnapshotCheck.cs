@@ -2,23 +2,30 @@ using Paxi.Actors;
 
 namespace Paxi.TestKit.Checks;
 
-/// <summary>A snapshot restores exactly what it claims to cover: every command up to its slot has taken effect, none after it, and nothing else.</summary>
+/// <summary>
+/// A snapshot restores exactly what it claims to cover: every command up to its slot has taken effect, none after it,
+/// and nothing else.
+/// </summary>
 public sealed class SnapshotCheck : Check
 {
     public override string Name => "snapshots";
 
-    public override string Source => "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (2014), section 7: log compaction";
+    public override string Source =>
+        "Ongaro and Ousterhout, In Search of an Understandable Consensus Algorithm (2014), section 7: log compaction";
 
     public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) =>
         Compare(replica, FormattableString.Invariant($"slot {slot}{In(log)}"), "that slot", state);
 
-    public override void Restored(ReplicaId replica, InstanceSet executed, RestoredState state) => Compare(replica, executed.ToString(), "them", state);
+    public override void Restored(ReplicaId replica, InstanceSet executed, RestoredState state) =>
+        Compare(replica, executed.ToString(), "them", state);
 
     private void Compare(ReplicaId replica, string covered, string pronoun, RestoredState state)
     {
         if (!state.IsFaithful)
         {
-            Violate($"{replica} was restored to {covered}, and its state machine does not write the snapshot that it has read");
+            Violate(
+                $"{replica} was restored to {covered}, and its state machine does not write the "
+                + "snapshot that it has read");
         }
         else if (state.Expected is null && state.Effects != 0)
         {

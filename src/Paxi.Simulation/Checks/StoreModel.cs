@@ -76,8 +76,8 @@ public sealed class StoreModel
         _results.TryGetValue(body, out var known) ? known : [];
 
     /// <summary>
-    /// The first version of the key, at or after <paramref name="least"/>, that has this value (null: absent); -1 when there is none. Version 0 is the absence before
-    /// the first write.
+    /// The first version of the key, at or after <paramref name="least"/>, that has this value (null: absent); -1 when
+    /// there is none. Version 0 is the absence before the first write.
     /// </summary>
     public int VersionOf(string key, string? value, int least) => Of(key).Find(value, least);
 

@@ -36,7 +36,9 @@ public sealed class TransactionBytesCheck : Check
         _attempts[share.Attempt] = (slots, bytes, largest, isCommitted);
         if (isCommitted && bytes > ((long)Copies * largest) + (slots * BytesPerSlot))
         {
-            Violate($"with slot {slot}{In(log)} a transaction has {bytes} bytes in {slots} slots, and the largest of them has {largest}");
+            Violate(
+                $"with slot {slot}{In(log)} a transaction has {bytes} bytes in {slots} slots, "
+                + $"and the largest of them has {largest}");
         }
     }
 }

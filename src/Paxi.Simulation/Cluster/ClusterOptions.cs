@@ -35,7 +35,10 @@ public sealed record ClusterOptions
     /// </summary>
     public bool IsNew { get; init; }
 
-    /// <summary>The content of a section <c>paxi</c>, in HOCON; keys that it lacks have their defaults (<see cref="Reference"/>).</summary>
+    /// <summary>
+    /// The content of a section <c>paxi</c>, in HOCON; keys that it lacks have their defaults
+    /// (<see cref="Reference"/>).
+    /// </summary>
     public string Settings { get; init; } = "";
 
     public NetworkOptions Network { get; init; } = new();

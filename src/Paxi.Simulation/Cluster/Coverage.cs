@@ -27,7 +27,9 @@ public sealed class Coverage
     /// <summary>Slots of them without a command.</summary>
     public long NoOps { get; set; }
 
-    /// <summary>Executions of a slot long after the first replica had executed it: a replica catches up by the log.</summary>
+    /// <summary>
+    /// Executions of a slot long after the first replica had executed it: a replica catches up by the log.
+    /// </summary>
     public long CaughtUp { get; set; }
 
     /// <summary>State machines restored from a snapshot, after a restart or from a peer.</summary>
@@ -53,7 +55,8 @@ public sealed class Coverage
 
     public long this[string name]
     {
-        get => _others.TryGetValue(name, out var value) ? value : Steps().FirstOrDefault(step => step.Name == name).Value;
+        get =>
+            _others.TryGetValue(name, out var value) ? value : Steps().FirstOrDefault(step => step.Name == name).Value;
         set => _others[name] = value;
     }
 
@@ -79,7 +82,8 @@ public sealed class Coverage
     /// <summary>Those that are counted at every step, and so have no entry to look up.</summary>
     private IEnumerable<(string Name, long Value)> Steps() => new[]
     {
-        ("elections", Elections), ("promises", Promises), ("votes", Votes), ("decisions", Decisions), ("slots", Slots), ("no-ops", NoOps), ("slots caught up", CaughtUp),
+        ("elections", Elections), ("promises", Promises), ("votes", Votes), ("decisions", Decisions), ("slots", Slots),
+        ("no-ops", NoOps), ("slots caught up", CaughtUp),
         ("snapshots restored", SnapshotsRestored), ("snapshots from peers", SnapshotsFromPeers),
     }.Where(step => step.Item2 != 0);
 
@@ -122,5 +126,6 @@ public sealed class Coverage
         }
     }
 
-    private static long Sum(SimulatedCluster cluster, Func<DiskCounters, long> counter) => cluster.Nodes.Sum(node => counter(node.Disk.Counters));
+    private static long Sum(SimulatedCluster cluster, Func<DiskCounters, long> counter) =>
+        cluster.Nodes.Sum(node => counter(node.Disk.Counters));
 }

@@ -52,8 +52,9 @@ public sealed class DecidedOrder
     private static bool IsRead(Operation operation) => PartsOf(operation).All(part => part.Kind == OperationKind.Get);
 
     /// <summary>
-    /// The operations that took effect. Equal commands (deletes of a key) are told apart by their answers and their times: of those that fit, one that says what it found before one that does not (an
-    /// absent value says nothing, and fits everywhere), and then the one that ends first.
+    /// The operations that took effect. Equal commands (deletes of a key) are told apart by their answers and their
+    /// times: of those that fit, one that says what it found before one that does not (an absent value says nothing,
+    /// and fits everywhere), and then the one that ends first.
     /// </summary>
     private List<int> Writes(IReadOnlyList<Operation> operations)
     {
@@ -66,7 +67,8 @@ public sealed class DecidedOrder
             foreach (var candidate in _issued.GetValueOrDefault(body) ?? [])
             {
                 var operation = operations[candidate];
-                if (operation.Ok != false && !taken.Contains(candidate) && operation.Start <= time && Fits(store, operation)
+                if (operation.Ok != false && !taken.Contains(candidate) && operation.Start <= time
+                    && Fits(store, operation)
                     && (next is null || Rank(operation).CompareTo(Rank(operations[next.Value])) < 0))
                 {
                     next = candidate;
@@ -109,7 +111,10 @@ public sealed class DecidedOrder
         return agrees;
     }
 
-    /// <summary>The proof: every completed operation is in the order once, real time is kept, and the answers are those of the replay.</summary>
+    /// <summary>
+    /// The proof: every completed operation is in the order once, real time is kept, and the answers are those of the
+    /// replay.
+    /// </summary>
     private static bool Holds(IReadOnlyList<Operation> operations, IReadOnlyList<int> order)
     {
         var seen = new HashSet<int>();
@@ -146,12 +151,15 @@ public sealed class DecidedOrder
             store[part.Key] = null;
         }
 
-        return !isAnswered || ((part.Kind != OperationKind.Get ? part.Result is null || part.Result == found : part.Result == found)
-            && (part.Kind != OperationKind.CompareAndSet || part.Swapped == swaps));
+        return !isAnswered
+            || ((part.Kind != OperationKind.Get ? part.Result is null || part.Result == found : part.Result == found)
+                && (part.Kind != OperationKind.CompareAndSet || part.Swapped == swaps));
     }
 }
 
-/// <summary>Finds for each read the earliest place between the writes that real time allows and where it finds what it returned.</summary>
+/// <summary>
+/// Finds for each read the earliest place between the writes that real time allows and where it finds what it returned.
+/// </summary>
 internal sealed class ReadPlacement
 {
     private readonly IReadOnlyList<Operation> _operations;

@@ -28,7 +28,8 @@ internal static class GivenSettings
         }
         catch (Exception problem) when (problem is not OutOfMemoryException)
         {
-            throw new GivenSettingsException($"--set must be HOCON, as in 'grid.fz = 1': {problem.Message.ReplaceLineEndings(" ")}");
+            throw new GivenSettingsException(
+                $"--set must be HOCON, as in 'grid.fz = 1': {problem.Message.ReplaceLineEndings(" ")}");
         }
 
         return fault is null ? lines : throw new GivenSettingsException($"--set: {fault.Message}");
@@ -55,7 +56,9 @@ internal static class GivenSettings
         }
         catch (ArgumentException fault)
         {
-            var with = generatedBy is { } seed ? FormattableString.Invariant($" does not go with what seed {seed} draws") : "";
+            var with = generatedBy is { } seed
+                ? FormattableString.Invariant($" does not go with what seed {seed} draws")
+                : "";
             throw new GivenSettingsException($"--set{with}: {fault.Message.ReplaceLineEndings(" ")}");
         }
     }

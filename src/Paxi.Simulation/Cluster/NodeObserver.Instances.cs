@@ -28,7 +28,8 @@ internal sealed partial class NodeObserver
         }
     }
 
-    public void Writes(ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
+    public void Writes(
+        ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
     {
         if (!system.IsDead)
         {
@@ -46,7 +47,8 @@ internal sealed partial class NodeObserver
         }
     }
 
-    public void Accepted(ReplicaId replica, Instance instance, Ballot ballot, Batch batch, IReadOnlyCollection<InstanceRange> dependencies)
+    public void Accepted(ReplicaId replica, Instance instance, Ballot ballot, Batch batch,
+        IReadOnlyCollection<InstanceRange> dependencies)
     {
         if (!system.IsDead)
         {
@@ -57,7 +59,8 @@ internal sealed partial class NodeObserver
         }
     }
 
-    public void Committed(ReplicaId replica, Instance instance, Batch batch, IReadOnlyCollection<InstanceRange> dependencies)
+    public void Committed(
+        ReplicaId replica, Instance instance, Batch batch, IReadOnlyCollection<InstanceRange> dependencies)
     {
         if (!system.IsDead)
         {
@@ -101,5 +104,6 @@ internal sealed partial class NodeObserver
     }
 
     private void Record(Moment moment, ReplicaId replica, Instance instance) =>
-        cluster.World.RecordNumbers((ulong)moment, replica.Packed, instance.Owner.Packed, BitConverter.GetBytes(instance.Index));
+        cluster.World.RecordNumbers(
+            (ulong)moment, replica.Packed, instance.Owner.Packed, BitConverter.GetBytes(instance.Index));
 }

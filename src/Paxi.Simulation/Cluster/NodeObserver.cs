@@ -52,7 +52,8 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     }
 
     public void Differs(ReplicaId replica, ReplicaId peer, string where) =>
-        cluster.Checks.Report(HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
+        cluster.Checks.Report(
+            HashesAgree, "the hashes that replicas compare", $"{replica} and {peer} differ in {where}");
 
     public void Disputes(ReplicaId replica, ReplicaId peer, string reason)
     {
@@ -110,7 +111,8 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
             cluster.World.RecordNumbers((ulong)Moment.Lead, replica.Packed, ballot.Packed, []);
             cluster.Checks.Led(replica, log, ballot);
             cluster.Coverage.Elections++;
-            if (log.Length > 0 && cluster.LeaderOf(log) is { } before && !cluster.Epochs.Newest.Members.Contains(before))
+            if (log.Length > 0 && cluster.LeaderOf(log) is { } before
+                && !cluster.Epochs.Newest.Members.Contains(before))
             {
                 cluster.Coverage["handed over at leave"]++;
             }
@@ -129,7 +131,8 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
-    public void Decided(ReplicaId replica, string log, long slot, Batch batch) => Decided(replica, log, slot, batch, null);
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch) =>
+        Decided(replica, log, slot, batch, null);
 
     public void Decided(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
     {
@@ -142,7 +145,8 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
-    public void Executed(ReplicaId replica, string log, long slot, Batch batch) => Executed(replica, log, slot, batch, null);
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch) =>
+        Executed(replica, log, slot, batch, null);
 
     public void Executed(ReplicaId replica, string log, long slot, Batch batch, SlotShare? share)
     {
@@ -164,7 +168,9 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
     }
 
-    /// <summary>Who executes a slot first has proposed it, nearly always, and goes on with the transaction from there.</summary>
+    /// <summary>
+    /// Who executes a slot first has proposed it, nearly always, and goes on with the transaction from there.
+    /// </summary>
     private void ReportShare(ReplicaId replica, SlotShare share)
     {
         var (name, moment) = share.Kind switch

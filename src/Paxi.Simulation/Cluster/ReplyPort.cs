@@ -3,7 +3,9 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Where an answer goes that no actor waits for: told at once, on the world's thread, without a mailbox.</summary>
+/// <summary>
+/// Where an answer goes that no actor waits for: told at once, on the world's thread, without a mailbox.
+/// </summary>
 internal sealed class ReplyPort(SimulatedSystem host, Action<object> receive) : MinimalActorRef
 {
     public override ActorPath Path { get; } = new RootActorPath(new Address("akka", host.Name)) / "simulation" / "port";

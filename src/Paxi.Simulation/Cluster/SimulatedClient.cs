@@ -19,7 +19,10 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public sealed class SimulatedClient
 {
-    /// <summary>Numbers of the history's clients that are chosen here, not by the caller: this client's number times this, and on.</summary>
+    /// <summary>
+    /// Numbers of the history's clients that are chosen here, not by the caller: this client's number times this, and
+    /// on.
+    /// </summary>
     private const long Numbers = 100_000;
 
     private readonly SimulatedCluster _cluster;
@@ -29,13 +32,15 @@ public sealed class SimulatedClient
     private readonly WireWriter _body = new();
     private long _next;
 
-    internal SimulatedClient(SimulatedCluster cluster, SimulatedSystem system, int number, ClientSettings settings, int zone)
+    internal SimulatedClient(
+        SimulatedCluster cluster, SimulatedSystem system, int number, ClientSettings settings, int zone)
     {
         (_cluster, _system, Number, _readMode) = (cluster, system, number, settings.ReadMode);
         Name = $"c{number}";
         _next = number * Numbers;
         var transport = cluster.Network.AttachClient(Name, system, zone);
-        Actor = system.ActorSystem.ActorOf(ClientActor.Props(settings, transport, cluster.World.Random.Fork($"client {number}")), Name);
+        Actor = system.ActorSystem.ActorOf(
+            ClientActor.Props(settings, transport, cluster.World.Random.Fork($"client {number}")), Name);
     }
 
     /// <summary>From 1, in the order of creation.</summary>
@@ -53,7 +58,8 @@ public sealed class SimulatedClient
     /// <param name="session">
     /// The client's number in the history, which has one command under way at most; null takes a free one.
     /// </param>
-    public void Send(Command command, Action<Reply> answered, long? session = null) => Send(command, null, answered, session);
+    public void Send(Command command, Action<Reply> answered, long? session = null) =>
+        Send(command, null, answered, session);
 
     /// <summary>The same; a conditional that means the same goes in the command's place.</summary>
     internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
@@ -84,7 +90,8 @@ public sealed class SimulatedClient
             _cluster.Model.IssueOther(body);
         }
 
-        var ended = _cluster.CustomMachine?.Begin(_body.ToArray(), isAnswerChecked: command is Invoke && mode != ReadMode.Any)
+        var ended = _cluster.CustomMachine?.Begin(
+            _body.ToArray(), isAnswerChecked: command is Invoke && mode != ReadMode.Any)
             ?? _cluster.StoreCheck?.Begin(number, command, body, mode);
         _cluster.World.Adopt();
         Actor.Tell(conditional ?? command, new ReplyPort(_system, message =>
@@ -186,9 +193,10 @@ internal static class HistoryCommands
         _ => null,
     };
 
-    public static int Invoke(HistoryRecorder history, Operation operation) => operation.Kind == OperationKind.Transaction
-        ? history.InvokeTransaction(operation.Client, operation.Parts)
-        : history.Invoke(operation.Client, operation.Kind, operation.Key, operation.Value, operation.Expected);
+    public static int Invoke(HistoryRecorder history, Operation operation) =>
+        operation.Kind == OperationKind.Transaction
+            ? history.InvokeTransaction(operation.Client, operation.Parts)
+            : history.Invoke(operation.Client, operation.Kind, operation.Key, operation.Value, operation.Expected);
 
     public static void End(HistoryRecorder history, int token, Operation done)
     {
@@ -227,5 +235,6 @@ internal static class HistoryCommands
         _ => operation with { Result = Text(reply.Value) },
     };
 
-    public static string? Text(ReadOnlyMemory<byte>? value) => value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
+    public static string? Text(ReadOnlyMemory<byte>? value) =>
+        value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
 }

@@ -26,7 +26,8 @@ public sealed class SimulatedCluster : IDisposable
     private static readonly Config s_systemConfig = SimulatedWorld.DefaultConfig
         .WithFallback(SystemConfiguration.ListedMessagesOnly).WithFallback(Reference.Whole);
 
-    private static readonly SessionGuarantees[] Guarantees = [SessionGuarantees.ReadYourWrites, SessionGuarantees.MonotonicReads];
+    private static readonly SessionGuarantees[] Guarantees =
+        [SessionGuarantees.ReadYourWrites, SessionGuarantees.MonotonicReads];
 
     private readonly ClusterOptions _options;
     private readonly WireRegistry _registry;
@@ -36,16 +37,21 @@ public sealed class SimulatedCluster : IDisposable
     private readonly Dictionary<string, (Ballot Ballot, ReplicaId Replica, ReplicaId? Deposed)> _leaders = [];
     private readonly List<string> _ledLogs = [];
 
-    /// <exception cref="ArgumentException">The settings are wrong; the message is one line that names the key.</exception>
+    /// <exception cref="ArgumentException">
+    /// The settings are wrong; the message is one line that names the key.
+    /// </exception>
     public SimulatedCluster(IProtocol protocol, ClusterOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(protocol);
         Protocol = protocol;
         _options = options ?? new ClusterOptions();
         Settings = Reference.Section(ConfigurationFactory.ParseString(_options.Settings));
-        var sizes = _options.ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(_options.Nodes, _options.Zones)] : _options.ZoneSizes;
+        var sizes = _options.ZoneSizes.IsEmpty
+            ? [.. Enumerable.Repeat(_options.Nodes, _options.Zones)]
+            : _options.ZoneSizes;
         Replicas = [.. Ids(sizes)];
-        Spares = [.. Ids(sizes.Concat(Enumerable.Repeat(sizes.LastOrDefault(), _options.SpareZones))).Skip(Replicas.Length)];
+        Spares =
+            [.. Ids(sizes.Concat(Enumerable.Repeat(sizes.LastOrDefault(), _options.SpareZones))).Skip(Replicas.Length)];
         Quorums = protocol.CreateQuorums(Replicas, Settings);
         Epochs = new EpochBook(Quorums, protocol.LeavesOutAfter(Settings) is not null);
         Convergence = new ReplicasConvergeCheck(Epochs);
@@ -59,11 +65,16 @@ public sealed class SimulatedCluster : IDisposable
         Network = new SimulatedNetwork(World, _options.Network);
         History = new HistoryRecorder(() => World.NowTicks * TimeSpan.NanosecondsPerTick);
         var versions = Settings.GetInt("store.max-versions");
-        _stateMachine = _options.StateMachine ?? (() => _options.WrapStore?.Invoke(new KeyValueStore(versions)) ?? new KeyValueStore(versions));
+        _stateMachine = _options.StateMachine
+            ?? (() => _options.WrapStore?.Invoke(new KeyValueStore(versions)) ?? new KeyValueStore(versions));
         _registry = WireRegistry.Of(protocol);
-        Ledger = new ExecutionLedger(_stateMachine) { Histories = protocol.Promises.MovesObjects ? new ObjectHistoryCheck() : null };
+        Ledger = new ExecutionLedger(_stateMachine)
+        {
+            Histories = protocol.Promises.MovesObjects ? new ObjectHistoryCheck() : null,
+        };
         Ledger.TookEffectFirst += Model.Apply;
-        if (_options.StateMachine is { } own && protocol.Promises is { Linearizable: true, Order: not CommandOrder.None })
+        if (_options.StateMachine is { } own
+            && protocol.Promises is { Linearizable: true, Order: not CommandOrder.None })
         {
             var reference = own();
             CustomMachine = new CustomMachineCheck(reference, _options.Invariant);
@@ -79,7 +90,11 @@ public sealed class SimulatedCluster : IDisposable
         Ledger.ExecutedFirst += NoteGatewayCommand;
         Checks = new CheckSuite(MakeChecks(), () => World.Now);
         Ledger.Restarted += Checks.Restarted;
-        Nodes = [.. Replicas.Concat(Spares).Select(id => new SimulatedNode(World, Network, id, Boot, _options.Disk, s_systemConfig))];
+        Nodes =
+        [
+            .. Replicas.Concat(Spares)
+                .Select(id => new SimulatedNode(World, Network, id, Boot, _options.Disk, s_systemConfig)),
+        ];
         if (!_options.IsNew)
         {
             Bootstrap();
@@ -99,7 +114,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>The voters of the first epoch, in the order of their ids.</summary>
     public ImmutableArray<ReplicaId> Replicas { get; }
 
-    /// <summary>Replicas that are no voters at first, in the order of their ids; down until <see cref="StartSpares"/>.</summary>
+    /// <summary>
+    /// Replicas that are no voters at first, in the order of their ids; down until <see cref="StartSpares"/>.
+    /// </summary>
     public ImmutableArray<ReplicaId> Spares { get; }
 
     /// <summary>The replicas that were ever started, in the order of <see cref="Nodes"/>.</summary>
@@ -149,18 +166,24 @@ public sealed class SimulatedCluster : IDisposable
     public Coverage Coverage { get; } = new();
 
     /// <summary>
-    /// The replica that last won phase 1 with the highest ballot of its log, whether it still lives or not; null before the first election. Where each object has a log, it is one leader of many: see
-    /// <see cref="LeaderOf"/>.
+    /// The replica that last won phase 1 with the highest ballot of its log, whether it still lives or not; null before
+    /// the first election. Where each object has a log, it is one leader of many: see <see cref="LeaderOf"/>.
     /// </summary>
     public ReplicaId? Leader { get; private set; }
 
-    /// <summary>The replica that led that log before <see cref="Leader"/>, and may not know that it leads no more; null before the log's second election.</summary>
+    /// <summary>
+    /// The replica that led that log before <see cref="Leader"/>, and may not know that it leads no more; null before
+    /// the log's second election.
+    /// </summary>
     public ReplicaId? Deposed { get; private set; }
 
     /// <summary>The logs that have or had a leader, by their first election.</summary>
     public IReadOnlyList<string> LedLogs => _ledLogs;
 
-    /// <summary>The replica that last won phase 1 in that log with its highest ballot, whether it still lives or not; null when none has.</summary>
+    /// <summary>
+    /// The replica that last won phase 1 in that log with its highest ballot, whether it still lives or not; null when
+    /// none has.
+    /// </summary>
     public ReplicaId? LeaderOf(string log) => _leaders.TryGetValue(log, out var leader) ? leader.Replica : null;
 
     /// <summary>With which <see cref="LeaderOf"/> has won.</summary>
@@ -189,8 +212,11 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>The replica that runs on a copy of its disk from its next start on, unseen by the checks.</summary>
     internal ReplicaId? OnCopy { get; set; }
 
-    /// <summary>Replicas whose configuration lists other voters than <see cref="Replicas"/>, from their next start on.</summary>
-    public IDictionary<ReplicaId, ImmutableArray<ReplicaId>> Files { get; } = new SortedDictionary<ReplicaId, ImmutableArray<ReplicaId>>();
+    /// <summary>
+    /// Replicas whose configuration lists other voters than <see cref="Replicas"/>, from their next start on.
+    /// </summary>
+    public IDictionary<ReplicaId, ImmutableArray<ReplicaId>> Files { get; } =
+        new SortedDictionary<ReplicaId, ImmutableArray<ReplicaId>>();
 
     /// <summary>
     /// Replicas that run an earlier version of the state machine from their next start on. The checks use the version
@@ -229,7 +255,8 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Asks a replica to change the members.</summary>
     /// <returns>Gets the answer when it comes.</returns>
-    public IReadOnlyList<ChangeEnded> ChangeMembers(ReplicaId at, IReadOnlyList<ReplicaId> add, IReadOnlyList<ReplicaId> remove)
+    public IReadOnlyList<ChangeEnded> ChangeMembers(
+        ReplicaId at, IReadOnlyList<ReplicaId> add, IReadOnlyList<ReplicaId> remove)
     {
         var answers = new List<ChangeEnded>();
         World.Adopt();
@@ -239,7 +266,8 @@ public sealed class SimulatedCluster : IDisposable
     }
 
     /// <summary>The same while the world runs.</summary>
-    internal void AskToChange(ReplicaId at, IReadOnlyList<ReplicaId> add, IReadOnlyList<ReplicaId> remove, Action<ChangeEnded> answer)
+    internal void AskToChange(
+        ReplicaId at, IReadOnlyList<ReplicaId> add, IReadOnlyList<ReplicaId> remove, Action<ChangeEnded> answer)
     {
         var node = Node(at);
         var port = new ReplyPort(node.System, message => answer((ChangeEnded)message));
@@ -251,7 +279,10 @@ public sealed class SimulatedCluster : IDisposable
     {
         var index = Replicas.BinarySearch(id);
         index = index >= 0 ? index : Spares.BinarySearch(id) is >= 0 and var spare ? Replicas.Length + spare : -1;
-        return index >= 0 ? Nodes[index] : throw new ArgumentException($"there is no replica {id}; there are {string.Join(", ", Replicas)}", nameof(id));
+        return index >= 0
+            ? Nodes[index]
+            : throw new ArgumentException(
+                $"there is no replica {id}; there are {string.Join(", ", Replicas)}", nameof(id));
     }
 
     /// <inheritdoc cref="Node(ReplicaId)"/>
@@ -262,7 +293,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <param name="adjust">Changes what the settings say of clients.</param>
     /// <param name="zone">Where it is.</param>
     public SimulatedClient AddClient(
-        IEnumerable<ReplicaId>? replicas = null, Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? adjust = null, int zone = 1)
+        IEnumerable<ReplicaId>? replicas = null,
+        Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? adjust = null,
+        int zone = 1)
     {
         if (_clientSystem is null)
         {
@@ -271,7 +304,8 @@ public sealed class SimulatedCluster : IDisposable
         }
 
         var settings = Actors.Clients.ClientSettings.Create(Settings, replicas is null ? Replicas : [.. replicas]);
-        var client = new SimulatedClient(this, _clientSystem, _clients.Count + 1, adjust is null ? settings : adjust(settings), zone);
+        var client = new SimulatedClient(
+            this, _clientSystem, _clients.Count + 1, adjust is null ? settings : adjust(settings), zone);
         _clients.Add(client);
         return client;
     }
@@ -282,7 +316,9 @@ public sealed class SimulatedCluster : IDisposable
     /// </summary>
     public ReplicaStatus? StatusOf(ReplicaId id) => Ask<ReplicaStatus>(id, StatusRequest.Instance);
 
-    /// <summary>Who proposes for that object, as far as the replica knows. Null as for <see cref="StatusOf"/>.</summary>
+    /// <summary>
+    /// Who proposes for that object, as far as the replica knows. Null as for <see cref="StatusOf"/>.
+    /// </summary>
     public OwnerAnswer? OwnerOf(ReplicaId id, ObjectKey key) => Ask<OwnerAnswer>(id, new OwnerQuery(key));
 
     private T? Ask<T>(ReplicaId id, object question) where T : class
@@ -324,7 +360,8 @@ public sealed class SimulatedCluster : IDisposable
                 continue;
             }
 
-            if (!Node(voter).IsUp || !Ledger.Positions.Where(at => Epochs.Holds(voter, at.Key)).SequenceEqual(Ledger.PositionsOf(voter)))
+            if (!Node(voter).IsUp
+                || !Ledger.Positions.Where(at => Epochs.Holds(voter, at.Key)).SequenceEqual(Ledger.PositionsOf(voter)))
             {
                 return false;
             }
@@ -434,7 +471,9 @@ public sealed class SimulatedCluster : IDisposable
         if (promises.Order != CommandOrder.None)
         {
             checks = [.. checks, new PhantomValueCheck(Model), new FailedCommandCheck(Model)];
-            checks = promises.Linearizable ? [.. checks, new AcknowledgedWriteCheck(Model), new MonotonicReadsCheck(Model)] : checks;
+            checks = promises.Linearizable
+                ? [.. checks, new AcknowledgedWriteCheck(Model), new MonotonicReadsCheck(Model)]
+                : checks;
         }
         else if (!promises.Linearizable)
         {
@@ -444,7 +483,8 @@ public sealed class SimulatedCluster : IDisposable
         if (!promises.Linearizable)
         {
             var order = new VersionOrder();
-            checks = [.. checks, .. Guarantees.Where(guarantee => promises.Guarantees.HasFlag(guarantee)).Select(guarantee => new SessionCheck(guarantee, order, Model))];
+            var promised = Guarantees.Where(guarantee => promises.Guarantees.HasFlag(guarantee));
+            checks = [.. checks, .. promised.Select(guarantee => new SessionCheck(guarantee, order, Model))];
             checks = promises.Converges ? [.. checks, Convergence] : checks;
             checks = promises.Siblings ? [.. checks, Siblings] : checks;
         }
@@ -459,7 +499,8 @@ public sealed class SimulatedCluster : IDisposable
         UnfinishedSnapshots.Check(this, node);
         var start = node.Id == OnCopy ? MakeUnobservedStart(node) : MakeStart(node);
         var handle = ReplicaHandle.Start(node.System.ActorSystem, start);
-        foreach (var other in Nodes.Where(other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))
+        foreach (var other in Nodes.Where(
+            other => !Files.TryGetValue(node.Id, out var file) || file.Contains(other.Id)))
         {
             handle.Links.Tell(new PeerSeen(other.Id), Akka.Actor.ActorRefs.NoSender);
         }
@@ -494,7 +535,10 @@ public sealed class SimulatedCluster : IDisposable
         Registry = _registry,
         StateMachine = () => Ledger.Create(node.Id),
         StateMachineOf = log => Ledger.Create(node.Id, log),
-        OwnMachine = (Ledger.Machines.GetValueOrDefault(node.Id) ?? _options.StateMachine)?.Invoke() is { } own and not KeyValueStore ? own : null,
+        OwnMachine = (Ledger.Machines.GetValueOrDefault(node.Id) ?? _options.StateMachine)?.Invoke()
+            is { } own and not KeyValueStore
+            ? own
+            : null,
         Seed = World.Random.Fork($"replica {node.Id} start {node.Starts}").NextUInt64(),
         Observer = new NodeObserver(this, node.System),
     };

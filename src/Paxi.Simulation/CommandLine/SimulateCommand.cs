@@ -22,7 +22,9 @@ public static class SimulateCommand
 
     /// <summary>Runs the seeds.</summary>
     /// <param name="options">What to run.</param>
-    /// <param name="find">The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.</param>
+    /// <param name="find">
+    /// The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.
+    /// </param>
     /// <param name="output">For the verdict.</param>
     /// <param name="error">For what is wrong with the options, in one line.</param>
     /// <param name="progress">Called after each seed, on the thread that ran it.</param>
@@ -47,7 +49,8 @@ public static class SimulateCommand
             var first = options.Run(options.Seeds.First);
             SimulationRun.CheckWorkload(protocol, first);
             GivenSettings.Check(protocol, first.Sizes, GivenSettings.Lines(first.Settings));
-            using var probe = new SimulatedCluster(protocol, new ClusterOptions { ZoneSizes = first.Sizes, Settings = first.Settings });
+            using var probe = new SimulatedCluster(
+                protocol, new ClusterOptions { ZoneSizes = first.Sizes, Settings = first.Settings });
         }
         catch (ArgumentException fault)
         {
@@ -61,7 +64,8 @@ public static class SimulateCommand
         {
             tally = RunAll(options, protocol, progress, cancellation);
         }
-        catch (InvalidOperationException fault) when (fault.InnerException is StepFileException or GivenSettingsException)
+        catch (InvalidOperationException fault)
+            when (fault.InnerException is StepFileException or GivenSettingsException)
         {
             error.WriteLine(fault.InnerException.Message);
             return BadUsage;
@@ -91,7 +95,8 @@ public static class SimulateCommand
     internal static int Count(SimulateOptions options) => (int)(options.Seeds.Last - options.Seeds.First + 1);
 
     private static SimulateTally RunAll(
-        SimulateOptions options, IProtocol protocol, IProgress<SimulateProgress>? progress, CancellationToken cancellation)
+        SimulateOptions options, IProtocol protocol, IProgress<SimulateProgress>? progress,
+        CancellationToken cancellation)
     {
         var count = Count(options);
         var tally = new SimulateTally(options.Seeds.First, count);
@@ -101,9 +106,11 @@ public static class SimulateCommand
         {
             try
             {
-                while (!cancellation.IsCancellationRequested && Interlocked.Increment(ref next) is var index && index < count)
+                while (!cancellation.IsCancellationRequested && Interlocked.Increment(ref next) is var index
+                    && index < count)
                 {
-                    var done = tally.Add(StepFiles.Run(protocol, options.Run(options.Seeds.First + (ulong)index), options.StepsDirectory));
+                    var done = tally.Add(StepFiles.Run(
+                        protocol, options.Run(options.Seeds.First + (ulong)index), options.StepsDirectory));
                     progress?.Report(done);
                 }
             }
@@ -114,10 +121,15 @@ public static class SimulateCommand
         }
 
         // Threads of our own: a world belongs to one thread from its first to its last step.
-        var threads = new Thread[Math.Min(count, options.Parallelism > 0 ? options.Parallelism : Environment.ProcessorCount)];
+        var threads = new Thread[Math.Min(
+            count, options.Parallelism > 0 ? options.Parallelism : Environment.ProcessorCount)];
         for (var index = 0; index < threads.Length; index++)
         {
-            threads[index] = new Thread(Work) { IsBackground = true, Name = string.Create(CultureInfo.InvariantCulture, $"world {index}") };
+            threads[index] = new Thread(Work)
+            {
+                IsBackground = true,
+                Name = string.Create(CultureInfo.InvariantCulture, $"world {index}"),
+            };
             threads[index].Start();
         }
 
@@ -126,6 +138,8 @@ public static class SimulateCommand
             thread.Join();
         }
 
-        return fault is null ? tally : throw new InvalidOperationException($"a simulation could not run: {fault.Message}", fault);
+        return fault is null
+            ? tally
+            : throw new InvalidOperationException($"a simulation could not run: {fault.Message}", fault);
     }
 }

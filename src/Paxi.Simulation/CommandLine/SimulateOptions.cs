@@ -39,7 +39,9 @@ public sealed record SimulateOptions
     /// <summary>Gets a file with the <see cref="RunOptions.Steps"/> of each seed; null writes none.</summary>
     public string? StepsDirectory { get; init; }
 
-    /// <summary>Gets the film of the first seed that fails, shortened, or else of the first seed; null writes none.</summary>
+    /// <summary>
+    /// Gets the film of the first seed that fails, shortened, or else of the first seed; null writes none.
+    /// </summary>
     public string? FilmFile { get; init; }
 
     /// <summary>Messages go through the real serializers.</summary>
@@ -69,7 +71,9 @@ public sealed record SimulateOptions
             return (first, last);
         }
 
-        throw new ArgumentException($"--seeds {text} is no range of seeds; write A..B with A up to B, at most 10 million of them, as in 1..1000");
+        throw new ArgumentException(
+            $"--seeds {text} is no range of seeds; "
+            + "write A..B with A up to B, at most 10 million of them, as in 1..1000");
     }
 
     internal RunOptions Run(ulong seed) => new RunOptions
@@ -94,16 +98,19 @@ public sealed record SimulateOptions
 
     /// <summary>The one command that repeats a seed.</summary>
     internal string Reproduce(ulong seed) => string.Create(CultureInfo.InvariantCulture,
-        $"{Program} simulate --algorithm {Algorithm} {Shape} --seed {seed} --ops {Operations} --clients {Clients} --faults {Faults}{Kind}{Set}");
+        $"{Program} simulate --algorithm {Algorithm} {Shape} --seed {seed} --ops {Operations} --clients {Clients} "
+            + $"--faults {Faults}{Kind}{Set}");
 
     private string Kind => Workload == DefaultWorkload ? "" : $" --workload {Workload}";
 
     private string Shape => ZoneSizes.IsEmpty
         ? string.Create(CultureInfo.InvariantCulture, $"--zones {Zones} --nodes {Nodes}")
-        : string.Create(CultureInfo.InvariantCulture, $"--zones {ZoneSizes.Length} --nodes {string.Join(',', ZoneSizes)}");
+        : string.Create(
+            CultureInfo.InvariantCulture, $"--zones {ZoneSizes.Length} --nodes {string.Join(',', ZoneSizes)}");
 
     /// <summary>In the quotes of a shell.</summary>
-    private string Set => Settings.Length == 0 ? "" : $" --set '{Settings.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    private string Set =>
+        Settings.Length == 0 ? "" : $" --set '{Settings.Replace("'", @"'\''", StringComparison.Ordinal)}'";
 }
 
 /// <summary>The progress of a simulation.</summary>

@@ -20,9 +20,12 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
 
     public void Write(TextWriter output, Func<RunReport, RunReport> shrink)
     {
-        var zones = options.ZoneSizes.IsEmpty ? $"{options.Zones} zones of {options.Nodes}" : $"zones of {string.Join(", ", options.ZoneSizes)}";
+        var zones = options.ZoneSizes.IsEmpty
+            ? $"{options.Zones} zones of {options.Nodes}"
+            : $"zones of {string.Join(", ", options.ZoneSizes)}";
         output.WriteLine($"{options.Algorithm}, {zones} replicas, {options.Clients} clients, "
-            + $"{options.Operations} operations a seed, faults {options.Faults}, seeds {options.Seeds.First}..{options.Seeds.Last}"
+            + $"{options.Operations} operations a seed, faults {options.Faults}, "
+            + $"seeds {options.Seeds.First}..{options.Seeds.Last}"
             + (options.Workload == SimulateOptions.DefaultWorkload ? "" : $", workload {options.Workload}")
             + (options.Settings.Length == 0 ? "" : $", {options.Settings.ReplaceLineEndings("; ")}"));
         if (tally.Weaker is { } weaker)
@@ -55,7 +58,8 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
     public string Json()
     {
         var buffer = new ArrayBufferWriter<byte>();
-        using var json = new Utf8JsonWriter(buffer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
+        using var json = new Utf8JsonWriter(
+            buffer, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
         json.WriteStartObject();
         json.WriteString("algorithm", options.Algorithm);
         json.WriteNumber("seeds", tally.Done);
@@ -94,7 +98,8 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         {
             if (LinearizabilityChecker.Check(history, limits) is { Verdict: Verdict.No } anomaly)
             {
-                output.WriteLine(Text($"an anomaly, which is no failure, in seed {seed}, key {anomaly.Key}: {anomaly.Reason}"));
+                output.WriteLine(
+                    Text($"an anomaly, which is no failure, in seed {seed}, key {anomaly.Key}: {anomaly.Reason}"));
                 FragmentText.Write(output, anomaly);
                 if (anomaly.FromAnyState)
                 {
@@ -107,15 +112,17 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
 
         if (tally.Unchecked.Count > 0)
         {
-            output.WriteLine(Text($"no anomaly was found up to seed {tally.Unchecked.Keys.Last()}; other seeds may have one"));
+            output.WriteLine(
+                Text($"no anomaly was found up to seed {tally.Unchecked.Keys.Last()}; other seeds may have one"));
         }
     }
 
     private static void WriteFailure(TextWriter output, RunReport full, RunReport shortest)
     {
         output.Write(full.Banner());
-        output.WriteLine($"shortened to {shortest.Operations} of {full.Operations} operations and {shortest.Plan.Events.Length} of "
-            + $"{full.Plan.Events.Length} faults: {shortest.Violation}");
+        output.WriteLine(
+            $"shortened to {shortest.Operations} of {full.Operations} operations and {shortest.Plan.Events.Length} of "
+                + $"{full.Plan.Events.Length} faults: {shortest.Violation}");
         output.WriteLine($"links: {shortest.Plan.Conditions}");
         foreach (var fault in shortest.Plan.Events)
         {
@@ -133,7 +140,8 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             return;
         }
 
-        string[] shown = [.. shortest.Calls, .. shortest.History.Operations.OrderBy(operation => operation.Start).Select(Line)];
+        string[] shown =
+            [.. shortest.Calls, .. shortest.History.Operations.OrderBy(operation => operation.Start).Select(Line)];
         if (shown.Length > MaxOperations)
         {
             output.WriteLine(Text($"... {shown.Length - MaxOperations} operations before"));
@@ -153,7 +161,8 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             _ => "         ?",
         };
         var outcome = operation.Ok switch { true => "", false => "  failed", null => "  unknown" };
-        return Text($"{operation.Start / 1e6,10:0.000} to {end} ms  client {operation.Client}: {operation.Describe()}{outcome}");
+        return Text($"{operation.Start / 1e6,10:0.000} to {end} ms  client {operation.Client}: ")
+            + Text($"{operation.Describe()}{outcome}");
     }
 
     private void WriteSummary(TextWriter output)
@@ -163,16 +172,20 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             output.WriteLine();
         }
 
-        var values = tally.Coverage.Values.Where(value => !value.Key.StartsWith("planned", StringComparison.Ordinal) && value.Value > 0);
-        output.WriteLine($"exercised: {string.Join(", ", values.Select(value => Text($"{value.Key} {value.Value:N0}")))}");
+        var values = tally.Coverage.Values.Where(
+            value => !value.Key.StartsWith("planned", StringComparison.Ordinal) && value.Value > 0);
+        output.WriteLine(
+            $"exercised: {string.Join(", ", values.Select(value => Text($"{value.Key} {value.Value:N0}")))}");
         foreach (var family in tally.NeverExercised())
         {
             output.WriteLine($"NEVER EXERCISED: {family}; these seeds prove nothing about it");
         }
 
         output.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"{tally.Done} seeds: {tally.Passed} passed, {tally.Failed.Count} failed, {tally.Undecided.Count} undecided; "
-            + $"{tally.Operations:N0} operations, {tally.Messages:N0} messages, {tally.Virtual.TotalSeconds:N0} s of virtual time in {wall.TotalSeconds:0.0} s"));
+            $"{tally.Done} seeds: {tally.Passed} passed, {tally.Failed.Count} failed, "
+            + $"{tally.Undecided.Count} undecided; "
+            + $"{tally.Operations:N0} operations, {tally.Messages:N0} messages, "
+            + $"{tally.Virtual.TotalSeconds:N0} s of virtual time in {wall.TotalSeconds:0.0} s"));
         output.WriteLine($"trace hash {tally.TraceHash()}");
     }
 

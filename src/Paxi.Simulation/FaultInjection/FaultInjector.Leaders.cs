@@ -15,7 +15,8 @@ public sealed partial class FaultInjector
     private void Rival(RivalEvent fault, ReplicaId leader)
     {
         ImmutableArray<ReplicaId> rivals = [.. fault.Rivals.Where(replica => replica != leader)];
-        ImmutableArray<ReplicaId> others = [.. _cluster.Started.Where(replica => replica != leader && !rivals.Contains(replica))];
+        ImmutableArray<ReplicaId> others =
+            [.. _cluster.Started.Where(replica => replica != leader && !rivals.Contains(replica))];
         Cut(fault, [leader], rivals, CutDirection.Both);
         WhenOneOf(fault, rivals, Moment.Lead, _ =>
         {
@@ -42,6 +43,7 @@ public sealed partial class FaultInjector
         }
     }
 
-    private void WhenOneOf(FaultEvent fault, ImmutableArray<ReplicaId> replicas, Moment moment, Action<ReplicaId> begin) =>
+    private void WhenOneOf(
+        FaultEvent fault, ImmutableArray<ReplicaId> replicas, Moment moment, Action<ReplicaId> begin) =>
         _armed.Add(new Armed(replicas.Contains, moment, begin, World.Now + fault.For));
 }

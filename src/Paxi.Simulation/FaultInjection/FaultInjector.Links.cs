@@ -7,7 +7,8 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Links that are cut or lose messages.</summary>
 public sealed partial class FaultInjector
 {
-    private void Cut(FaultEvent fault, ImmutableArray<ReplicaId> side, ImmutableArray<ReplicaId> others, CutDirection direction)
+    private void Cut(
+        FaultEvent fault, ImmutableArray<ReplicaId> side, ImmutableArray<ReplicaId> others, CutDirection direction)
     {
         if (!side.IsEmpty && !others.IsEmpty)
         {
@@ -16,7 +17,8 @@ public sealed partial class FaultInjector
         }
     }
 
-    internal void CutLinks(TimeSpan span, ImmutableArray<ReplicaId> side, ImmutableArray<ReplicaId> others, CutDirection direction)
+    internal void CutLinks(
+        TimeSpan span, ImmutableArray<ReplicaId> side, ImmutableArray<ReplicaId> others, CutDirection direction)
     {
         var links = new List<SimulatedLink>();
         foreach (var from in side)

@@ -7,7 +7,9 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Crashes, pauses, disks, clocks.</summary>
 public sealed partial class FaultInjector
 {
-    /// <summary>For how long a suspended machine does not hear the other replicas, in times of its suspension.</summary>
+    /// <summary>
+    /// For how long a suspended machine does not hear the other replicas, in times of its suspension.
+    /// </summary>
     private const double Silence = 1.5;
 
     /// <summary>Between two attempts to find a record that may be corrupted.</summary>
@@ -20,7 +22,8 @@ public sealed partial class FaultInjector
     {
         var node = _cluster.Node(replica);
         var usual = node.Disk.Options;
-        node.Disk.Options = usual with { TornTail = tears ? 1.0 : 0.0, UnsyncedSurvival = tears ? 0.0 : usual.UnsyncedSurvival };
+        node.Disk.Options =
+            usual with { TornTail = tears ? 1.0 : 0.0, UnsyncedSurvival = tears ? 0.0 : usual.UnsyncedSurvival };
         node.Crash();
         node.Disk.Options = usual;
         var hold = _holds[replica];
@@ -177,7 +180,8 @@ public sealed partial class FaultInjector
     }
 
     /// <summary>
-    /// Whether the others have quorums of both phases, and may be all the voters for a while; also when one more is being removed, which may have been agreed on just before and then waits for the lost vote.
+    /// Whether the others have quorums of both phases, and may be all the voters for a while; also when one more is
+    /// being removed, which may have been agreed on just before and then waits for the lost vote.
     /// </summary>
     private bool CanDoWithout(Epoch epoch, ReplicaId replica)
     {
@@ -190,7 +194,8 @@ public sealed partial class FaultInjector
             }
 
             // Where voters are left out it may have the only copy.
-            return LastingFault.AreEnough(_cluster.Epochs.InForce, [replica]) && (epoch.Lineup is null or { HasSecondCopy: true } || epoch.Lineup.For(others) is not null);
+            return LastingFault.AreEnough(_cluster.Epochs.InForce, [replica])
+                && (epoch.Lineup is null or { HasSecondCopy: true } || epoch.Lineup.For(others) is not null);
         }
         catch (ArgumentException)
         {
@@ -200,7 +205,9 @@ public sealed partial class FaultInjector
 
     /// <summary>Whether whoever lost its disk last votes again.</summary>
     private bool IsReplaced(Epoch epoch) =>
-        _lost is not { } lost || (epoch.Number > lost.Epoch && epoch.Voters.Contains(lost.Replica) && _cluster.Epochs.Those(epoch.Number).Contains(lost.Replica));
+        _lost is not { } lost
+        || (epoch.Number > lost.Epoch && epoch.Voters.Contains(lost.Replica)
+            && _cluster.Epochs.Those(epoch.Number).Contains(lost.Replica));
 
     /// <summary>From its next start on the replica is a new one, if it has lost its disk.</summary>
     /// <returns>False when it was so before.</returns>

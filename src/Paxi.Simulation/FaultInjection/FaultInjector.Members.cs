@@ -7,7 +7,9 @@ namespace Paxi.TestKit.Simulation;
 /// <content>Replicas that join and leave.</content>
 public sealed partial class FaultInjector
 {
-    /// <summary>A change that was refused, or that nobody was there to ask for, is asked for again after this.</summary>
+    /// <summary>
+    /// A change that was refused, or that nobody was there to ask for, is asked for again after this.
+    /// </summary>
     private static readonly TimeSpan s_again = TimeSpan.FromMilliseconds(250);
 
     private void ChangeMembers(MembersEvent fault)
@@ -37,7 +39,8 @@ public sealed partial class FaultInjector
                 Return(fault, [fault.Replica]);
                 return;
             case MembersChange.IsCutOff:
-                CutLinks(fault.For, [fault.Replica], [.. _cluster.Started.Where(replica => replica != fault.Replica)], CutDirection.Both);
+                CutLinks(fault.For, [fault.Replica], [.. _cluster.Started.Where(replica => replica != fault.Replica)],
+                    CutDirection.Both);
                 Return(fault, [fault.Replica]);
                 return;
         }

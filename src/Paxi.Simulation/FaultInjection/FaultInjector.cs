@@ -11,7 +11,9 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 public sealed partial class FaultInjector
 {
-    /// <summary>A fault that waits for its moment gives up after this, or after its own span if that is longer.</summary>
+    /// <summary>
+    /// A fault that waits for its moment gives up after this, or after its own span if that is longer.
+    /// </summary>
     private static readonly TimeSpan MomentTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>By then somebody leads, in a protocol that has leaders.</summary>
@@ -73,7 +75,8 @@ public sealed partial class FaultInjector
     {
         foreach (var fault in events)
         {
-            Corruptor.NeedsAllCopies |= fault is MembersEvent && _cluster.Replicas.Length < FaultPlanGenerator.MinReplicasToLeave;
+            Corruptor.NeedsAllCopies |= fault is MembersEvent
+                && _cluster.Replicas.Length < FaultPlanGenerator.MinReplicasToLeave;
             World.ScheduleOnce(fault.At, () => Meet(fault));
         }
     }
@@ -93,7 +96,8 @@ public sealed partial class FaultInjector
                 RestartInTurn(restarts);
                 break;
             case PauseEvent pause:
-                WhenDone(pause, pause.Target, pause.After, replica => Pause(replica, pause.For, static node => node.Pause()));
+                WhenDone(pause, pause.Target, pause.After, replica =>
+                    Pause(replica, pause.For, static node => node.Pause()));
                 break;
             case SuspendEvent suspension:
                 WhenDone(suspension, suspension.Target, suspension.After, replica => Suspend(replica, suspension.For));
@@ -102,8 +106,10 @@ public sealed partial class FaultInjector
                 Cut(partition, partition.Side, partition.Others, partition.Direction);
                 break;
             case LeaderPartitionEvent partition when AnyLeader() is { } leader:
-                var others = _cluster.Started.Where(replica => replica != leader && !partition.Companions.Contains(replica));
-                Cut(partition, [leader, .. partition.Companions.Where(replica => replica != leader)], [.. others], partition.Direction);
+                var others = _cluster.Started.Where(
+                    replica => replica != leader && !partition.Companions.Contains(replica));
+                Cut(partition, [leader, .. partition.Companions.Where(replica => replica != leader)], [.. others],
+                    partition.Direction);
                 break;
             case RivalEvent rival when AnyLeader() is { } leader:
                 Rival(rival, leader);
@@ -231,13 +237,17 @@ public sealed partial class FaultInjector
 
     private ReplicaId? Resolve(FaultTarget target) => target.Replica ?? AnyLeader();
 
-    /// <summary>Who leads; where each object has a leader of its own, that of any object. Where nobody has led by now nobody will: then any replica.</summary>
+    /// <summary>
+    /// Who leads; where each object has a leader of its own, that of any object. Where nobody has led by now nobody
+    /// will: then any replica.
+    /// </summary>
     private ReplicaId? AnyLeader() => _cluster.LedLogs.Count > 0 ? _cluster.LeaderOf(AnyLog())
         : IsLeaderless ? _cluster.Epochs.Newest.Voters[_random.Next(_cluster.Epochs.Newest.Voters.Length)] : null;
 
     private bool IsLeaderless => _cluster.LedLogs.Count == 0 && World.Now - _since > s_firstElection;
 
-    private string AnyLog() => _cluster.LedLogs.Count == 1 ? _cluster.LedLogs[0] : _cluster.LedLogs[_random.Next(_cluster.LedLogs.Count)];
+    private string AnyLog() =>
+        _cluster.LedLogs.Count == 1 ? _cluster.LedLogs[0] : _cluster.LedLogs[_random.Next(_cluster.LedLogs.Count)];
 
     internal void After(TimeSpan span, Action end) => World.ScheduleOnce(span, () =>
     {
@@ -261,9 +271,14 @@ public sealed partial class FaultInjector
         }
         else if (moment != Moment.AtOnce)
         {
-            // Of one object, whoever leads it when the moment comes; before any has a leader, of whichever was led last.
+            // Of one object, whoever leads it when the moment comes; before any has a leader, of whichever was led
+            // last.
             var log = target.Replica is null && _cluster.LedLogs.Count > 0 ? AnyLog() : null;
-            _armed.Add(new Armed(replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who ? who == replica : IsLeaderless, moment, Begin, World.Now + timeout));
+            _armed.Add(new Armed(
+                replica => (target.Replica ?? (log is null ? _cluster.Leader : _cluster.LeaderOf(log))) is { } who
+                    ? who == replica
+                    : IsLeaderless,
+                moment, Begin, World.Now + timeout));
         }
         else if (Resolve(target) is { } replica)
         {

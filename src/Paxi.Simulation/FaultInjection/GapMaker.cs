@@ -8,7 +8,9 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Carries out a <see cref="GapsEvent"/>, by following the leader and the votes of its acceptor.</summary>
 internal sealed class GapMaker
 {
-    /// <summary>A new leader is let be for so long on average, so that it decides something and its clients have more to ask.</summary>
+    /// <summary>
+    /// A new leader is let be for so long on average, so that it decides something and its clients have more to ask.
+    /// </summary>
     private static readonly TimeSpan s_rest = TimeSpan.FromMilliseconds(20);
 
     private readonly GapsEvent _fault;
@@ -38,7 +40,8 @@ internal sealed class GapMaker
     private void Follow(ReplicaId leader)
     {
         Silence(false);
-        (_leader, _isFlickering, _restedAt) = (leader, false, World.Now + (s_rest * -Math.Log(1.0 - _random.NextDouble())));
+        (_leader, _isFlickering, _restedAt) =
+            (leader, false, World.Now + (s_rest * -Math.Log(1.0 - _random.NextDouble())));
     }
 
     private void Step(Moment moment, ReplicaId replica)
@@ -63,7 +66,9 @@ internal sealed class GapMaker
         }
     }
 
-    /// <summary>Nothing that the leader sends arrives any more, but with those who are spared; or everything does.</summary>
+    /// <summary>
+    /// Nothing that the leader sends arrives any more, but with those who are spared; or everything does.
+    /// </summary>
     private void Silence(bool value)
     {
         if (value == _silent.IsEmpty)
@@ -73,7 +78,8 @@ internal sealed class GapMaker
                 _injector.Lose(link, 1, begins: false);
             }
 
-            _silent = !value ? [] : [.. _cluster.Started.Where(other => other != _leader && !_fault.Spared.Contains(other)).Select(other => _cluster.Network.Link(_leader!.Value, other))];
+            var deaf = _cluster.Started.Where(other => other != _leader && !_fault.Spared.Contains(other));
+            _silent = value ? [.. deaf.Select(other => _cluster.Network.Link(_leader!.Value, other))] : [];
             foreach (var link in _silent)
             {
                 _injector.Lose(link, 1, begins: true);
@@ -96,7 +102,8 @@ internal sealed class GapMaker
         }
         else
         {
-            _injector.CutLinks(_fault.Away, [leader], [.. _cluster.Started.Where(other => other != leader)], CutDirection.Both);
+            _injector.CutLinks(
+                _fault.Away, [leader], [.. _cluster.Started.Where(other => other != leader)], CutDirection.Both);
         }
     }
 

@@ -65,7 +65,8 @@ public sealed record Conditions
     };
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"delay {Delay}, loss {Loss:0.###}{Rate("duplication", Duplication, DuplicationDelay)}{Rate("reordering", Reordering, ReorderingDelay)}, "
+        $"delay {Delay}, loss {Loss:0.###}{Rate("duplication", Duplication, DuplicationDelay)}"
+        + $"{Rate("reordering", Reordering, ReorderingDelay)}, "
         + $"sync {DiskDelay}{(ShufflesReadyWork ? ", shuffled" : "")}");
 
     private static string Rate(string name, double probability, DelayDistribution delay) => probability == 0

@@ -4,7 +4,10 @@ using Paxi.Actors;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>One fault of a plan: it begins at <paramref name="At"/> and ends by itself after <paramref name="For"/>, both in virtual time.</summary>
+/// <summary>
+/// One fault of a plan: it begins at <paramref name="At"/> and ends by itself after <paramref name="For"/>, both in
+/// virtual time.
+/// </summary>
 public abstract record FaultEvent(TimeSpan At, TimeSpan For)
 {
     /// <summary>The family, as in <c>--faults crash,partition</c>.</summary>
@@ -13,7 +16,8 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
     protected abstract string What { get; }
 
     public sealed override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{At.TotalMilliseconds:0} ms for {For.TotalMilliseconds:0} ms: {What}");
+        string.Create(
+            CultureInfo.InvariantCulture, $"{At.TotalMilliseconds:0} ms for {For.TotalMilliseconds:0} ms: {What}");
 
     /// <summary>The moment in words; empty for at once.</summary>
     protected static string When(Moment moment) => moment switch
@@ -37,16 +41,19 @@ public abstract record FaultEvent(TimeSpan At, TimeSpan For)
 /// <param name="Target">The replica that crashes.</param>
 /// <param name="TearsLastWrite">The disk keeps a part of the write under way; recovery must notice.</param>
 /// <param name="After">The step after which it dies.</param>
-public sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool TearsLastWrite, Moment After) : FaultEvent(At, For)
+public sealed record CrashEvent(TimeSpan At, TimeSpan For, FaultTarget Target, bool TearsLastWrite, Moment After)
+    : FaultEvent(At, For)
 {
     public override string Kind => "crash";
 
-    protected override string What => $"{Target} crashes{When(After)}{(TearsLastWrite ? " and tears its last write" : "")}";
+    protected override string What =>
+        $"{Target} crashes{When(After)}{(TearsLastWrite ? " and tears its last write" : "")}";
 }
 
 /// <summary>Several replicas, or all, die at the same instant: a power cut.</summary>
 /// <param name="Stagger">They start again one after another, this much apart.</param>
-public sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Replicas, TimeSpan Stagger) : FaultEvent(At, For)
+public sealed record PowerCutEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Replicas, TimeSpan Stagger)
+    : FaultEvent(At, For)
 {
     public override string Kind => "crash";
 
@@ -103,7 +110,8 @@ public enum CutDirection : byte
 /// <param name="Side">The first side.</param>
 /// <param name="Others">The second side. Replicas on neither side are not affected.</param>
 public sealed record PartitionEvent(
-    TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Side, ImmutableArray<ReplicaId> Others, CutDirection Direction) : FaultEvent(At, For)
+    TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Side, ImmutableArray<ReplicaId> Others, CutDirection Direction)
+    : FaultEvent(At, For)
 {
     public override string Kind => Direction == CutDirection.Both ? "partition" : "oneway";
 
@@ -125,7 +133,8 @@ public sealed record LeaderPartitionEvent(
     public override string Kind => Direction == CutDirection.Both ? "partition" : "oneway";
 
     protected override string What =>
-        $"the leader{(Companions.IsEmpty ? "" : $" with {Show(Companions)}")} {PartitionEvent.Arrow(Direction)} everyone else";
+        $"the leader{(Companions.IsEmpty ? "" : $" with {Show(Companions)}")} "
+        + $"{PartitionEvent.Arrow(Direction)} everyone else";
 }
 
 /// <summary>
@@ -141,12 +150,15 @@ public sealed record LeaderPartitionEvent(
 /// Whether the replicas that hear the leader restart together repeatedly. What they granted to the leader must survive
 /// this, although the competitors ask for their votes.
 /// </param>
-public sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Rivals, bool Restart) : FaultEvent(At, For)
+public sealed record RivalEvent(TimeSpan At, TimeSpan For, ImmutableArray<ReplicaId> Rivals, bool Restart)
+    : FaultEvent(At, For)
 {
     public override string Kind => "partition";
 
     protected override string What =>
-        $"{Show(Rivals)} and the leader do not hear each other{(Restart ? ", the others restart again and again" : "")}, and when one of them wins, the leader hears nobody";
+        $"{Show(Rivals)} and the leader do not hear each other"
+        + $"{(Restart ? ", the others restart again and again" : "")}, "
+        + "and when one of them wins, the leader hears nobody";
 }
 
 /// <summary>The links of a replica lose a good part of what they carry.</summary>
@@ -171,13 +183,15 @@ public sealed record FlakyEvent(TimeSpan At, TimeSpan For, FaultTarget Target, d
 /// <param name="Spared">Replicas that hear everything.</param>
 /// <param name="Crashes">True if the leader crashes, and false if it is cut off.</param>
 public sealed record GapsEvent(
-    TimeSpan At, TimeSpan For, TimeSpan Flicker, double Loss, TimeSpan Away, ImmutableArray<ReplicaId> Spared, bool Crashes) : FaultEvent(At, For)
+    TimeSpan At, TimeSpan For, TimeSpan Flicker, double Loss, TimeSpan Away, ImmutableArray<ReplicaId> Spared,
+    bool Crashes) : FaultEvent(At, For)
 {
     public override string Kind => Crashes ? "crash" : "partition";
 
     protected override string What => string.Create(
         CultureInfo.InvariantCulture,
-        $"each leader's accepts{(Spared.IsEmpty ? "" : $", but those to {Show(Spared)},")} are lost with probability {Loss:0.##} for {Flicker.TotalMilliseconds:0} ms, "
+        $"each leader's accepts{(Spared.IsEmpty ? "" : $", but those to {Show(Spared)},")} are lost with probability "
+        + $"{Loss:0.##} for {Flicker.TotalMilliseconds:0} ms, "
         + $"then it {(Crashes ? "dies" : "hears nobody and is not heard")} for {Away.TotalMilliseconds:0} ms");
 }
 
@@ -195,10 +209,14 @@ public sealed record SlowDiskEvent(TimeSpan At, TimeSpan For, FaultTarget Target
     public override string Kind => "slowdisk";
 
     protected override string What =>
-        string.Create(CultureInfo.InvariantCulture, $"the disk of {Target} is slower by {Delay.TotalMilliseconds:0} ms");
+        string.Create(
+            CultureInfo.InvariantCulture, $"the disk of {Target} is slower by {Delay.TotalMilliseconds:0} ms");
 }
 
-/// <summary>The replica's disk fails every write; the replica stops answering, and is started again on the same disk when the fault ends.</summary>
+/// <summary>
+/// The replica's disk fails every write; the replica stops answering, and is started again on the same disk when the
+/// fault ends.
+/// </summary>
 public sealed record DiskFailureEvent(TimeSpan At, TimeSpan For, FaultTarget Target) : FaultEvent(At, For)
 {
     public override string Kind => "diskfail";
@@ -255,8 +273,11 @@ public sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Target
         : $"the disk of {Target} is copied, and the copy is put back later";
 }
 
-/// <summary>The replica's clock jumps and runs at another rate; the rate goes back to true when the fault ends.</summary>
-public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step) : FaultEvent(At, For)
+/// <summary>
+/// The replica's clock jumps and runs at another rate; the rate goes back to true when the fault ends.
+/// </summary>
+public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step)
+    : FaultEvent(At, For)
 {
     public override string Kind => "clock";
 
@@ -277,7 +298,10 @@ public enum MembersChange : byte
     /// <summary>A replica dies, and is removed while it is down.</summary>
     RemoveCrashed,
 
-    /// <summary>A replica dies, and nobody asks for its removal: the policy of the voters does it (<c>epochs.remove-unreachable</c>).</summary>
+    /// <summary>
+    /// A replica dies, and nobody asks for its removal: the policy of the voters does it
+    /// (<c>epochs.remove-unreachable</c>).
+    /// </summary>
     Dies,
 
     /// <summary>The same for a replica that is running but cut off from all others.</summary>
@@ -297,7 +321,8 @@ public enum MembersChange : byte
 /// <param name="For">How long it is asked for; how long a replica that is removed is down or cut off.</param>
 /// <param name="Replica">Who leaves, or whose zone; of no meaning when a zone joins.</param>
 /// <param name="Returns">Whoever left is added again after the same time.</param>
-public sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Change, ReplicaId Replica, bool Returns) : FaultEvent(At, For)
+public sealed record MembersEvent(TimeSpan At, TimeSpan For, MembersChange Change, ReplicaId Replica, bool Returns)
+    : FaultEvent(At, For)
 {
     public override string Kind =>
         Change is MembersChange.ReplicaIsSwapped or MembersChange.ZoneIsSwapped ? FaultPlan.Swaps : FaultPlan.Members;

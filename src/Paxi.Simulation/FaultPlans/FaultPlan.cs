@@ -39,7 +39,10 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The family in which a disk is lost with all that it held.</summary>
     public const string LostDisks = "lostdisk";
 
-    /// <summary>The family of faults that stay to the end; in the swarm where each object has a log, and else when it is named: <c>--faults swarm,lasting</c>.</summary>
+    /// <summary>
+    /// The family of faults that stay to the end; in the swarm where each object has a log, and else when it is named:
+    /// <c>--faults swarm,lasting</c>.
+    /// </summary>
     public const string LastingFaults = "lasting";
 
     /// <summary>
@@ -105,7 +108,8 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
         text.Append("links: ").Append(Conditions).Append('\n');
         if (Settings.Length > 0)
         {
-            text.Append("settings: ").AppendJoin("; ", Settings.Split('\n', StringSplitOptions.RemoveEmptyEntries)).Append('\n');
+            text.Append("settings: ").AppendJoin("; ", Settings.Split('\n', StringSplitOptions.RemoveEmptyEntries))
+                .Append('\n');
         }
 
         for (var index = 0; index < Events.Length; index++)

@@ -20,7 +20,8 @@ namespace Paxi.TestKit.Simulation;
 /// How long a leader may be silent before it is suspected. Many faults last about this long, so that a suspected
 /// replica returns.
 /// </param>
-internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<ReplicaId> replicas, long maxDrift, TimeSpan electionTimeout)
+internal sealed class FaultPlanGenerator(
+    SeededRandom random, ImmutableArray<ReplicaId> replicas, long maxDrift, TimeSpan electionTimeout)
 {
     private const int MaxEventsEach = 6;
     private const int MaxEvents = 40;
@@ -38,13 +39,16 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
     private const double FarthestMilliseconds = 250;
 
     /// <summary>
-    /// Shorter times are for shorter links. A slot takes as long as a round trip, and so does a chunk: there must be much in each. And whoever is asked cannot lead
-    /// where that takes longer than a client waits. All that clients have under way for so long must have room.
+    /// Shorter times are for shorter links. A slot takes as long as a round trip, and so does a chunk: there must be
+    /// much in each. And whoever is asked cannot lead where that takes longer than a client waits. All that clients
+    /// have under way for so long must have room.
     /// </summary>
     private static readonly ImmutableArray<KeyValuePair<string, string>> s_farSettings =
     [
-        new("heartbeat-interval", "100ms"), new("election-timeout", "500ms"), new("lease.duration", "400ms"), new("retransmit-interval", "250ms"),
-        new("batch.pipeline", "32"), new("batch.max-commands", "4096"), new("snapshot.chunk-bytes", "256k"), new("ephemeral-leader", "off"), new("batch.max-waiting", "65536"),
+        new("heartbeat-interval", "100ms"), new("election-timeout", "500ms"), new("lease.duration", "400ms"),
+        new("retransmit-interval", "250ms"),
+        new("batch.pipeline", "32"), new("batch.max-commands", "4096"), new("snapshot.chunk-bytes", "256k"),
+        new("ephemeral-leader", "off"), new("batch.max-waiting", "65536"),
     ];
 
     /// <param name="families">The families that may appear.</param>
@@ -73,7 +77,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         if (active.Contains("clock"))
         {
             events.AddRange(SampleSkew());
-            events.AddRange(events.OfType<LeaderPartitionEvent>().Where(_ => random.Next(2) == 0).Select(SampleDeposedClock).ToArray());
+            events.AddRange(events.OfType<LeaderPartitionEvent>().Where(_ => random.Next(2) == 0)
+                .Select(SampleDeposedClock).ToArray());
         }
 
         if (SampleGaps(random.Fork("gaps"), active) is { } gaps)
@@ -85,13 +90,16 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         if (swarm && SampleFar(random.Fork("far")) is { } far)
         {
             conditions = conditions with { Delay = far, IsFar = true };
-            settings = s_farSettings.Aggregate(settings, static (text, setting) => With(text, setting.Key, setting.Value));
+            settings = s_farSettings.Aggregate(
+                settings, static (text, setting) => With(text, setting.Key, setting.Value));
         }
 
         // A stable sort, so that faults with equal times keep the order in which they were generated.
         var plan = new FaultPlan(conditions, [.. events.OrderBy(fault => fault.At).Take(MaxEvents)], settings);
         plan = families.Contains(FaultPlan.Suspensions) ? WithSuspensions(plan, swarm) : plan;
-        plan = families.Contains(FaultPlan.LastingFaults) ? plan with { Lasting = SampleLasting(random.Fork("lasting"), swarm, families.Contains(FaultPlan.Members)) } : plan;
+        plan = families.Contains(FaultPlan.LastingFaults)
+            ? plan with { Lasting = SampleLasting(random.Fork("lasting"), swarm, families.Contains(FaultPlan.Members)) }
+            : plan;
 
         if (plan.Lasting is not null)
         {
@@ -158,7 +166,9 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         }
 
         var order = replicas.OrderBy(_ => lasting.NextUInt64()).ToImmutableArray();
-        var kind = lasting.Next(2) == 0 || order.Length < 2 ? LastingKind.Down : (LastingKind)lasting.Next((int)LastingKind.Link + 1);
+        var kind = lasting.Next(2) == 0 || order.Length < 2
+            ? LastingKind.Down
+            : (LastingKind)lasting.Next((int)LastingKind.Link + 1);
         if (kind != LastingKind.Down)
         {
             return new LastingFault(kind, order[..(kind == LastingKind.Link ? 2 : 1)]);
@@ -167,7 +177,9 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         // A zone first, or anybody; all that may go, or some.
         order = lasting.Next(2) == 0 ? [.. order.OrderBy(replica => replica.Zone != order[0].Zone)] : order;
         var fault = new LastingFault(kind, lasting.Next(2) == 0 ? order : order[..(1 + lasting.Next(order.Length))]);
-        return changesMembers && lasting.Next(2) == 0 ? fault with { Removed = order[lasting.Next(order.Length)] } : fault;
+        return changesMembers && lasting.Next(2) == 0
+            ? fault with { Removed = order[lasting.Next(order.Length)] }
+            : fault;
     }
 
     /// <summary>
@@ -184,24 +196,29 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         }
 
         var generator = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout);
-        var events = Enumerable.Range(0, 1 + own.Next(MaxEventsEach)).Select(_ => generator.SampleEvent(FaultPlan.Suspensions)!).ToArray();
+        var events = Enumerable.Range(0, 1 + own.Next(MaxEventsEach))
+            .Select(_ => generator.SampleEvent(FaultPlan.Suspensions)!).ToArray();
         return With(plan, events) with { Settings = With(plan.Settings, "lease.duration", "0") };
     }
 
     /// <summary>
-    /// In a third of the runs that may have it one disk is lost, or two after each other. A change of the members that was agreed on just before may need the lost vote: it is taken back in time for a
-    /// replacement. From a generator of its own too.
+    /// In a third of the runs that may have it one disk is lost, or two after each other. A change of the members that
+    /// was agreed on just before may need the lost vote: it is taken back in time for a replacement. From a generator
+    /// of its own too.
     /// </summary>
     private FaultPlan WithLostDisks(FaultPlan plan, bool swarm)
     {
         var own = random.Fork("lost disks");
-        if ((swarm && own.Next(3) > 0) || (replicas.Length < MinReplicasToLeave && plan.Events.Any(static fault => fault is MembersEvent)))
+        if ((swarm && own.Next(3) > 0)
+            || (replicas.Length < MinReplicasToLeave && plan.Events.Any(static fault => fault is MembersEvent)))
         {
             return plan;
         }
 
         var generator = new FaultPlanGenerator(own, replicas, maxDrift, electionTimeout);
-        plan = With(plan, Enumerable.Range(0, 1 + own.Next(2)).Select(_ => generator.SampleEvent(FaultPlan.LostDisks)!).ToArray());
+        plan = With(
+            plan,
+            Enumerable.Range(0, 1 + own.Next(2)).Select(_ => generator.SampleEvent(FaultPlan.LostDisks)!).ToArray());
         return plan with { Settings = With(plan.Settings, "epochs.change-timeout", "6s") };
     }
 
@@ -230,7 +247,9 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
 
         var timeout = members.Next(3) switch { 0 => "2s", 1 => "6s", _ => "60s" };
         plan = With(plan, changes);
-        return swarm ? WithRemovals(plan with { Settings = With(plan.Settings, "epochs.change-timeout", timeout) }) : plan;
+        return swarm
+            ? WithRemovals(plan with { Settings = With(plan.Settings, "epochs.change-timeout", timeout) })
+            : plan;
     }
 
     /// <summary>
@@ -248,7 +267,10 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         return With(plan, [swap]);
     }
 
-    /// <summary>In half of them the voters remove those that they do not hear. Some are out of reach for long enough. From a generator of its own too.</summary>
+    /// <summary>
+    /// In half of them the voters remove those that they do not hear. Some are out of reach for long enough. From a
+    /// generator of its own too.
+    /// </summary>
     private FaultPlan WithRemovals(FaultPlan plan)
     {
         var removals = random.Fork("removals");
@@ -272,7 +294,11 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         }
 
         var settings = With(plan.Settings, "epochs.beat-interval", Text(heartbeat));
-        return With(plan, events) with { Settings = With(With(settings, "epochs.remove-unreachable", "on"), "epochs.unreachable-after", Text(timeout)) };
+        return With(plan, events) with
+        {
+            Settings = With(
+                With(settings, "epochs.remove-unreachable", "on"), "epochs.unreachable-after", Text(timeout)),
+        };
 
         static string Text(TimeSpan time) => string.Create(CultureInfo.InvariantCulture, $"{time.TotalMilliseconds}ms");
     }
@@ -282,7 +308,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         double Rate(string family, double usual, double harsh) =>
             active.Contains(family) ? 0.002 + (random.NextDouble() * (random.Next(4) == 0 ? harsh : usual)) : 0;
         DelayDistribution Late() =>
-            DelayDistribution.Exponential(TimeSpan.Zero, TimeSpan.FromMilliseconds(random.Next(3) switch { 0 => 5, 1 => 60, _ => 1_500 }));
+            DelayDistribution.Exponential(
+                TimeSpan.Zero, TimeSpan.FromMilliseconds(random.Next(3) switch { 0 => 5, 1 => 60, _ => 1_500 }));
         return new Conditions
         {
             Delay = swarm ? SampleDelay() : Conditions.Calm.Delay,
@@ -291,7 +318,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
             DuplicationDelay = Late(),
             Reordering = Rate("reordering", 0.1, 0.4),
             ReorderingDelay = Late(),
-            DiskDelay = DelayDistribution.Exponential(TimeSpan.Zero, Milliseconds(0.05 + (random.NextDouble() * (random.Next(4) == 0 ? 20 : 2)))),
+            DiskDelay = DelayDistribution.Exponential(
+                TimeSpan.Zero, Milliseconds(0.05 + (random.NextDouble() * (random.Next(4) == 0 ? 20 : 2)))),
             ShufflesReadyWork = swarm && random.Next(2) == 0,
         };
     }
@@ -352,7 +380,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
             "partition" => SamplePartition(at, span, CutDirection.Both),
             "oneway" => SamplePartition(at, span, random.Next(2) == 0 ? CutDirection.In : CutDirection.Out),
             "clog" => SampleClog(at, span),
-            "slowdisk" => new SlowDiskEvent(at, span, SampleTarget(), Milliseconds(1 + random.Next(random.Next(2) == 0 ? 20 : 300))),
+            "slowdisk" => new SlowDiskEvent(
+                at, span, SampleTarget(), Milliseconds(1 + random.Next(random.Next(2) == 0 ? 20 : 300))),
             "diskfail" => new DiskFailureEvent(at, span, SampleTarget()),
             FaultPlan.LostDisks => new LostDiskEvent(at, span, SampleTarget(), random.Next(2) == 0),
             FaultPlan.Corruption =>
@@ -369,7 +398,9 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         _ => electionTimeout * (0.5 + (random.NextDouble() * 4)),
     };
 
-    /// <summary>Half of the clocks are as far off as they may be, and half are so for the whole run, as real ones are.</summary>
+    /// <summary>
+    /// Half of the clocks are as far off as they may be, and half are so for the whole run, as real ones are.
+    /// </summary>
     private ClockEvent SampleClock(TimeSpan at, TimeSpan span)
     {
         var drift = random.Next(4) switch
@@ -384,8 +415,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
     }
 
     /// <summary>
-    /// In half of the runs with clocks that are off, every clock is, for the whole run and as far as it may be: what relies on clocks breaks where one is slow
-    /// and the others fast.
+    /// In half of the runs with clocks that are off, every clock is, for the whole run and as far as it may be: what
+    /// relies on clocks breaks where one is slow and the others fast.
     /// </summary>
     private IEnumerable<ClockEvent> SampleSkew()
     {
@@ -397,12 +428,17 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
 
         var slow = Any();
         return replicas.Select(replica => new ClockEvent(
-            TimeSpan.Zero, FaultPlan.Horizon * 2, new FaultTarget(replica), (kind == 2 ? replica == slow : random.Next(2) == 0) ? -maxDrift : maxDrift, TimeSpan.Zero));
+            TimeSpan.Zero, FaultPlan.Horizon * 2, new FaultTarget(replica),
+            (kind == 2 ? replica == slow : random.Next(2) == 0) ? -maxDrift : maxDrift, TimeSpan.Zero));
     }
 
-    /// <summary>The clock of a leader that is cut off is set back before another is elected: it must not believe for longer that it leads.</summary>
+    /// <summary>
+    /// The clock of a leader that is cut off is set back before another is elected: it must not believe for longer that
+    /// it leads.
+    /// </summary>
     private ClockEvent SampleDeposedClock(LeaderPartitionEvent partition) =>
-        new(partition.At + (electionTimeout * random.NextDouble()), partition.For, FaultTarget.Leader, -maxDrift, -Milliseconds(random.Next(4_000)));
+        new(partition.At + (electionTimeout * random.NextDouble()), partition.For, FaultTarget.Leader, -maxDrift,
+            -Milliseconds(random.Next(4_000)));
 
     private TimeSpan SampleStep() => Milliseconds(random.Next(-2000, 2001));
 
@@ -410,7 +446,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
 
     private ReplicaId Any() => replicas[random.Next(replicas.Length)];
 
-    private Moment SampleMoment() => random.Next(2) == 0 ? Moment.AtOnce : (Moment)random.Next((int)Moment.Promise, (int)Moment.Restore + 1);
+    private Moment SampleMoment() =>
+        random.Next(2) == 0 ? Moment.AtOnce : (Moment)random.Next((int)Moment.Promise, (int)Moment.Restore + 1);
 
     private FaultEvent SampleCrash(TimeSpan at, TimeSpan span)
     {
@@ -421,7 +458,8 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
 
         var everyone = random.Next(2) == 0;
         var victims = replicas.Where(_ => everyone || random.Next(2) == 0).ToImmutableArray();
-        return new PowerCutEvent(at, span, victims.IsEmpty ? replicas : victims, Milliseconds(random.Next(2) == 0 ? 0 : random.Next(300)));
+        return new PowerCutEvent(
+            at, span, victims.IsEmpty ? replicas : victims, Milliseconds(random.Next(2) == 0 ? 0 : random.Next(300)));
     }
 
     /// <summary>
@@ -490,10 +528,15 @@ internal sealed class FaultPlanGenerator(SeededRandom random, ImmutableArray<Rep
         return from == to ? null : new ClogEvent(at, span, from, to);
     }
 
-    internal static FaultPlan With(FaultPlan plan, IEnumerable<FaultEvent> more) => plan with { Events = [.. plan.Events.Concat(more).OrderBy(fault => fault.At)] };
+    internal static FaultPlan With(FaultPlan plan, IEnumerable<FaultEvent> more) =>
+        plan with { Events = [.. plan.Events.Concat(more).OrderBy(fault => fault.At)] };
 
-    internal static string With(string settings, string key, string value) =>
-        $"{string.Concat(settings.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => !line.StartsWith($"{key} =", StringComparison.Ordinal)).Select(line => $"{line}\n"))}{key} = {value}\n";
+    internal static string With(string settings, string key, string value)
+    {
+        var others = settings.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Where(line => !line.StartsWith($"{key} =", StringComparison.Ordinal));
+        return $"{string.Concat(others.Select(line => $"{line}\n"))}{key} = {value}\n";
+    }
 
     private static TimeSpan Milliseconds(double milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
 }

@@ -16,7 +16,10 @@ public readonly record struct FaultTarget(ReplicaId? Replica)
     public override string ToString() => Replica?.ToString() ?? "the leader";
 }
 
-/// <summary>The step at which a fault begins: at once, or when its target next does this, after its time. The fault comes between the step and its announcement.</summary>
+/// <summary>
+/// The step at which a fault begins: at once, or when its target next does this, after its time. The fault comes
+/// between the step and its announcement.
+/// </summary>
 public enum Moment : byte
 {
     AtOnce,

@@ -46,7 +46,9 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
     /// </summary>
     public ReplicaId? Removed { get; init; }
 
-    /// <summary>Whether the first candidate is whoever leads a log when it begins; of a link, the end that does not hear.</summary>
+    /// <summary>
+    /// Whether the first candidate is whoever leads a log when it begins; of a link, the end that does not hear.
+    /// </summary>
     public bool MeetsLeader { get; init; }
 
     /// <summary>
@@ -84,7 +86,8 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
         LastingKind.Disk => $"of {{{string.Join(' ', Candidates)}}} as many disks as the quorums bear fail",
         LastingKind.Zone => $"zone {Candidates[0].Zone} dies when all is at rest",
         _ => $"{Candidates[1]} does not hear {Candidates[0]}",
-    } + (MeetsLeader ? " (a leader in the first one's place)" : "") + (Removed is { } removed ? $", and {removed} is to be removed" : "");
+    } + (MeetsLeader ? " (a leader in the first one's place)" : "")
+        + (Removed is { } removed ? $", and {removed} is to be removed" : "");
 
     /// <summary>The same with that replica as the first whom it meets.</summary>
     internal LastingFault Against(ReplicaId leader) => this with
@@ -94,14 +97,15 @@ public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Ca
             : [leader, .. Candidates.Remove(leader).Take(Candidates.Length - 1)],
     };
 
-    internal static bool AreEnough(IReadOnlyCollection<QuorumSystem> quorums, ImmutableArray<ReplicaId> without) => quorums.All(system =>
-    {
-        var rest = VoteSet.All(system.Members.Length);
-        foreach (var replica in without)
+    internal static bool AreEnough(IReadOnlyCollection<QuorumSystem> quorums, ImmutableArray<ReplicaId> without) =>
+        quorums.All(system =>
         {
-            rest = system.IndexOf(replica) is >= 0 and var member ? rest.Without(member) : rest;
-        }
+            var rest = VoteSet.All(system.Members.Length);
+            foreach (var replica in without)
+            {
+                rest = system.IndexOf(replica) is >= 0 and var member ? rest.Without(member) : rest;
+            }
 
-        return system.IsPhase1Quorum(rest) && system.IsPhase2Quorum(rest);
-    });
+            return system.IsPhase1Quorum(rest) && system.IsPhase2Quorum(rest);
+        });
 }

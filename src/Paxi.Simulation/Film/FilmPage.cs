@@ -36,7 +36,9 @@ public sealed class FilmPage
     /// <summary>The property that the run broke, in one line; null when it broke none.</summary>
     public string? Failure { get; }
 
-    /// <summary>Runs a seed, exactly as <see cref="SimulationRun.Run(IProtocol, RunOptions)"/> does, and films it.</summary>
+    /// <summary>
+    /// Runs a seed, exactly as <see cref="SimulationRun.Run(IProtocol, RunOptions)"/> does, and films it.
+    /// </summary>
     /// <param name="protocol">The protocol, which may have bugs.</param>
     /// <param name="options">The seed and the size; those of a <see cref="RunReport"/> repeat its run.</param>
     /// <param name="note">A note below the title, such as the command that repeats the run.</param>
@@ -47,11 +49,13 @@ public sealed class FilmPage
         ArgumentNullException.ThrowIfNull(options);
         var reel = new FilmReel();
         var report = SimulationRun.Film(protocol, options, reel);
-        if (report.Linearizability?.Fragment.FirstOrDefault(static item => item.IsImpossible)?.Operation is { End: { } end } impossible)
+        if (report.Linearizability?.Fragment.FirstOrDefault(static item => item.IsImpossible)?.Operation
+            is { End: { } end } impossible)
         {
             var client = string.Create(CultureInfo.InvariantCulture, $"client {impossible.Client}:");
             reel.Culprit = reel.Steps.FirstOrDefault(step => step.Kind == StepKind.Answer
-                && step.Ticks >= end / TimeSpan.NanosecondsPerTick && step.Text.StartsWith(client, StringComparison.Ordinal))?.Number;
+                && step.Ticks >= end / TimeSpan.NanosecondsPerTick
+                && step.Text.StartsWith(client, StringComparison.Ordinal))?.Number;
         }
 
         var title = string.Create(CultureInfo.InvariantCulture, $"{protocol.Name}, seed {options.Seed}");
@@ -60,9 +64,14 @@ public sealed class FilmPage
         return new FilmPage(reel, new FilmHeading(title, note, verdict, []), failure);
     }
 
-    /// <summary>Carries out the commands of a transcript, up to the first that breaks a property. Their outputs are not compared.</summary>
+    /// <summary>
+    /// Carries out the commands of a transcript, up to the first that breaks a property. Their outputs are not
+    /// compared.
+    /// </summary>
     /// <param name="text">The transcript.</param>
-    /// <param name="find">The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.</param>
+    /// <param name="find">
+    /// The protocol of that name; throws <see cref="ArgumentException"/> with one line when there is none.
+    /// </param>
     /// <exception cref="TranscriptException">A line that is not understood, or there is no <c>start</c>.</exception>
     public static FilmPage OfTranscript(string text, Func<string, IProtocol> find)
     {
@@ -91,7 +100,10 @@ public sealed class FilmPage
         (recorder ?? throw new TranscriptException(1, "a transcript begins with 'start ALGORITHM'")).End();
         var opening = steps[0].Prose.TrimStart().Split('\n', 2);
         var title = Plain(opening[0]) is { Length: > 0 } heading ? $"{algorithm}: {heading}" : algorithm;
-        return new FilmPage(reel, new FilmHeading(title, Plain(opening.ElementAtOrDefault(1) ?? ""), failure ?? "", interpreter.Hidden), failure);
+        return new FilmPage(
+            reel,
+            new FilmHeading(title, Plain(opening.ElementAtOrDefault(1) ?? ""), failure ?? "", interpreter.Hidden),
+            failure);
     }
 
     private static string? Execute(TranscriptInterpreter interpreter, TranscriptStep step)
@@ -112,11 +124,13 @@ public sealed class FilmPage
     }
 
     private static string Plain(string prose) =>
-        string.Join(' ', prose.Split('\n').Select(static line => line.TrimStart('#').Trim()).Where(static line => line.Length > 0));
+        string.Join(' ', prose.Split('\n').Select(static line => line.TrimStart('#').Trim())
+            .Where(static line => line.Length > 0));
 
     private static string Resource(string name)
     {
-        using var reader = new StreamReader(typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.Simulation.Film.{name}")!);
+        using var reader = new StreamReader(
+            typeof(FilmPage).Assembly.GetManifestResourceStream($"Paxi.Simulation.Film.{name}")!);
         return reader.ReadToEnd();
     }
 }

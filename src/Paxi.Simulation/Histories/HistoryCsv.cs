@@ -38,7 +38,9 @@ internal sealed partial class HistoryCsv
     /// <summary>The operation that ends with this line, without its client; null when there is none.</summary>
     public Operation? Read(string line, string end, int number)
     {
-        if (!_rows.IsOpen && ((line.StartsWith('#') && !EndsWithTimes(line)) || (!HasKeys && line.StartsWith("PerSecond ", StringComparison.Ordinal))))
+        if (!_rows.IsOpen
+            && ((line.StartsWith('#') && !EndsWithTimes(line))
+                || (!HasKeys && line.StartsWith("PerSecond ", StringComparison.Ordinal))))
         {
             return null;
         }
@@ -82,18 +84,22 @@ internal sealed partial class HistoryCsv
         _rows.Finish();
         if (EndsWithTotals(operations))
         {
-            throw new HistoryException(operations[^1].Line, "a row of totals, whose times are the sums of those above; delete it");
+            throw new HistoryException(
+                operations[^1].Line, "a row of totals, whose times are the sums of those above; delete it");
         }
 
         if (!HasKeys && !operations.Exists(static operation => operation.Value == Zero))
         {
-            operations = operations.ConvertAll(static operation => operation.Result == Zero ? operation with { Result = null } : operation);
+            operations = operations.ConvertAll(
+                static operation => operation.Result == Zero ? operation with { Result = null } : operation);
         }
 
         return WithClients(operations);
     }
 
-    /// <summary>A spreadsheet's last row. A key may have such a name too, so the sums must fit, in the 15 digits that it keeps.</summary>
+    /// <summary>
+    /// A spreadsheet's last row. A key may have such a name too, so the sums must fit, in the 15 digits that it keeps.
+    /// </summary>
     private static bool EndsWithTotals(List<Operation> operations)
     {
         if (operations is not [.., { Key: { } key } last] || !Totals().IsMatch(key))
@@ -102,15 +108,19 @@ internal sealed partial class HistoryCsv
         }
 
         var above = operations.SkipLast(1);
-        bool IsSum(Func<Operation, double> time) => Math.Abs(above.Sum(time) - time(last)) <= Math.Abs(time(last)) * 1e-13;
+        bool IsSum(Func<Operation, double> time) =>
+            Math.Abs(above.Sum(time) - time(last)) <= Math.Abs(time(last)) * 1e-13;
         return above.All(operation => operation.Key != key)
             && IsSum(static operation => operation.Start) && IsSum(static operation => operation.End ?? long.MaxValue);
     }
 
-    /// <summary>It may have the names in any order, and columns without a name, as the index that pandas and R write.</summary>
+    /// <summary>
+    /// It may have the names in any order, and columns without a name, as the index that pandas and R write.
+    /// </summary>
     private bool TryHeading(string[] fields)
     {
-        int Column(string name) => Array.FindIndex(fields, field => field.Equals(name, StringComparison.OrdinalIgnoreCase));
+        int Column(string name) =>
+            Array.FindIndex(fields, field => field.Equals(name, StringComparison.OrdinalIgnoreCase));
         if (Column("start") < 0 || Array.ConvertAll(Names, Column) is var columns && columns.Contains(-1))
         {
             return false;
@@ -180,18 +190,25 @@ internal sealed partial class HistoryCsv
             return time;
         }
 
-        if (!HasKeys && decimal.TryParse(field, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds))
+        if (!HasKeys
+            && decimal.TryParse(
+                field, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal seconds))
         {
             return seconds >= long.MaxValue / 1_000_000_000 ? long.MaxValue : (long)(seconds * 1_000_000_000);
         }
 
         string shown = (field.Length > 60 ? field[..60] + "…" : field).ReplaceLineEndings(" ");
-        throw new HistoryException(number, $"{name} is '{shown}'; expected {(HasKeys ? "a whole number of nanoseconds" : "seconds, as 1.5")}");
+        throw new HistoryException(
+            number, $"{name} is '{shown}'; expected {(HasKeys ? "a whole number of nanoseconds" : "seconds, as 1.5")}");
     }
 
-    [GeneratedRegex("^(grand |sub)?(total|sum|gesamt|ergebnis|somm|totaal)", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    [GeneratedRegex(
+        "^(grand |sub)?(total|sum|gesamt|ergebnis|somm|totaal)",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Totals();
 
-    [GeneratedRegex("""[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *(?<separator>[,;\t|])[ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""", RegexOptions.RightToLeft)]
+    [GeneratedRegex(
+        """[,;\t|][ \t]*"?[-+]?\d[\d.]*"? *(?<separator>[,;\t|])[ \t]*"?[-+]?\d[\d.]*"?[ ,;\t|]*$""",
+        RegexOptions.RightToLeft)]
     private static partial Regex Times();
 }

@@ -39,7 +39,9 @@ public static class HistoryFile
         }
     }));
 
-    /// <summary>Also a file that names no keys, as Paxi's benchmark writes it; all its operations have the same key then.</summary>
+    /// <summary>
+    /// Also a file that names no keys, as Paxi's benchmark writes it; all its operations have the same key then.
+    /// </summary>
     /// <inheritdoc cref="Read(string)"/>
     internal static (History History, bool HasKeys) ReadAny(string path)
     {
@@ -76,7 +78,8 @@ public static class HistoryFile
         stream.Flush();
     }
 
-    private static FileStream Open(string path) => new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
+    private static FileStream Open(string path) =>
+        new(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0);
 
     private static void AddLines(HistoryParser parser, Stream stream)
     {
@@ -105,5 +108,6 @@ public static class HistoryFile
 
     private static History WithKeys((History History, bool HasKeys) read) => read.HasKeys
         ? read.History
-        : throw new HistoryException(0, "it names no keys, as history.csv of Paxi's benchmark; paxi check tells what can be told of it");
+        : throw new HistoryException(
+            0, "it names no keys, as history.csv of Paxi's benchmark; paxi check tells what can be told of it");
 }

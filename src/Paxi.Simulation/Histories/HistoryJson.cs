@@ -205,7 +205,9 @@ internal sealed class HistoryJson
         };
     }
 
-    /// <summary>What every operation of this kind has; a part of a transaction has no client, outcome and times of its own.</summary>
+    /// <summary>
+    /// What every operation of this kind has; a part of a transaction has no client, outcome and times of its own.
+    /// </summary>
     /// <exception cref="HistoryException">A field is missing; the first of them is named.</exception>
     private static void RequireFields(Fields seen, OperationKind kind, bool isPart, int number)
     {
@@ -290,7 +292,9 @@ internal sealed class HistoryJson
         _ => throw Wrong(ref reader, field, number),
     };
 
-    /// <summary>A text; a number stands for its digits, since keys and values of benchmarks often are numbers.</summary>
+    /// <summary>
+    /// A text; a number stands for its digits, since keys and values of benchmarks often are numbers.
+    /// </summary>
     private string? String(ref Utf8JsonReader reader, Fields field, int number) => reader.TokenType switch
     {
         JsonTokenType.Null => null,

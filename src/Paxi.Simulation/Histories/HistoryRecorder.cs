@@ -60,7 +60,9 @@ public sealed class HistoryRecorder
     /// <summary>The operation certainly had no effect and will have none.</summary>
     public void Fail(int token) => Finish(token, operation => operation with { Ok = false });
 
-    /// <summary>The outcome is unknown for good, for example after a timeout. Operations left open count as unknown.</summary>
+    /// <summary>
+    /// The outcome is unknown for good, for example after a timeout. Operations left open count as unknown.
+    /// </summary>
     public void Unknown(int token)
     {
         lock (_lock)

@@ -16,7 +16,8 @@ internal static class HistoryValidation
 
         if (operation.Ok is not null && operation.End is null)
         {
-            return $"missing end; expected a time in nanoseconds, because ok is {(operation.Ok.Value ? "true" : "false")}";
+            return $"missing end; expected a time in nanoseconds, "
+                + $"because ok is {(operation.Ok.Value ? "true" : "false")}";
         }
 
         if (operation.End < operation.Start)

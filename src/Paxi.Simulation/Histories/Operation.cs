@@ -6,7 +6,9 @@ namespace Paxi.TestKit.Histories;
 /// <summary>What an operation of a history did.</summary>
 public enum OperationKind : byte
 {
-    /// <summary>Reads a key; <see cref="Operation.Result"/> is what it returned, null when the key was absent.</summary>
+    /// <summary>
+    /// Reads a key; <see cref="Operation.Result"/> is what it returned, null when the key was absent.
+    /// </summary>
     Get,
 
     /// <summary>Writes <see cref="Operation.Value"/>.</summary>
@@ -52,7 +54,9 @@ public sealed record Operation
     /// <summary>For a completed compare-and-set: whether it wrote.</summary>
     public bool? Swapped { get; init; }
 
-    /// <summary>True: completed. False: certainly without effect. Null: unknown, it may take effect at any later time or never.</summary>
+    /// <summary>
+    /// True: completed. False: certainly without effect. Null: unknown, it may take effect at any later time or never.
+    /// </summary>
     public bool? Ok { get; init; }
 
     /// <summary>When the client sent it, in nanoseconds.</summary>
@@ -115,10 +119,14 @@ public sealed record Operation
     internal static string Quote(string? value)
     {
         const int shown = 40;
-        return value is null ? "absent" : value.Length <= shown ? $"\"{Visible(value)}\"" : $"\"{Visible(value[..shown])}…\"";
+        return value is null ? "absent"
+            : value.Length <= shown ? $"\"{Visible(value)}\""
+            : $"\"{Visible(value[..shown])}…\"";
     }
 
-    /// <summary>The text with what would break or turn a line written as its number: keys and values may hold anything.</summary>
+    /// <summary>
+    /// The text with what would break or turn a line written as its number: keys and values may hold anything.
+    /// </summary>
     internal static string Visible(string text)
     {
         if (!text.Any(IsHidden))
@@ -129,7 +137,9 @@ public sealed record Operation
         var visible = new StringBuilder();
         foreach (char character in text)
         {
-            visible.Append(IsHidden(character) ? string.Create(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}") : character.ToString());
+            visible.Append(IsHidden(character)
+                ? string.Create(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}")
+                : character.ToString());
         }
 
         return visible.ToString();
@@ -137,5 +147,6 @@ public sealed record Operation
 
     /// <summary>Whether a character would break or turn a line, or not be seen.</summary>
     internal static bool IsHidden(char character) => char.GetUnicodeCategory(character)
-        is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator;
+        is UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
+            or UnicodeCategory.ParagraphSeparator;
 }

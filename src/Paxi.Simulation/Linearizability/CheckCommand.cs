@@ -39,7 +39,8 @@ public static class CheckCommand
     /// <paramref name="oneKey"/> confirms that there was only one.
     /// </summary>
     /// <returns>The exit status.</returns>
-    public static int Run(string file, bool json, bool oneKey, TextWriter output, TextWriter error, CheckLimits? limits = null)
+    public static int Run(
+        string file, bool json, bool oneKey, TextWriter output, TextWriter error, CheckLimits? limits = null)
     {
         History history;
         bool hasKeys;
@@ -49,7 +50,10 @@ public static class CheckCommand
         }
         catch (Exception problem) when (problem is HistoryException or IOException or UnauthorizedAccessException)
         {
-            error.WriteLine($"{file}: {(Directory.Exists(file) ? "is a directory; name a history file" : !File.Exists(file) ? "there is no such file" : OneLine(problem.Message))}");
+            var reason = Directory.Exists(file) ? "is a directory; name a history file"
+                : !File.Exists(file) ? "there is no such file"
+                : OneLine(problem.Message);
+            error.WriteLine($"{file}: {reason}");
             return BadFile;
         }
 
@@ -66,7 +70,8 @@ public static class CheckCommand
             {
                 Verdict = Verdict.Unknown,
                 Key = null,
-                Reason = "the file names no keys, and is not linearizable as of one; if the run had one key (K = 1), say --one-key",
+                Reason = "the file names no keys, and is not linearizable as of one; "
+                    + "if the run had one key (K = 1), say --one-key",
             };
         }
 
@@ -89,7 +94,8 @@ public static class CheckCommand
     {
         string size = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Count(report.Operations, "operation")}, {Count(report.Partitions, "partition")}, {report.Elapsed.TotalSeconds:0.00} s");
+            $"{Count(report.Operations, "operation")}, {Count(report.Partitions, "partition")}, "
+                + $"{report.Elapsed.TotalSeconds:0.00} s");
         switch (report.Verdict)
         {
             case Verdict.Yes:

@@ -18,7 +18,10 @@ public enum Verdict
 /// <summary>The resource limits of a check. Reaching one gives <see cref="Verdict.Unknown"/>, never a yes.</summary>
 public sealed record CheckLimits
 {
-    /// <summary>Wall-clock time of the whole check, without the shrinking of a violation. Partitions that are hard share it evenly.</summary>
+    /// <summary>
+    /// Wall-clock time of the whole check, without the shrinking of a violation. Partitions that are hard share it
+    /// evenly.
+    /// </summary>
     public TimeSpan Time { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -27,7 +30,10 @@ public sealed record CheckLimits
     /// </summary>
     public long MemoryBytes { get; init; } = 1L << 30;
 
-    /// <summary>Configurations that the search of a partition may visit. Each partition has so many to itself; all together are bounded by time.</summary>
+    /// <summary>
+    /// Configurations that the search of a partition may visit. Each partition has so many to itself; all together are
+    /// bounded by time.
+    /// </summary>
     public long Configurations { get; init; } = long.MaxValue;
 
     /// <summary>How many partitions are checked at the same time; 0 stands for the number of cores.</summary>
@@ -77,7 +83,8 @@ public sealed record CheckReport
     public IReadOnlyList<FragmentOperation> Fragment { get; init; } = [];
 
     /// <summary>
-    /// Whether the fragment is impossible whatever its key held when it begins: what happened before it is not needed for the contradiction.
+    /// Whether the fragment is impossible whatever its key held when it begins: what happened before it is not needed
+    /// for the contradiction.
     /// </summary>
     public bool FromAnyState { get; init; }
 

@@ -33,20 +33,24 @@ public static class FragmentText
 
     /// <summary>Why a fragment is impossible, in one line.</summary>
     /// <param name="fragment">The fragment.</param>
-    /// <param name="fromAnyState">Whether it is so whatever the key held before: then a value may have been written earlier.</param>
+    /// <param name="fromAnyState">
+    /// Whether it is so whatever the key held before: then a value may have been written earlier.
+    /// </param>
     internal static string Reason(IReadOnlyList<FragmentOperation> fragment, bool fromAnyState)
     {
         FragmentOperation? culprit = fragment.FirstOrDefault(static item => item.IsImpossible);
         if (culprit is null)
         {
-            return $"no order of the {fragment.Count} operations of the fragment explains all answers{Whatever(fromAnyState)}";
+            return $"no order of the {fragment.Count} operations of the fragment explains all "
+                + $"answers{Whatever(fromAnyState)}";
         }
 
         Operation last = culprit.Operation;
         string who = $"client {Number(last.Client)}'s {last.Describe()}";
         if (last.Kind != OperationKind.Get)
         {
-            return $"{who} fits into no order of the {fragment.Count} operations of the fragment{Whatever(fromAnyState)}";
+            return $"{who} fits into no order of the {fragment.Count} operations of the "
+                + $"fragment{Whatever(fromAnyState)}";
         }
 
         Operation[] others = [.. fragment.Select(static item => item.Operation).Where(other => other != last)];
@@ -64,7 +68,8 @@ public static class FragmentText
             && !others.Any(writer => Writes(writer, read.Key, read.Result)));
         if (!isStale && other is not null)
         {
-            return $"{who} and client {Number(other.Client)}'s {other.Describe()} differ, but nothing writes either value meanwhile";
+            return $"{who} and client {Number(other.Client)}'s {other.Describe()} differ, "
+                + "but nothing writes either value meanwhile";
         }
 
         return isStale

@@ -11,8 +11,9 @@ namespace Paxi.TestKit.Linearizability;
 public sealed record FaultInterval(string Label, long Start, long? End);
 
 /// <summary>
-/// Draws a violation as one HTML file that needs nothing else: a bar for each operation in the row of its client, the faults above them, the impossible fragment
-/// in colour, the operation that cannot be explained in red. Light or dark, as the reader's system is.
+/// Draws a violation as one HTML file that needs nothing else: a bar for each operation in the row of its client, the
+/// faults above them, the impossible fragment in colour, the operation that cannot be explained in red. Light or dark,
+/// as the reader's system is.
 /// </summary>
 public static class HtmlPicture
 {
@@ -20,7 +21,8 @@ public static class HtmlPicture
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static void Write(string path, CheckReport report, IReadOnlyList<FaultInterval> faults)
     {
-        using var writer = new StreamWriter(path, append: false, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
+        using var writer = new StreamWriter(
+            path, append: false, new UTF8Encoding(encoderShouldEmitUTF8Identifier: false));
         Write(writer, report, faults);
     }
 
@@ -54,15 +56,22 @@ public static class HtmlPicture
     private static string Summary(CheckReport report, PictureLayout layout)
     {
         var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"{report.Fragment.Count} of {report.Operations:N0} operations are impossible together");
+        text.Append(
+            CultureInfo.InvariantCulture,
+            $"{report.Fragment.Count} of {report.Operations:N0} operations are impossible together");
         text.Append(report.FromAnyState ? ", whatever the key held before the first of them. " : ". ");
         if (layout.Neighbours > 0)
         {
-            text.Append(CultureInfo.InvariantCulture, $"Drawn pale: {layout.Neighbours:N0} more on the same keys at that time");
-            text.Append(layout.Omitted > 0 ? string.Create(CultureInfo.InvariantCulture, $" ({layout.Omitted:N0} are left out). ") : ". ");
+            text.Append(
+                CultureInfo.InvariantCulture, $"Drawn pale: {layout.Neighbours:N0} more on the same keys at that time");
+            text.Append(layout.Omitted > 0
+                ? string.Create(CultureInfo.InvariantCulture, $" ({layout.Omitted:N0} are left out). ")
+                : ". ");
         }
 
-        text.Append("Times count from the first operation of the fragment; stretches in which little happens are drawn shorter than they were.");
+        text.Append(
+            "Times count from the first operation of the fragment; "
+            + "stretches in which little happens are drawn shorter than they were.");
         return text.ToString();
     }
 
@@ -90,16 +99,21 @@ public static class HtmlPicture
     {
         long origin = report.Fragment.Min(static item => item.Operation.Start);
         bool lines = report.Fragment.Any(static item => item.Operation.Line > 0);
-        writer.WriteLine("<h2>The fragment</h2><div class=\"scroll\"><table><thead><tr><th></th><th>client</th><th>start</th><th>end</th>");
+        writer.WriteLine(
+            "<h2>The fragment</h2><div class=\"scroll\">"
+            + "<table><thead><tr><th></th><th>client</th><th>start</th><th>end</th>");
         writer.WriteLine($"<th>operation</th>{(lines ? "<th>line</th>" : "")}</tr></thead><tbody>");
         foreach (FragmentOperation item in report.Fragment)
         {
             Operation operation = item.Operation;
             string end = operation.End is { } time ? FragmentText.Time(time - origin) : "unknown";
             writer.Write(item.IsImpossible ? "<tr class=\"wrong\"><td>✗</td>" : "<tr><td></td>");
-            writer.Write(string.Create(CultureInfo.InvariantCulture, $"<td>{operation.Client}</td><td>{FragmentText.Time(operation.Start - origin)}</td>"));
+            writer.Write(string.Create(
+                CultureInfo.InvariantCulture,
+                $"<td>{operation.Client}</td><td>{FragmentText.Time(operation.Start - origin)}</td>"));
             writer.Write($"<td>{end}</td><td class=\"what\">{PictureText.Escape(operation.Describe())}</td>");
-            writer.WriteLine(lines ? string.Create(CultureInfo.InvariantCulture, $"<td>{operation.Line}</td></tr>") : "</tr>");
+            writer.WriteLine(
+                lines ? string.Create(CultureInfo.InvariantCulture, $"<td>{operation.Line}</td></tr>") : "</tr>");
         }
 
         writer.WriteLine("</tbody></table></div>");

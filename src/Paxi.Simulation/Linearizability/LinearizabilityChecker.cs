@@ -36,7 +36,8 @@ public static class LinearizabilityChecker
     {
         int[] order = [.. Enumerable.Range(0, checks.Length).OrderBy(index => -partitions[index].Operations.Count)];
         ForEach(order, checks, limits, (check, _) => check.Begin(
-            new SearchBudget(Left(limits, started), limits.MemoryBytes / 2 / Threads(limits, checks.Length), limits.Configurations),
+            new SearchBudget(
+                Left(limits, started), limits.MemoryBytes / 2 / Threads(limits, checks.Length), limits.Configurations),
             limits.MemoryBytes / 2 / checks.Length));
     }
 
@@ -45,10 +46,12 @@ public static class LinearizabilityChecker
     /// </summary>
     private static void Finish(PartitionCheck[] checks, CheckLimits limits, long started)
     {
-        int[] undecided = [.. Enumerable.Range(0, checks.Length).Where(index => checks[index].Verdict == Verdict.Unknown)];
+        int[] undecided =
+            [.. Enumerable.Range(0, checks.Length).Where(index => checks[index].Verdict == Verdict.Unknown)];
         int threads = Threads(limits, undecided.Length);
         long bytes = undecided.Length <= threads ? limits.MemoryBytes / threads : limits.MemoryBytes / 2 / threads;
-        ForEach(undecided, checks, limits, (check, left) => check.Finish(Left(limits, started) * Math.Min(1.0, (double)threads / left), bytes));
+        ForEach(undecided, checks, limits, (check, left) =>
+            check.Finish(Left(limits, started) * Math.Min(1.0, (double)threads / left), bytes));
     }
 
     private static TimeSpan Left(CheckLimits limits, long started)
@@ -58,10 +61,12 @@ public static class LinearizabilityChecker
     }
 
     private static int Threads(CheckLimits limits, int partitions) =>
-        Math.Clamp(limits.Parallelism > 0 ? limits.Parallelism : Environment.ProcessorCount, 1, Math.Max(1, partitions));
+        Math.Clamp(
+            limits.Parallelism > 0 ? limits.Parallelism : Environment.ProcessorCount, 1, Math.Max(1, partitions));
 
     /// <param name="go">Gets how many partitions are left, itself included.</param>
-    private static void ForEach(int[] order, PartitionCheck[] checks, CheckLimits limits, Action<PartitionCheck, int> go)
+    private static void ForEach(
+        int[] order, PartitionCheck[] checks, CheckLimits limits, Action<PartitionCheck, int> go)
     {
         int violated = int.MaxValue;
         int left = order.Length;
@@ -85,13 +90,15 @@ public static class LinearizabilityChecker
         });
     }
 
-    private static CheckReport Report(History history, List<Partition> partitions, PartitionCheck[] checks, CheckLimits limits)
+    private static CheckReport Report(
+        History history, List<Partition> partitions, PartitionCheck[] checks, CheckLimits limits)
     {
         int violated = Array.FindIndex(checks, static check => check.Verdict == Verdict.No);
         if (violated >= 0)
         {
             Partition partition = partitions[violated];
-            (IReadOnlyList<FragmentOperation> fragment, bool fromAnyState) = Shrinker.Shrink(partition.Operations, checks[violated].Conflict, limits);
+            (IReadOnlyList<FragmentOperation> fragment, bool fromAnyState) = Shrinker.Shrink(
+                partition.Operations, checks[violated].Conflict, limits);
             return new CheckReport
             {
                 Verdict = Verdict.No,
@@ -114,8 +121,9 @@ public static class LinearizabilityChecker
             Key = undecided < 0 ? null : string.Join(',', Partition.Keys(partitions[undecided].Operations)),
             Reason = undecided < 0
                 ? null
-                : $"{checks[undecided].Exhausted} with {checks.Count(static check => check.Verdict == Verdict.Unknown)} of " +
-                  $"{partitions.Count} partitions undecided",
+                : $"{checks[undecided].Exhausted} with "
+                    + $"{checks.Count(static check => check.Verdict == Verdict.Unknown)} of "
+                    + $"{partitions.Count} partitions undecided",
         };
     }
 }

@@ -65,7 +65,9 @@ internal sealed class Partition
     public static IEnumerable<string> Keys(IEnumerable<Operation> operations) =>
         operations
             .SelectMany(static operation =>
-                operation.Kind == OperationKind.Transaction ? operation.Parts.Select(static part => part.Key) : [operation.Key])
+                operation.Kind == OperationKind.Transaction
+                    ? operation.Parts.Select(static part => part.Key)
+                    : [operation.Key])
             .Distinct();
 
     private static int Number(string key, Dictionary<string, int> numbers, List<int> parents)

@@ -86,7 +86,9 @@ internal sealed class PartitionCheck(IReadOnlyList<Operation> operations)
     private static Verdict? DecideByZones(Problem problem, out Conflict? conflict)
     {
         bool? decided = ZoneCheck.Decide(problem, out List<int> clusters);
-        conflict = decided == false ? new Conflict([.. clusters.Select(operation => problem.Sources[operation])], FromAnyState: false) : null;
+        conflict = decided == false
+            ? new Conflict([.. clusters.Select(operation => problem.Sources[operation])], FromAnyState: false)
+            : null;
         return decided switch
         {
             true => Verdict.Yes,

@@ -24,7 +24,8 @@ internal enum PictureRole
 /// <param name="Label">What stands on or beside it, cut to fit; maybe empty.</param>
 /// <param name="IsOutside">Whether the label stands beside the bar.</param>
 internal sealed record PictureBar(
-    int Row, double Left, double Right, double Room, string Label, bool IsOutside, string Tip, PictureRole Role, OperationKind? Kind, bool IsOpen);
+    int Row, double Left, double Right, double Room, string Label, bool IsOutside, string Tip, PictureRole Role,
+    OperationKind? Kind, bool IsOpen);
 
 /// <summary>A row with a name: a client's, or the faults'.</summary>
 internal sealed record PictureRow(string Name, int First, int Count);
@@ -57,13 +58,20 @@ internal sealed class PictureLayout
     {
         IReadOnlyList<FragmentOperation> fragment = report.Fragment;
         Origin = _from = fragment.Min(static item => item.Operation.Start);
-        _to = fragment.Max(item => item.IsOpen || item.Operation.End is null ? item.Operation.Start : item.Operation.End.Value);
+        _to = fragment.Max(
+            item => item.IsOpen || item.Operation.End is null ? item.Operation.Start : item.Operation.End.Value);
         Operation[] neighbours = NeighboursOf(report);
         Margin = Math.Clamp(
-            fragment.Select(static item => item.Operation).Concat(neighbours).Max(static operation => PictureText.Width(NameOf(operation.Client))) + 22,
+            fragment.Select(static item => item.Operation).Concat(neighbours)
+                .Max(static operation => PictureText.Width(NameOf(operation.Client)))
+                + 22,
             MinMargin, MaxMargin);
-        _onlyKey = Partition.Keys(report.Neighbours.Concat(fragment.Select(static item => item.Operation))).Take(2).ToArray() is [var only] ? only : null;
-        Scale = new PictureScale(Events(fragment, faults), fragment.Count <= MaxLabelled ? Rooms(fragment) : [], Margin, MinWidth);
+        _onlyKey = Partition.Keys(report.Neighbours.Concat(fragment.Select(static item => item.Operation))).Take(2)
+            .ToArray() is [var only]
+            ? only
+            : null;
+        Scale = new PictureScale(
+            Events(fragment, faults), fragment.Count <= MaxLabelled ? Rooms(fragment) : [], Margin, MinWidth);
         PlaceFaults(faults);
         PlaceClients(fragment, neighbours);
     }
@@ -93,18 +101,20 @@ internal sealed class PictureLayout
     public double Right => Scale.Right + TailPixels;
 
     /// <summary>
-    /// Those that overlap the time of the fragment; when they are many, the nearest to the one that is impossible. Of those that never ended only what began in that time:
-    /// earlier ones are without number in a long history.
+    /// Those that overlap the time of the fragment; when they are many, the nearest to the one that is impossible. Of
+    /// those that never ended only what began in that time: earlier ones are without number in a long history.
     /// </summary>
     private Operation[] NeighboursOf(CheckReport report)
     {
-        var inside = new HashSet<Operation>(report.Fragment.Select(static item => item.Operation), ReferenceEqualityComparer.Instance);
+        var inside = new HashSet<Operation>(
+            report.Fragment.Select(static item => item.Operation), ReferenceEqualityComparer.Instance);
         Operation[] all =
         [
             .. report.Neighbours.Where(operation =>
                 !inside.Contains(operation) && operation.Start <= _to && (operation.End ?? operation.Start) >= _from),
         ];
-        long middle = (report.Fragment.FirstOrDefault(static item => item.IsImpossible) ?? report.Fragment[^1]).Operation.Start;
+        var culprit = report.Fragment.FirstOrDefault(static item => item.IsImpossible) ?? report.Fragment[^1];
+        long middle = culprit.Operation.Start;
         Operation[] drawn = [.. all.OrderBy(operation => Distance(operation, middle)).Take(MaxNeighbours)];
         (Neighbours, Omitted) = (drawn.Length, all.Length - drawn.Length);
         return drawn;
@@ -157,11 +167,13 @@ internal sealed class PictureLayout
             double left = Scale.At(fault.Start);
             double right = Math.Max(fault.End is { } end && end <= _to ? Scale.At(end) : Right, left + MinBar);
             double width = Math.Max(right, left + PictureText.Width(fault.Label) + LabelGap);
-            string tip = $"{fault.Label}\nfrom {Time(fault.Start)} to {(fault.End is { } known ? Time(known) : "the end of the run")}";
+            string tip = $"{fault.Label}\nfrom {Time(fault.Start)} to "
+                + $"{(fault.End is { } known ? Time(known) : "the end of the run")}";
             string label = PictureText.Fit(fault.Label, Right - left - LabelGap);
             bool isOutside = PictureText.Width(label) > right - left - (2 * LabelGap);
             _faults.Add(new PictureBar(
-                lanes.Place(left, width), left, right, width, isOutside ? PictureText.Fit(fault.Label, Right - right - LabelGap) : label, isOutside, tip,
+                lanes.Place(left, width), left, right, width,
+                isOutside ? PictureText.Fit(fault.Label, Right - right - LabelGap) : label, isOutside, tip,
                 PictureRole.Neighbour, null, fault.End is null));
         }
 
@@ -174,8 +186,10 @@ internal sealed class PictureLayout
     private void PlaceClients(IReadOnlyList<FragmentOperation> fragment, Operation[] neighbours)
     {
         var items = fragment
-            .Select(static item => (item.Operation, Role: item.IsImpossible ? PictureRole.Impossible : PictureRole.Fragment, item.IsOpen))
-            .Concat(neighbours.Select(static operation => (Operation: operation, Role: PictureRole.Neighbour, IsOpen: operation.End is null)))
+            .Select(static item =>
+                (item.Operation, Role: item.IsImpossible ? PictureRole.Impossible : PictureRole.Fragment, item.IsOpen))
+            .Concat(neighbours.Select(
+                static operation => (Operation: operation, Role: PictureRole.Neighbour, IsOpen: operation.End is null)))
             .GroupBy(static item => item.Operation.Client)
             .OrderBy(static group => group.Key);
         foreach (var client in items)
@@ -183,7 +197,8 @@ internal sealed class PictureLayout
             int first = _rows.Count == 0 ? 0 : _rows[^1].First + _rows[^1].Count;
             var lanes = new Lanes(first);
             var placed = new List<PictureBar>();
-            foreach (var (operation, role, isOpen) in client.OrderBy(static item => item.Operation.Start).ThenByDescending(static item => item.Role))
+            foreach (var (operation, role, isOpen) in client.OrderBy(static item => item.Operation.Start)
+                .ThenByDescending(static item => item.Role))
             {
                 placed.Add(Place(operation, role, isOpen, lanes));
             }
@@ -206,14 +221,17 @@ internal sealed class PictureLayout
         string end = operation.End is { } time ? Time(time) : "unknown";
         string line = operation.Line > 0 ? string.Create(CultureInfo.InvariantCulture, $"\nline {operation.Line}") : "";
         string tip = string.Create(
-            CultureInfo.InvariantCulture, $"client {operation.Client}: {operation.Describe()}\nstart {Time(operation.Start)}, end {end}{line}");
-        return new PictureBar(lanes.Place(left, right), left, right, Right, LabelOf(operation), false, tip, role, operation.Kind, isOpen || !endsInside);
+            CultureInfo.InvariantCulture,
+            $"client {operation.Client}: {operation.Describe()}\nstart {Time(operation.Start)}, end {end}{line}");
+        return new PictureBar(lanes.Place(left, right), left, right, Right, LabelOf(operation), false, tip, role,
+            operation.Kind, isOpen || !endsInside);
     }
 
     /// <summary>A label goes onto its bar, else beside it up to the next bar of the row, else it is cut.</summary>
     private PictureBar Labelled(PictureBar bar, List<PictureBar> row)
     {
-        double next = row.Where(other => other.Row == bar.Row && other.Left > bar.Left).Select(static other => other.Left).DefaultIfEmpty(Right).Min();
+        double next = row.Where(other => other.Row == bar.Row && other.Left > bar.Left)
+            .Select(static other => other.Left).DefaultIfEmpty(Right).Min();
         string text = bar.Role == PictureRole.Impossible ? $"✗ {bar.Label}" : bar.Label;
         double width = PictureText.Width(text);
         double within = bar.Right - bar.Left - (2 * LabelGap);

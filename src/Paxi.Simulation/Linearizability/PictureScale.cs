@@ -1,8 +1,8 @@
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// From time to pixels. Between two events that follow each other the scale is linear; a stretch gets a width between two bounds, so that a microsecond stays
-/// visible beside a second. Order is kept, lengths are not.
+/// From time to pixels. Between two events that follow each other the scale is linear; a stretch gets a width between
+/// two bounds, so that a microsecond stays visible beside a second. Order is kept, lengths are not.
 /// </summary>
 internal sealed class PictureScale
 {
@@ -17,7 +17,8 @@ internal sealed class PictureScale
     /// <param name="rooms">Stretches, from event to event, with the pixels that they need.</param>
     /// <param name="left">Where the first is drawn.</param>
     /// <param name="width">The least width of all.</param>
-    public PictureScale(IEnumerable<long> events, IEnumerable<(long From, long To, double Pixels)> rooms, double left, double width)
+    public PictureScale(
+        IEnumerable<long> events, IEnumerable<(long From, long To, double Pixels)> rooms, double left, double width)
     {
         _times = [.. events.Distinct().Order()];
         _pixels = new double[_times.Length];

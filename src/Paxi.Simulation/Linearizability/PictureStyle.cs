@@ -1,6 +1,8 @@
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>The look of a picture. Kinds differ in hue and in what their labels say; what is wrong is also marked with a cross.</summary>
+/// <summary>
+/// The look of a picture. Kinds differ in hue and in what their labels say; what is wrong is also marked with a cross.
+/// </summary>
 internal static class PictureStyle
 {
     public const string Css = """

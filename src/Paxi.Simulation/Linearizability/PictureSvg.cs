@@ -15,8 +15,9 @@ internal static class PictureSvg
     public static void Write(TextWriter writer, PictureLayout layout)
     {
         double bottom = Top + (layout.Rows.Sum(static row => row.Count) * RowHeight);
-        writer.WriteLine(Invariant(
-            $"<svg width=\"{layout.Right + Padding:0}\" height=\"{bottom + 8:0}\" viewBox=\"0 0 {layout.Right + Padding:0} {bottom + 8:0}\" role=\"img\" xmlns=\"http://www.w3.org/2000/svg\">"));
+        writer.WriteLine(string.Create(CultureInfo.InvariantCulture,
+            $"<svg width=\"{layout.Right + Padding:0}\" height=\"{bottom + 8:0}\" viewBox=\"0 0 "
+            + $"{layout.Right + Padding:0} {bottom + 8:0}\" role=\"img\" xmlns=\"http://www.w3.org/2000/svg\">"));
         writer.WriteLine("<title>Operations by client over time</title>");
         Definitions(writer);
         Rows(writer, layout);
@@ -37,8 +38,12 @@ internal static class PictureSvg
 
     private static void Definitions(TextWriter writer)
     {
-        writer.WriteLine("<defs><pattern id=\"hatch\" width=\"7\" height=\"7\" patternUnits=\"userSpaceOnUse\" patternTransform=\"rotate(45)\">");
-        writer.WriteLine("<rect class=\"hatch-ground\" width=\"7\" height=\"7\"/><rect class=\"hatch-line\" width=\"2.5\" height=\"7\"/></pattern></defs>");
+        writer.WriteLine(
+            "<defs><pattern id=\"hatch\" width=\"7\" height=\"7\" patternUnits=\"userSpaceOnUse\" "
+            + "patternTransform=\"rotate(45)\">");
+        writer.WriteLine(
+            "<rect class=\"hatch-ground\" width=\"7\" height=\"7\"/><rect class=\"hatch-line\" width=\"2.5\" "
+            + "height=\"7\"/></pattern></defs>");
     }
 
     private static void Rows(TextWriter writer, PictureLayout layout)
@@ -48,10 +53,12 @@ internal static class PictureSvg
             PictureRow row = layout.Rows[index];
             double top = Top + (row.First * RowHeight);
             double height = row.Count * RowHeight;
-            writer.WriteLine(Invariant(
-                $"<rect class=\"{(index % 2 == 0 ? "row even" : "row")}\" x=\"0\" y=\"{top:0.#}\" width=\"{layout.Right + Padding:0}\" height=\"{height:0.#}\"/>"));
+            writer.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"<rect class=\"{(index % 2 == 0 ? "row even" : "row")}\" x=\"0\" y=\"{top:0.#}\" "
+                + $"width=\"{layout.Right + Padding:0}\" height=\"{height:0.#}\"/>"));
             string name = PictureText.Fit(row.Name, layout.Margin - 18);
-            writer.WriteLine(Invariant($"<text class=\"name\" x=\"6\" y=\"{top + 17:0.#}\">{PictureText.Escape(name)}</text>"));
+            writer.WriteLine(
+                Invariant($"<text class=\"name\" x=\"6\" y=\"{top + 17:0.#}\">{PictureText.Escape(name)}</text>"));
         }
     }
 
@@ -67,8 +74,11 @@ internal static class PictureSvg
             }
 
             last = x;
-            writer.WriteLine(Invariant($"<line class=\"tick\" x1=\"{x:0.#}\" y1=\"{Top - 6:0.#}\" x2=\"{x:0.#}\" y2=\"{bottom:0.#}\"/>"));
-            writer.WriteLine(Invariant($"<text class=\"time\" x=\"{x:0.#}\" y=\"{Top - 12:0.#}\">{FragmentText.Time(time - layout.Origin)}</text>"));
+            writer.WriteLine(Invariant(
+                $"<line class=\"tick\" x1=\"{x:0.#}\" y1=\"{Top - 6:0.#}\" x2=\"{x:0.#}\" y2=\"{bottom:0.#}\"/>"));
+            writer.WriteLine(string.Create(CultureInfo.InvariantCulture,
+                $"<text class=\"time\" x=\"{x:0.#}\" "
+                + $"y=\"{Top - 12:0.#}\">{FragmentText.Time(time - layout.Origin)}</text>"));
         }
     }
 
@@ -76,12 +86,15 @@ internal static class PictureSvg
     {
         double top = Top + (bar.Row * RowHeight) + ((RowHeight - BarHeight) / 2);
         writer.Write($"<g class=\"{style}\" tabindex=\"0\"><title>{PictureText.Escape(bar.Tip)}</title>");
-        writer.Write(Invariant(
-            $"<rect class=\"bar\" x=\"{bar.Left:0.#}\" y=\"{top:0.#}\" width=\"{bar.Right - bar.Left - 1:0.#}\" height=\"{BarHeight:0.#}\" rx=\"3\"/>"));
+        writer.Write(string.Create(CultureInfo.InvariantCulture,
+            $"<rect class=\"bar\" x=\"{bar.Left:0.#}\" y=\"{top:0.#}\" width=\"{bar.Right - bar.Left - 1:0.#}\" "
+            + $"height=\"{BarHeight:0.#}\" rx=\"3\"/>"));
         if (bar.Label.Length > 0)
         {
             double x = bar.IsOutside ? bar.Right + 4 : bar.Left + 4;
-            writer.Write(Invariant($"<text class=\"{(bar.IsOutside ? "label beside" : "label")}\" x=\"{x:0.#}\" y=\"{top + 13:0.#}\">{PictureText.Escape(bar.Label)}</text>"));
+            writer.Write(string.Create(CultureInfo.InvariantCulture,
+                $"<text class=\"{(bar.IsOutside ? "label beside" : "label")}\" x=\"{x:0.#}\" "
+                + $"y=\"{top + 13:0.#}\">{PictureText.Escape(bar.Label)}</text>"));
         }
 
         writer.WriteLine("</g>");

@@ -36,7 +36,8 @@ public static class PictureText
         for (int index = 0; index < text.Length; index++)
         {
             char character = text[index];
-            bool paired = char.IsHighSurrogate(character) && index + 1 < text.Length && char.IsLowSurrogate(text[index + 1]);
+            bool paired = char.IsHighSurrogate(character) && index + 1 < text.Length
+                && char.IsLowSurrogate(text[index + 1]);
             if (paired)
             {
                 visible.Append(character).Append(text[++index]);
@@ -66,8 +67,11 @@ public static class PictureText
         return width;
     }
 
-    /// <summary>Letters of the Far East and pictures take two places; punctuation and arrows, which lie between them, one.</summary>
-    private static double WidthOf(Rune rune) => rune.Value is < 0x1100 or (>= 0x2000 and < 0x2B00) ? NarrowPixels : WidePixels;
+    /// <summary>
+    /// Letters of the Far East and pictures take two places; punctuation and arrows, which lie between them, one.
+    /// </summary>
+    private static double WidthOf(Rune rune) =>
+        rune.Value is < 0x1100 or (>= 0x2000 and < 0x2B00) ? NarrowPixels : WidePixels;
 
     /// <summary>The text, cut with an ellipsis to fit; empty when not even three characters would.</summary>
     public static string Fit(string text, double pixels)

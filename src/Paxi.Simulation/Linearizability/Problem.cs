@@ -24,7 +24,9 @@ internal sealed class Problem
     /// <summary>Calls (2·operation) and returns (2·operation + 1), by time. Unknown outcomes have no return.</summary>
     public int[] Events { get; private set; } = [];
 
-    /// <summary>An operation of the same client that ended at the very instant at which this one started; -1 for none.</summary>
+    /// <summary>
+    /// An operation of the same client that ended at the very instant at which this one started; -1 for none.
+    /// </summary>
     public int[] Predecessor { get; private set; } = [];
 
     /// <summary>Whether any operation has a predecessor.</summary>
@@ -175,7 +177,9 @@ internal sealed class Problem
         (Steps, FirstStep) = (steps.ToArray(), first.ToArray());
     }
 
-    /// <summary>Values of a key that no step mentions but to write them cannot be told apart: they become one.</summary>
+    /// <summary>
+    /// Values of a key that no step mentions but to write them cannot be told apart: they become one.
+    /// </summary>
     private void MergeUnobserved(StepCompiler compiler)
     {
         bool[] observed = new bool[ValueCount];

@@ -54,7 +54,9 @@ internal sealed class Search
 
     private readonly record struct Frame(int Position, int State, int Linearized, int FirstChoice, int NextChoice);
 
-    /// <summary>After a yes: the linearization that was found; optional operations that did not happen are absent.</summary>
+    /// <summary>
+    /// After a yes: the linearization that was found; optional operations that did not happen are absent.
+    /// </summary>
     public IReadOnlyList<int> Order => _order;
 
     /// <summary>Runs the search to its end or to a limit.</summary>
@@ -70,7 +72,10 @@ internal sealed class Search
         }
     }
 
-    /// <summary>Begins the search, or goes on with it, for so many configurations; unknown when they are used up. In the end <see cref="Release"/> it.</summary>
+    /// <summary>
+    /// Begins the search, or goes on with it, for so many configurations; unknown when they are used up. In the end
+    /// <see cref="Release"/> it.
+    /// </summary>
     public Verdict Run(long configurations)
     {
         if (!_begun)

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>What the check of one partition may still spend: its share, so that a hard partition takes nothing from the others. For one thread at a time.</summary>
+/// <summary>
+/// What the check of one partition may still spend: its share, so that a hard partition takes nothing from the others.
+/// For one thread at a time.
+/// </summary>
 /// <param name="time">From now.</param>
 /// <param name="bytes">That a search may remember configurations in.</param>
 /// <param name="configurations">That searches may visit.</param>
@@ -14,7 +17,9 @@ internal sealed class SearchBudget(TimeSpan time, long bytes, long configuration
     private long _bytes;
     private long _configurations;
 
-    /// <summary>After how many configurations a search asks again: seldom, yet often enough for a small limit.</summary>
+    /// <summary>
+    /// After how many configurations a search asks again: seldom, yet often enough for a small limit.
+    /// </summary>
     public int Interval { get; } = (int)Math.Clamp(configurations / 16, 1, 1024);
 
     /// <summary>Which limit was reached, in words; null while there is something left.</summary>

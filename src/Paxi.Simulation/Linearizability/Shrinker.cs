@@ -25,14 +25,19 @@ internal sealed class Shrinker
         _bytes = limits.MemoryBytes;
     }
 
-    /// <summary>A short impossible fragment, the best that was found in the time given, and whether it is impossible from any state.</summary>
+    /// <summary>
+    /// A short impossible fragment, the best that was found in the time given, and whether it is impossible from any
+    /// state.
+    /// </summary>
     /// <param name="operations">The partition.</param>
     /// <param name="conflict">What is known to be impossible in it; null for all of it.</param>
     public static (IReadOnlyList<FragmentOperation> Fragment, bool FromAnyState) Shrink(
         IReadOnlyList<Operation> operations, Conflict? conflict, CheckLimits limits, int readable = Readable)
     {
         var shrinker = new Shrinker(limits) { _fromAnyState = conflict?.FromAnyState ?? false };
-        List<Item> items = conflict is null ? [.. operations.Select(static operation => new Item(operation, operation))] : Items(operations, conflict);
+        List<Item> items = conflict is null
+            ? [.. operations.Select(static operation => new Item(operation, operation))]
+            : Items(operations, conflict);
         (items, Operation? culprit) = shrinker.Cut(items);
         items = shrinker.TakeOutAllBut(items, culprit);
         if (conflict is { FromAnyState: false })
@@ -51,12 +56,16 @@ internal sealed class Shrinker
         [
             .. items
                 .OrderBy(static item => item.Whole.Start)
-                .Select(item => new FragmentOperation(item.Whole, item.Seen.Ok is null, ReferenceEquals(item.Whole, culprit))),
+                .Select(item =>
+                    new FragmentOperation(item.Whole, item.Seen.Ok is null, ReferenceEquals(item.Whole, culprit))),
         ];
         return (fragment, shrinker._fromAnyState);
     }
 
-    /// <summary>What stands in a contradiction beside what was recorded. A client and a start tell an operation, but for unknown ones; kind and content do the rest.</summary>
+    /// <summary>
+    /// What stands in a contradiction beside what was recorded. A client and a start tell an operation, but for unknown
+    /// ones; kind and content do the rest.
+    /// </summary>
     private static List<Item> Items(IReadOnlyList<Operation> operations, Conflict conflict)
     {
         var whole = operations.ToLookup(static operation => (operation.Client, operation.Start));
@@ -64,7 +73,8 @@ internal sealed class Shrinker
         [
             .. conflict.Seen.Select(seen => new Item(
                 whole[(seen.Client, seen.Start)].FirstOrDefault(operation =>
-                    ReferenceEquals(operation, seen) || operation with { Ok = seen.Ok, End = seen.End } == seen, seen), seen)),
+                    ReferenceEquals(operation, seen) || operation with { Ok = seen.Ok, End = seen.End } == seen, seen),
+                        seen)),
         ];
     }
 
@@ -112,8 +122,9 @@ internal sealed class Shrinker
     }
 
     /// <summary>
-    /// Leaves out what came before the latest moment from which on the rest is impossible by itself, see <see cref="Window"/>. Impossible in a stretch is impossible in a
-    /// longer one with the same end, so doubling and halving finds it.
+    /// Leaves out what came before the latest moment from which on the rest is impossible by itself, see
+    /// <see cref="Window"/>. Impossible in a stretch is impossible in a longer one with the same end, so doubling and
+    /// halving finds it.
     /// </summary>
     private List<Item> Narrow(List<Item> items)
     {

@@ -12,7 +12,9 @@ internal enum Requirement : byte
     /// <summary>Anything but the operand must be there.</summary>
     NotEqual,
 
-    /// <summary>Nothing, but the step writes only if the operand is there: a compare-and-set of unknown outcome.</summary>
+    /// <summary>
+    /// Nothing, but the step writes only if the operand is there: a compare-and-set of unknown outcome.
+    /// </summary>
     WriteIfEqual,
 }
 

@@ -37,7 +37,9 @@ internal sealed class ValueCounts
     /// <summary>Whether the value is needed and, once gone, gone for good.</summary>
     public bool IsIrreplaceable(int value) => _needing[value] > 0 && _writing[value] == 0;
 
-    /// <summary>A value that is needed, is not there at the start, and is written by nobody; -1 if there is none.</summary>
+    /// <summary>
+    /// A value that is needed, is not there at the start, and is written by nobody; -1 if there is none.
+    /// </summary>
     public int Phantom()
     {
         for (int value = 0; value < _needing.Length; value++)

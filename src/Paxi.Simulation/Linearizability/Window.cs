@@ -20,7 +20,9 @@ internal static class Window
     /// <summary>Whether the operations are on one key.</summary>
     public static bool Applies(IEnumerable<Operation> operations) => Partition.Keys(operations).Take(2).Count() == 1;
 
-    /// <summary>The operation as it stands in a stretch that begins at a moment; null when it says nothing there.</summary>
+    /// <summary>
+    /// The operation as it stands in a stretch that begins at a moment; null when it says nothing there.
+    /// </summary>
     public static Operation? Seen(Operation operation, long from)
     {
         if (operation.Start >= from)
@@ -33,7 +35,10 @@ internal static class Window
         return isOver || !writes ? null : operation with { Ok = null, End = null };
     }
 
-    /// <summary>Whether the operations contradict each other whatever the key held before all of them. False may also mean that it was not decided.</summary>
+    /// <summary>
+    /// Whether the operations contradict each other whatever the key held before all of them. False may also mean that
+    /// it was not decided.
+    /// </summary>
     /// <param name="seen">Operations on one key, at least one.</param>
     /// <param name="decide">Whether operations are impossible on a key that begins absent.</param>
     public static bool IsImpossible(IReadOnlyList<Operation> seen, Func<IReadOnlyList<Operation>, bool> decide)
@@ -49,8 +54,9 @@ internal static class Window
     }
 
     /// <summary>
-    /// The values that the key may have had: all that somebody observes, and one that nobody does; null when they are too many. Only one comes into question
-    /// when some answer needs a value that nobody here writes, and none when there are two such.
+    /// The values that the key may have had: all that somebody observes, and one that nobody does; null when they are
+    /// too many. Only one comes into question when some answer needs a value that nobody here writes, and none when
+    /// there are two such.
     /// </summary>
     private static List<string?>? Beginnings(IReadOnlyList<Operation> seen)
     {

@@ -3,8 +3,9 @@ using Paxi.TestKit.Histories;
 namespace Paxi.TestKit.Linearizability;
 
 /// <summary>
-/// Looks for a contradiction in short stretches of a long partition. A wrong answer mostly contradicts what happened around it, while the search of the whole, which
-/// goes from the beginning, may never get there: operations of unknown outcome from long ago multiply its choices.
+/// Looks for a contradiction in short stretches of a long partition. A wrong answer mostly contradicts what happened
+/// around it, while the search of the whole, which goes from the beginning, may never get there: operations of unknown
+/// outcome from long ago multiply its choices.
 /// </summary>
 internal static class WindowScan
 {
@@ -13,7 +14,10 @@ internal static class WindowScan
 
     private static readonly int[] s_sizes = [16, 64, 256];
 
-    /// <summary>Operations that are impossible whatever the key held before them, as they stand in their stretch; null if none were found.</summary>
+    /// <summary>
+    /// Operations that are impossible whatever the key held before them, as they stand in their stretch; null if none
+    /// were found.
+    /// </summary>
     public static IReadOnlyList<Operation>? Find(IReadOnlyList<Operation> operations, SearchBudget budget)
     {
         if (!Window.Applies(operations))
@@ -21,10 +25,13 @@ internal static class WindowScan
             return null;
         }
 
-        Operation[] byEnd = [.. operations.Where(static operation => operation.Ok == true).OrderBy(static operation => operation.End)];
+        Operation[] byEnd =
+            [.. operations.Where(static operation => operation.Ok == true).OrderBy(static operation => operation.End)];
         foreach (int size in s_sizes)
         {
-            for (int last = Math.Min(size, byEnd.Length) - 1; last >= 0 && last < byEnd.Length; last += Math.Max(1, size / 2))
+            for (int last = Math.Min(size, byEnd.Length) - 1;
+                last >= 0 && last < byEnd.Length;
+                last += Math.Max(1, size / 2))
             {
                 if (!budget.Take(0, 0))
                 {
@@ -42,7 +49,10 @@ internal static class WindowScan
         return null;
     }
 
-    /// <summary>From the earliest start of <paramref name="size"/> operations that ended one after another to the end of the last.</summary>
+    /// <summary>
+    /// From the earliest start of <paramref name="size"/> operations that ended one after another to the end of the
+    /// last.
+    /// </summary>
     private static List<Operation> Stretch(IReadOnlyList<Operation> operations, Operation[] byEnd, int last, int size)
     {
         long to = byEnd[last].End!.Value;

@@ -142,7 +142,8 @@ internal static class ZoneCheck
 
     private static (int One, int Other) Conflict(Zone[] zones)
     {
-        Zone[] forward = [.. zones.Where(static zone => zone.FirstEnd < zone.LastStart).OrderBy(static z => z.FirstEnd)];
+        Zone[] forward =
+            [.. zones.Where(static zone => zone.FirstEnd < zone.LastStart).OrderBy(static z => z.FirstEnd)];
         for (int index = 1; index < forward.Length; index++)
         {
             if (forward[index].FirstEnd < forward[index - 1].LastStart)

@@ -11,7 +11,9 @@ public static class FreePorts
     /// </summary>
     private const int First = 12_000, Count = 20_000;
 
-    /// <summary>A process goes through them in turn, from a place far from that of the processes started just before.</summary>
+    /// <summary>
+    /// A process goes through them in turn, from a place far from that of the processes started just before.
+    /// </summary>
     private static long s_next = Environment.ProcessId * 7_639L;
 
     /// <summary>
@@ -40,7 +42,8 @@ public static class FreePorts
             listener.Start();
             return true;
         }
-        catch (SocketException taken) when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
+        catch (SocketException taken)
+            when (taken.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
         {
             return false;
         }

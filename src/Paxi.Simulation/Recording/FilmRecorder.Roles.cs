@@ -10,7 +10,8 @@ using Paxi.TestKit.Transcripts;
 
 namespace Paxi.TestKit.Film;
 
-/// <content>What the roles report. The recorder is the last check, so a violation that is there after a step is that step's.</content>
+/// <content>What the roles report. The recorder is the last check, so a violation that is there after a step is that
+/// step's.</content>
 internal sealed partial class FilmRecorder
 {
     /// <summary>Of the slot that was executed last, whose batch <see cref="TookEffect"/> tells.</summary>
@@ -31,19 +32,24 @@ internal sealed partial class FilmRecorder
         Mark(StepKind.Lead, replica, $"leads in {ballot}{In(log)}", log, ballot, name: "leads");
 
     public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) =>
-        Mark(StepKind.Lead, replica, $"opens {ballot} to all from slot {Number(firstSlot)}{In(log)}", log, ballot, name: "opens");
+        Mark(StepKind.Lead, replica, $"opens {ballot} to all from slot {Number(firstSlot)}{In(log)}", log, ballot,
+            name: "opens");
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) =>
-        Mark(StepKind.Vote, replica, $"votes in {ballot} for slot {Number(slot)}{In(log)}", log, ballot, Number(slot), _subjects.Of(batch));
+        Mark(StepKind.Vote, replica, $"votes in {ballot} for slot {Number(slot)}{In(log)}", log, ballot, Number(slot),
+            _subjects.Of(batch));
 
     public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) =>
-        Mark(StepKind.Vote, replica, $"holds in {ballot} for a slot after {Number(after)}{In(log)}", log, ballot, "", _subjects.Of(batch));
+        Mark(StepKind.Vote, replica, $"holds in {ballot} for a slot after {Number(after)}{In(log)}", log, ballot, "",
+            _subjects.Of(batch));
 
     public override void Decided(ReplicaId replica, string log, long slot, BatchView batch) =>
-        Mark(StepKind.Decide, replica, $"knows slot {Number(slot)}{In(log)} to be decided", log, null, Number(slot), _subjects.Of(batch));
+        Mark(StepKind.Decide, replica, $"knows slot {Number(slot)}{In(log)} to be decided", log, null, Number(slot),
+            _subjects.Of(batch));
 
     public override void Executed(ReplicaId replica, string log, long slot, BatchView batch) =>
-        Mark(StepKind.Execute, replica, $"executes slot {Number(slot)}{In(log)}", log, null, Number(slot), _executed = _subjects.Of(batch));
+        Mark(StepKind.Execute, replica, $"executes slot {Number(slot)}{In(log)}", log, null, Number(slot),
+            _executed = _subjects.Of(batch));
 
     public override void TookEffect(ReplicaId replica, string log, long slot, Batch batch, SlotEffects effects)
     {
@@ -53,7 +59,8 @@ internal sealed partial class FilmRecorder
     }
 
     public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) =>
-        Mark(StepKind.Restore, replica, $"restores a snapshot up to slot {Number(slot)}{In(log)}", log, null, Number(slot), name: "snapshot");
+        Mark(StepKind.Restore, replica, $"restores a snapshot up to slot {Number(slot)}{In(log)}", log, null,
+            Number(slot), name: "snapshot");
 
     public override void Holds(ReplicaId replica, string register, RegisterVersion version) =>
         MarkRegister(StepKind.Vote, replica, "has", register, version);
@@ -72,11 +79,14 @@ internal sealed partial class FilmRecorder
     public override void Forgets(ReplicaId replica, string register, RegisterVersion version) =>
         MarkRegister(StepKind.Decide, replica, "forgets the deletion that is", register, version);
 
-    public override void Accepted(ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) =>
-        Mark(StepKind.Vote, replica, $"votes in {ballot} for {instance} after {dependencies}", "", ballot, $"{instance}", _subjects.Of(batch));
+    public override void Accepted(
+        ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) =>
+        Mark(StepKind.Vote, replica, $"votes in {ballot} for {instance} after {dependencies}", "", ballot,
+            $"{instance}", _subjects.Of(batch));
 
     public override void Committed(ReplicaId replica, Instance instance, Batch batch, InstanceSet dependencies) =>
-        Mark(StepKind.Decide, replica, $"knows {instance} to be committed after {dependencies}", "", null, $"{instance}",
+        Mark(
+            StepKind.Decide, replica, $"knows {instance} to be committed after {dependencies}", "", null, $"{instance}",
             _subjects.Learn(_subjects.Of(BatchView.Of(batch)), batch));
 
     public override void Executed(ReplicaId replica, Instance instance, BatchView batch) =>
@@ -100,7 +110,8 @@ internal sealed partial class FilmRecorder
             Name = operation switch
             {
                 { Ok: false } => "failed",
-                { Kind: OperationKind.Get } => operation.Result is { } value ? $"\"{Subjects.Shorten(value, 12)}\"" : "absent",
+                { Kind: OperationKind.Get } =>
+                    operation.Result is { } value ? $"\"{Subjects.Shorten(value, 12)}\"" : "absent",
                 { Swapped: false } => "not swapped",
                 _ => "done",
             },
@@ -117,7 +128,8 @@ internal sealed partial class FilmRecorder
     }
 
     private void Mark(
-        StepKind kind, ReplicaId replica, string text, string log = "", Ballot? ballot = null, string slot = "", Subject? subject = null,
+        StepKind kind, ReplicaId replica, string text, string log = "", Ballot? ballot = null, string slot = "",
+        Subject? subject = null,
         string? name = null) =>
         Mark(new FilmStep(kind, LaneOf(replica))
         {

@@ -19,7 +19,9 @@ internal sealed partial class FilmRecorder : Check
     private readonly Dictionary<string, int> _lanes = [];
     private readonly ConditionalWeakTable<NetworkDelivery, FilmStep[]> _underWay = [];
 
-    /// <summary>When links were cut or opened that the reel does not know of yet; a partition is many, and one step.</summary>
+    /// <summary>
+    /// When links were cut or opened that the reel does not know of yet; a partition is many, and one step.
+    /// </summary>
     private long? _cutAt;
     private bool _isViolated;
 
@@ -48,7 +50,8 @@ internal sealed partial class FilmRecorder : Check
 
     private int Clients => _cluster.Nodes.Length;
 
-    public void Fault(FaultEvent fault) => Add(new FilmStep(StepKind.Fault) { Name = fault.Kind, Text = fault.ToString() });
+    public void Fault(FaultEvent fault) =>
+        Add(new FilmStep(StepKind.Fault) { Name = fault.Kind, Text = fault.ToString() });
 
     /// <summary>A command of a transcript, with the prose before it.</summary>
     public void Command(string command, string prose) =>
@@ -63,7 +66,9 @@ internal sealed partial class FilmRecorder : Check
         _reel.Add(step, Now);
     }
 
-    /// <summary>Notes what the recorder is not told of by itself: which links are cut now, and that a check has failed.</summary>
+    /// <summary>
+    /// Notes what the recorder is not told of by itself: which links are cut now, and that a check has failed.
+    /// </summary>
     private void CatchUp(int lane)
     {
         NoteCuts();
@@ -141,8 +146,11 @@ internal sealed partial class FilmRecorder : Check
     private void Send(NetworkDelivery delivery)
     {
         var link = delivery.Link;
-        var (from, to) = (_lanes.GetValueOrDefault(link.From.Name, Clients), _lanes.GetValueOrDefault(link.To.Name, Clients));
-        IEnumerable<object> messages = delivery.Message is Envelope envelope ? envelope.Messages : new[] { delivery.Message };
+        var (from, to) =
+            (_lanes.GetValueOrDefault(link.From.Name, Clients), _lanes.GetValueOrDefault(link.To.Name, Clients));
+        IEnumerable<object> messages = delivery.Message is Envelope envelope
+            ? envelope.Messages
+            : new[] { delivery.Message };
         FilmStep[] steps =
         [
             .. messages.Select(message => new FilmStep(StepKind.Send, from)

@@ -21,7 +21,9 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
 
     private readonly Queue<FilmStep> _steps = new();
 
-    /// <summary>Of what was dropped, the last word on each machine and on the links: it still holds where the film begins.</summary>
+    /// <summary>
+    /// Of what was dropped, the last word on each machine and on the links: it still holds where the film begins.
+    /// </summary>
     private readonly Dictionary<int, FilmStep> _lasting = [];
 
     /// <summary>And the steps by which replicas came to lead the logs that they still lead there.</summary>
@@ -50,7 +52,10 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
         }
     }
 
-    /// <summary>JSON, a column for each field of the steps, as gzip in base64: nothing that a user stored can be taken for markup.</summary>
+    /// <summary>
+    /// JSON, a column for each field of the steps, as gzip in base64: nothing that a user stored can be taken for
+    /// markup.
+    /// </summary>
     public string Encode(FilmHeading heading)
     {
         using var packed = new MemoryStream();
@@ -109,7 +114,8 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
         Column("lane", (step, _) => step.Lane);
         Column("to", (step, _) => step.To);
         Column("ticks", (step, index) => step.Ticks - (index == 0 ? 0 : steps[index - 1].Ticks));
-        Column("sent", (step, index) => step.Kind is StepKind.Arrive or StepKind.Lose ? index - Array.BinarySearch(numbers, step.Sent) : 0);
+        Column("sent", (step, index) =>
+            step.Kind is StepKind.Arrive or StepKind.Lose ? index - Array.BinarySearch(numbers, step.Sent) : 0);
         Column("name", (step, _) => texts.IndexOf(step.Name));
         Column("text", (step, _) => texts.IndexOf(step.Text));
         Column("log", (step, _) => texts.IndexOf(step.Log));
@@ -121,7 +127,8 @@ internal sealed class FilmReel(int mostSteps = FilmReel.MaxSteps, int mostCharac
         WriteTexts(json, "texts", texts.Items);
         json.WriteEndObject();
 
-        int List(List<string> items) => items.Count == 0 ? 0 : lists.IndexOf(string.Join(',', items.Select(texts.IndexOf)));
+        int List(List<string> items) =>
+            items.Count == 0 ? 0 : lists.IndexOf(string.Join(',', items.Select(texts.IndexOf)));
 
         void Column(string name, Func<FilmStep, int, long> value)
         {

@@ -13,8 +13,9 @@ using Paxi.TestKit.Transcripts;
 namespace Paxi.TestKit.Film;
 
 /// <summary>
-/// Finds the keys and slots that the messages of any protocol are about, by their fields: batches, objects, instances, and numbers
-/// called <c>Slot</c>. A message that names no key is about what the earlier one with its slot, instance or <c>Round</c> was.
+/// Finds the keys and slots that the messages of any protocol are about, by their fields: batches, objects, instances,
+/// and numbers called <c>Slot</c>. A message that names no key is about what the earlier one with its slot, instance or
+/// <c>Round</c> was.
 /// </summary>
 internal sealed class Subjects
 {
@@ -28,7 +29,8 @@ internal sealed class Subjects
     private readonly Dictionary<(ulong Session, long Sequence), Subject> _commands = [];
     private readonly Dictionary<(int From, int To, string Exchange), Subject> _exchanges = [];
 
-    public static string Shorten(string text, int most = LongestText) => text.Length <= most ? text : $"{text[..most]}…";
+    public static string Shorten(string text, int most = LongestText) =>
+        text.Length <= most ? text : $"{text[..most]}…";
 
     /// <summary>Without a text until a batch of that digest is seen.</summary>
     public Subject Of(BatchView view)
@@ -74,7 +76,8 @@ internal sealed class Subjects
         {
             Remember(_exchanges, (from, to, name), subject);
         }
-        else if ((_exchanges.GetValueOrDefault((to, from, name)) ?? _exchanges.GetValueOrDefault((from, to, name))) is { } earlier)
+        else if ((_exchanges.GetValueOrDefault((to, from, name)) ?? _exchanges.GetValueOrDefault((from, to, name)))
+            is { } earlier)
         {
             earlier.Keys.ForEach(subject.AddKey);
             earlier.Slots.ForEach(subject.AddSlot);
@@ -196,7 +199,10 @@ internal sealed class Subjects
         table[key] = subject;
     }
 
-    /// <summary>Messages and commands may be anybody's. One that cannot be read is shown by less, and its sender must not notice.</summary>
+    /// <summary>
+    /// Messages and commands may be anybody's. One that cannot be read is shown by less, and its sender must not
+    /// notice.
+    /// </summary>
     private static void Leniently(Action read)
     {
         try

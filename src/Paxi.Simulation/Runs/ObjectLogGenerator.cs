@@ -21,7 +21,8 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
     private readonly Config _given = ConfigurationFactory.ParseString(options.Settings);
 
     /// <summary>Whether the protocol is such a one.</summary>
-    public static bool IsFor(ProtocolPromises promises) => promises is { Owners: true, MovesObjects: false, Order: CommandOrder.Slots };
+    public static bool IsFor(ProtocolPromises promises) =>
+        promises is { Owners: true, MovesObjects: false, Order: CommandOrder.Slots };
 
     /// <summary>In one run of six some zones are smaller than asked for; else empty.</summary>
     public ImmutableArray<int> SampleZoneSizes()
@@ -29,7 +30,8 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         var own = random.Fork("zones");
 
         // Given quorums may need every replica that was asked for.
-        if (!options.ZoneSizes.IsEmpty || options.Zones == 1 || options.Nodes == 1 || _given.HasPath("grid.fn") || own.Next(6) > 0)
+        if (!options.ZoneSizes.IsEmpty || options.Zones == 1 || options.Nodes == 1 || _given.HasPath("grid.fn")
+            || own.Next(6) > 0)
         {
             return [];
         }
@@ -58,7 +60,9 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         };
     }
 
-    /// <summary>In a quarter of the runs a few votes make a checkpoint due, and a few more leave an acceptor without room.</summary>
+    /// <summary>
+    /// In a quarter of the runs a few votes make a checkpoint due, and a few more leave an acceptor without room.
+    /// </summary>
     private FaultPlan WithCheckpoints(FaultPlan plan)
     {
         var own = random.Fork("checkpoints");
@@ -84,14 +88,18 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         }
 
         string[] firsts = ["", .. ((string[])["k1", "k2", "k5"]).Where(_ => own.Next(3) > 0)];
-        return With(plan, "partition", $"\"{string.Join(',', firsts.Select(first => $"{Text(1 + own.Next(zones))}:{first}"))}\"");
+        return With(plan, "partition",
+            $"\"{string.Join(',', firsts.Select(first => $"{Text(1 + own.Next(zones))}:{first}"))}\"");
     }
 
-    /// <summary>In half of the runs whose members stay, something stays broken; half of the time it meets an owner.</summary>
+    /// <summary>
+    /// In half of the runs whose members stay, something stays broken; half of the time it meets an owner.
+    /// </summary>
     private FaultPlan WithLasting(FaultPlan plan, ImmutableArray<ReplicaId> replicas)
     {
         var own = random.Fork("lasting");
-        if (plan.Lasting is not null || plan.Events.Any(static fault => fault is MembersEvent or LostDiskEvent) || own.Next(2) > 0)
+        if (plan.Lasting is not null || plan.Events.Any(static fault => fault is MembersEvent or LostDiskEvent)
+            || own.Next(2) > 0)
         {
             return plan;
         }
@@ -101,21 +109,30 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         kind = kind == LastingKind.Zone && replicas[^1].Zone == 1 ? LastingKind.Deaf : kind;
         ImmutableArray<ReplicaId> candidates = kind switch
         {
-            LastingKind.Down or LastingKind.Disk => own.Next(2) == 0 ? [.. order.OrderBy(replica => replica.Zone != order[0].Zone)] : order,
+            LastingKind.Down or LastingKind.Disk =>
+                own.Next(2) == 0 ? [.. order.OrderBy(replica => replica.Zone != order[0].Zone)] : order,
             LastingKind.Link => order[..2],
             _ => order[..1],
         };
-        return plan with { Lasting = new LastingFault(kind, candidates) { MeetsLeader = kind != LastingKind.Zone && own.Next(2) == 0 } };
+        return plan with
+        {
+            Lasting = new LastingFault(kind, candidates) { MeetsLeader = kind != LastingKind.Zone && own.Next(2) == 0 },
+        };
     }
 
-    /// <summary>Who does a transaction dies between two of its steps, or stands still there and goes on when others have ended it.</summary>
+    /// <summary>
+    /// Who does a transaction dies between two of its steps, or stands still there and goes on when others have ended
+    /// it.
+    /// </summary>
     private static FaultPlan WithTransactions(FaultPlan plan, SeededRandom own, TimeSpan electionTimeout)
     {
         var events = new List<FaultEvent>();
         for (var left = 3 + own.Next(6); left > 0; left--)
         {
             var at = FaultPlan.Horizon * (0.6 * own.NextDouble());
-            var span = own.Next(2) == 0 ? TimeSpan.FromMilliseconds(1 + own.Next(200)) : electionTimeout * (0.5 + (3 * own.NextDouble()));
+            var span = own.Next(2) == 0
+                ? TimeSpan.FromMilliseconds(1 + own.Next(200))
+                : electionTimeout * (0.5 + (3 * own.NextDouble()));
             var moment = (Moment)own.Next((int)Moment.Held, (int)Moment.Released + 1);
             events.Add(own.Next(5) == 0
                 ? new PauseEvent(at, span, FaultTarget.Leader, moment)
@@ -125,19 +142,31 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         return FaultPlanGenerator.With(plan, events) with { Focus = RunFocus.Transactions };
     }
 
-    /// <summary>Between two starts of a replica less is executed than makes a checkpoint due, and in all of the run far more.</summary>
+    /// <summary>
+    /// Between two starts of a replica less is executed than makes a checkpoint due, and in all of the run far more.
+    /// </summary>
     private static FaultPlan WithRestarts(FaultPlan plan, SeededRandom own, int replicas)
     {
         var every = FaultPlan.Horizon / Math.Min(MaxRestarts, replicas * (8 + own.Next(8)));
-        plan = FaultPlanGenerator.With(plan, [new RestartsEvent(every, FaultPlan.Horizon, every, every * (0.5 * own.NextDouble()))]);
-        return With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "4k", "8k")) with { Focus = RunFocus.Restarts };
+        plan = FaultPlanGenerator.With(
+            plan, [new RestartsEvent(every, FaultPlan.Horizon, every, every * (0.5 * own.NextDouble()))]);
+        return With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "4k", "8k")) with
+        {
+            Focus = RunFocus.Restarts,
+        };
     }
 
-    /// <summary>Mostly the votes stay, and phase 1 has to tell them: each checkpoint would write those values again.</summary>
+    /// <summary>
+    /// Mostly the votes stay, and phase 1 has to tell them: each checkpoint would write those values again.
+    /// </summary>
     private static FaultPlan WithLargeValues(FaultPlan plan, SeededRandom own) =>
-        With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "64M", "64M", "2M")) with { Focus = RunFocus.LargeValues };
+        With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "64M", "64M", "2M")) with
+        {
+            Focus = RunFocus.LargeValues,
+        };
 
-    private static FaultPlan With(FaultPlan plan, string key, string value) => plan with { Settings = FaultPlanGenerator.With(plan.Settings, key, value) };
+    private static FaultPlan With(FaultPlan plan, string key, string value) =>
+        plan with { Settings = FaultPlanGenerator.With(plan.Settings, key, value) };
 
     private static string Pick(SeededRandom own, params string[] values) => values[own.Next(values.Length)];
 

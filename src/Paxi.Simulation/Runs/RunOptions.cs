@@ -59,7 +59,8 @@ public enum WorkloadKind
     Keys,
 
     /// <summary>
-    /// Also scans, conditions, leases, watches and locks. Where the protocol has transactions but not one log, conditions on single keys.
+    /// Also scans, conditions, leases, watches and locks. Where the protocol has transactions but not one log,
+    /// conditions on single keys.
     /// </summary>
     Store,
 
@@ -74,7 +75,9 @@ public sealed record RunOptions
 
     public int Zones { get; init; } = 3;
 
-    /// <summary>Replicas in each zone. Where each object has a log, some zones have fewer in some runs of the swarm.</summary>
+    /// <summary>
+    /// Replicas in each zone. Where each object has a log, some zones have fewer in some runs of the swarm.
+    /// </summary>
     public int Nodes { get; init; } = 3;
 
     /// <summary>
@@ -142,13 +145,18 @@ public sealed record RunOptions
         Parallelism = 1,
     };
 
-    /// <summary>Whether the order of decision is tried as a proof of linearizability before the search for one (<see cref="DecidedOrder"/>).</summary>
+    /// <summary>
+    /// Whether the order of decision is tried as a proof of linearizability before the search for one
+    /// (<see cref="DecidedOrder"/>).
+    /// </summary>
     public bool UsesDecidedOrder { get; init; } = true;
 
     /// <summary>Receives a line for each record of the trace; null writes none.</summary>
     public TextWriter? Trace { get; init; }
 
-    /// <summary>Receives each promise, vote and decision as a line of JSON (<c>spec/README.md</c>); null writes none.</summary>
+    /// <summary>
+    /// Receives each promise, vote and decision as a line of JSON (<c>spec/README.md</c>); null writes none.
+    /// </summary>
     public TextWriter? Steps { get; init; }
 
     /// <summary>A plan instead of the one that the seed gives: to repeat a run with fewer faults.</summary>
@@ -177,13 +185,16 @@ public sealed record RunOptions
         Check("--clients", Clients, 1, 256);
         if (Workload != WorkloadKind.Keys && StateMachine is not null)
         {
-            throw new ArgumentException($"{nameof(Workload)} = {Workload} is of the key-value store, and a {nameof(StateMachine)} is given");
+            throw new ArgumentException(
+                $"{nameof(Workload)} = {Workload} is of the key-value store, and a {nameof(StateMachine)} is given");
         }
 
-        return (StateMachine is null) == (Commands is null) && ((Invariant is null && UpgradeFrom is null) || StateMachine is not null)
+        return (StateMachine is null) == (Commands is null)
+            && ((Invariant is null && UpgradeFrom is null) || StateMachine is not null)
             ? this
             : throw new ArgumentException(
-                $"{nameof(StateMachine)} and {nameof(Commands)} go together, and {nameof(Invariant)} and {nameof(UpgradeFrom)} need them");
+                $"{nameof(StateMachine)} and {nameof(Commands)} go together, "
+                + $"and {nameof(Invariant)} and {nameof(UpgradeFrom)} need them");
     }
 
     private static void Check(string name, int value, int least, int most)

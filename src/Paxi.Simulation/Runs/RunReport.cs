@@ -49,7 +49,9 @@ public sealed record RunReport
     /// <summary>What clients did and saw; it may be cut short by a violation.</summary>
     public required History History { get; init; }
 
-    /// <summary>Of a failed run with revisions, whose <see cref="History"/> is empty: what clients did and saw, a line each.</summary>
+    /// <summary>
+    /// Of a failed run with revisions, whose <see cref="History"/> is empty: what clients did and saw, a line each.
+    /// </summary>
     public IReadOnlyList<string> Calls { get; init; } = [];
 
     /// <summary>The linearizability check; null when it was not reached or not promised.</summary>
@@ -70,10 +72,15 @@ public sealed record RunReport
         [
             .. promises.Converges ? ["the replicas converge"] : Array.Empty<string>(),
             .. promises.Siblings ? ["a version stays until a later one replaces it"] : Array.Empty<string>(),
-            .. promises.Guarantees.HasFlag(SessionGuarantees.ReadYourWrites) ? ["clients read their writes"] : Array.Empty<string>(),
-            .. promises.Guarantees.HasFlag(SessionGuarantees.MonotonicReads) ? ["reads are monotonic"] : Array.Empty<string>(),
+            .. promises.Guarantees.HasFlag(SessionGuarantees.ReadYourWrites)
+                ? ["clients read their writes"]
+                : Array.Empty<string>(),
+            .. promises.Guarantees.HasFlag(SessionGuarantees.MonotonicReads)
+                ? ["reads are monotonic"]
+                : Array.Empty<string>(),
         ];
-        return $"{protocol.Name} is {CheckReport.NotPromised}; it promises {(judged.Length == 0 ? "nothing to clients" : $"that {string.Join(", that ", judged)}")}";
+        return $"{protocol.Name} is {CheckReport.NotPromised}; "
+            + $"it promises {(judged.Length == 0 ? "nothing to clients" : $"that {string.Join(", that ", judged)}")}";
     }
 
     /// <summary>All randomly generated options, one per line.</summary>

@@ -36,8 +36,10 @@ public static class RunShrinker
 
         public Attempts(IProtocol protocol, RunReport failed, TimeSpan limit)
         {
-            (_protocol, _options, _limit, Best) = (protocol, failed.Options with { Trace = null, Steps = null }, limit, failed);
-            _check = failed.Violation?.Check ?? throw new ArgumentException("the run broke no property", nameof(failed));
+            (_protocol, _options, _limit, Best) =
+                (protocol, failed.Options with { Trace = null, Steps = null }, limit, failed);
+            _check = failed.Violation?.Check
+                ?? throw new ArgumentException("the run broke no property", nameof(failed));
         }
 
         public RunReport Best { get; private set; }
@@ -58,11 +60,16 @@ public static class RunShrinker
             }
         }
 
-        /// <summary>Leaves out ever smaller groups of faults (Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing Input, 2002).</summary>
+        /// <summary>
+        /// Leaves out ever smaller groups of faults (Zeller and Hildebrandt, Simplifying and Isolating Failure-Inducing
+        /// Input, 2002).
+        /// </summary>
         public void CutEvents()
         {
             var violatedAt = Best.Violation!.At;
-            Try(Best.Plan with { Events = [.. Best.Plan.Events.Where(fault => fault.At <= violatedAt)] }, Best.Operations);
+            Try(
+                Best.Plan with { Events = [.. Best.Plan.Events.Where(fault => fault.At <= violatedAt)] },
+                Best.Operations);
             Try(Best.Plan with { Events = [] }, Best.Operations);
             if (Best.Plan.Lasting is not null)
             {
@@ -108,7 +115,8 @@ public static class RunShrinker
             }
 
             // A change that changes nothing is no progress, or the search would not end.
-            var isShorter = run.Operations < Best.Operations || plan.Events.Length < Best.Plan.Events.Length || plan.Conditions != Best.Plan.Conditions
+            var isShorter = run.Operations < Best.Operations || plan.Events.Length < Best.Plan.Events.Length
+                || plan.Conditions != Best.Plan.Conditions
                 || plan.Lasting != Best.Plan.Lasting;
             Best = isShorter ? run : Best;
             return isShorter;

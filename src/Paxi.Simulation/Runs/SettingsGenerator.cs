@@ -63,8 +63,9 @@ internal static class SettingsGenerator
     }
 
     /// <summary>
-    /// In half of the runs a snapshot is due by the bytes of the log, too, and often before it is by its slots. An acceptor of many objects takes no more votes than some times as many bytes: there it must be
-    /// more than what all clients have under way.
+    /// In half of the runs a snapshot is due by the bytes of the log, too, and often before it is by its slots. An
+    /// acceptor of many objects takes no more votes than some times as many bytes: there it must be more than what all
+    /// clients have under way.
     /// </summary>
     private static void SampleSnapshots(SeededRandom random, bool hasOwners, Action<string, string> add)
     {
@@ -80,7 +81,9 @@ internal static class SettingsGenerator
     {
         string[] counts = ["0", "1", "2", "3", "5", "8"];
         add("groups", counts[random.Next(counts.Length)]);
-        add("group-size", random.Next(3) > 0 ? "0" : (1 + random.Next(replicas)).ToString(CultureInfo.InvariantCulture));
+        add("group-size", random.Next(3) > 0
+            ? "0"
+            : (1 + random.Next(replicas)).ToString(CultureInfo.InvariantCulture));
     }
 
     /// <summary>For protocols with an owner per object.</summary>

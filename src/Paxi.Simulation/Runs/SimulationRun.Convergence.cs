@@ -61,22 +61,28 @@ public sealed partial class SimulationRun
 
     private bool FailToConverge(string message)
     {
-        _cluster.Convergence.Fail($"{_options.LivenessBound.TotalSeconds:0} s of virtual time after the last write, {message}");
+        _cluster.Convergence.Fail(
+            $"{_options.LivenessBound.TotalSeconds:0} s of virtual time after the last write, {message}");
         return true;
     }
 
-    /// <summary>Reads the key at that replica again and again: what was under way when the clients ended may still arrive.</summary>
-    private void ReadOn(SimulatedClient client, ReplicaId replica, string key) => client.Send(new Get(key) { Mode = _cluster.Protocol.Promises.ReadModes[0] }, reply =>
-    {
-        if (reply.Outcome == Outcome.Done)
+    /// <summary>
+    /// Reads the key at that replica again and again: what was under way when the clients ended may still arrive.
+    /// </summary>
+    private void ReadOn(SimulatedClient client, ReplicaId replica, string key) =>
+        client.Send(new Get(key) { Mode = _cluster.Protocol.Promises.ReadModes[0] }, reply =>
         {
-            _lastReads[(key, replica)] = reply.Value is { } value ? Encoding.UTF8.GetString(value.Span) : null;
-        }
+            if (reply.Outcome == Outcome.Done)
+            {
+                _lastReads[(key, replica)] = reply.Value is { } value ? Encoding.UTF8.GetString(value.Span) : null;
+            }
 
-        World.ScheduleOnce(s_pause, () => ReadOn(client, replica, key));
-    });
+            World.ScheduleOnce(s_pause, () => ReadOn(client, replica, key));
+        });
 
-    /// <summary>A key that two replicas answer differently, or that one does not answer; null when there is none.</summary>
+    /// <summary>
+    /// A key that two replicas answer differently, or that one does not answer; null when there is none.
+    /// </summary>
     private string? FindUnlike()
     {
         for (var number = 0; number < _workload.Keys; number++)
@@ -90,15 +96,18 @@ public sealed partial class SimulationRun
                 }
 
                 // Replicas converge through the owners: where all of those stay away, others answer by what they have.
-                if (first is { } other && value != other.Value && !_cluster.Convergence.OwnersOf($"k{number}").All(_broken.Contains))
+                if (first is { } other && value != other.Value
+                    && !_cluster.Convergence.OwnersOf($"k{number}").All(_broken.Contains))
                 {
-                    return $"{other.Replica} answers a read of k{number} by {Histories.Operation.Quote(other.Value)}, and {replica} by {Histories.Operation.Quote(value)}";
+                    return $"{other.Replica} answers a read of k{number} by {Histories.Operation.Quote(other.Value)}, "
+                        + $"and {replica} by {Histories.Operation.Quote(value)}";
                 }
 
                 first ??= (replica, value);
             }
 
-            if (_cluster.Protocol.Promises.Siblings && _cluster.Convergence.OwnersOf($"k{number}").Except(_broken).ToArray() is [_, ..] owners
+            if (_cluster.Protocol.Promises.Siblings
+                && _cluster.Convergence.OwnersOf($"k{number}").Except(_broken).ToArray() is [_, ..] owners
                 && _cluster.Siblings.LatestValue($"k{number}", owners) is var latest && latest != first?.Value)
             {
                 return $"all answer a read of k{number} by {Histories.Operation.Quote(first?.Value)}, "

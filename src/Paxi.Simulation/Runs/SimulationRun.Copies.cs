@@ -23,7 +23,8 @@ public sealed partial class SimulationRun
             Compare(key);
         }
 
-        return Reach(() => open.Count == 0, _options.LivenessBound, () => $"the copies of k{open.First().Key} differ: {open.First().Value}");
+        return Reach(() => open.Count == 0, _options.LivenessBound, () =>
+            $"the copies of k{open.First().Key} differ: {open.First().Value}");
 
         void Compare(int key)
         {
@@ -32,7 +33,8 @@ public sealed partial class SimulationRun
             {
                 client.Send(new Get($"k{key}") { Mode = ReadMode.Any }, reply =>
                 {
-                    answers.Add((replica, reply.Outcome == Outcome.Done ? Convert.ToHexString((reply.Value ?? default).Span) : null));
+                    answers.Add((replica,
+                        reply.Outcome == Outcome.Done ? Convert.ToHexString((reply.Value ?? default).Span) : null));
                     if (answers.Count == clients.Length)
                     {
                         Conclude(key, answers);
@@ -49,7 +51,8 @@ public sealed partial class SimulationRun
                 return;
             }
 
-            open[key] = string.Join(" against ", answers.GroupBy(answer => answer.Value, answer => answer.Replica).Select(side => string.Join(' ', side)));
+            open[key] = string.Join(" against ", answers.GroupBy(answer => answer.Value, answer => answer.Replica)
+                .Select(side => string.Join(' ', side)));
             World.ScheduleOnce(s_pause, () => Compare(key));
         }
     }

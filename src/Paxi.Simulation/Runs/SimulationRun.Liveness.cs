@@ -5,10 +5,15 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>The liveness phase: everything has healed, or all that the plan heals, so what the clients ask for must come.</summary>
+/// <summary>
+/// The liveness phase: everything has healed, or all that the plan heals, so what the clients ask for must come.
+/// </summary>
 public sealed partial class SimulationRun
 {
-    /// <summary>Between two tries of a fresh write or read: it may fail for certain, or its outcome be unknown, as when there are more clients than sessions.</summary>
+    /// <summary>
+    /// Between two tries of a fresh write or read: it may fail for certain, or its outcome be unknown, as when there
+    /// are more clients than sessions.
+    /// </summary>
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(200);
 
     /// <summary>By then a replica that takes part again has what the others have.</summary>
@@ -16,8 +21,12 @@ public sealed partial class SimulationRun
 
     private static readonly TimeSpan s_lateTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Over long links an operation may take as long as a client waits for it, and each client has many to do, one after another.</summary>
-    private TimeSpan LongWay => _plan.Conditions.IsFar ? _workload.Timeout * (_workload.Operations / _workload.Clients) : TimeSpan.Zero;
+    /// <summary>
+    /// Over long links an operation may take as long as a client waits for it, and each client has many to do, one
+    /// after another.
+    /// </summary>
+    private TimeSpan LongWay =>
+        _plan.Conditions.IsFar ? _workload.Timeout * (_workload.Operations / _workload.Clients) : TimeSpan.Zero;
 
     /// <summary>The replicas that must serve.</summary>
     private IEnumerable<ReplicaId> Whole => Known.Where(replica => !_broken.Contains(replica));
@@ -48,8 +57,10 @@ public sealed partial class SimulationRun
             || !RemoveSomebody()
             || !(_workload.Own is { } own ? InvokeEverywhere(own) : StoreServes())
             || !LeasesEnd()
-            || !Reach(() => !_cluster.Epochs.Newest.IsJoint, _options.LivenessBound, () => $"the members are still being changed: {_cluster.Epochs.Newest}")
-            || !Reach(() => _cluster.HasConverged(_broken), _options.LivenessBound, () => "the replicas have not executed the same slots")
+            || !Reach(() => !_cluster.Epochs.Newest.IsJoint, _options.LivenessBound, () =>
+                $"the members are still being changed: {_cluster.Epochs.Newest}")
+            || !Reach(() => _cluster.HasConverged(_broken), _options.LivenessBound, () =>
+                "the replicas have not executed the same slots")
             || !AnswerAlike())
         {
             return;
@@ -67,18 +78,23 @@ public sealed partial class SimulationRun
     }
 
     /// <summary>
-    /// Where voters leave out who is silent, a single one may be left that has everything. What stays broken must not meet it before others have that again.
+    /// Where voters leave out who is silent, a single one may be left that has everything. What stays broken must not
+    /// meet it before others have that again.
     /// </summary>
     private void Rejoin()
     {
         if (_plan.Lasting is not null && _cluster.Protocol.LeavesOutAfter(_cluster.Settings) is not null)
         {
-            Advance(() => _cluster.Epochs.Newest is var epoch && (epoch.Lineup?.Members.Length ?? epoch.Voters.Length) == epoch.Voters.Length, _options.LivenessBound);
+            Advance(
+                () => _cluster.Epochs.Newest is var epoch
+                    && (epoch.Lineup?.Members.Length ?? epoch.Voters.Length) == epoch.Voters.Length,
+                _options.LivenessBound);
             Advance(static () => false, s_rejoined);
         }
     }
 
-    private bool StoreServes() => WriteEverywhere() && WriteEverything() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
+    private bool StoreServes() =>
+        WriteEverywhere() && WriteEverything() && HoldAlike() && CopiesAgree() && ReadEverything() && ReadEverywhere();
 
     /// <summary>A replica that still runs on a copy of its disk must stop, now that its peers can reach it.</summary>
     private bool StopCopy()
@@ -121,12 +137,15 @@ public sealed partial class SimulationRun
 
         node.Restart();
         return Reach(
-            () => !node.Disk.HasCorruptedRecords, _options.LivenessBound, () => $"{victim} still has corrupted records");
+            () => !node.Disk.HasCorruptedRecords,
+            _options.LivenessBound,
+            () => $"{victim} still has corrupted records");
     }
 
     private bool RemoveSomebody()
     {
-        if (_plan.Lasting?.Removed is not { } removed || Whole.FirstOrDefault(replica => replica != removed) is not { Zone: > 0 } driver)
+        if (_plan.Lasting?.Removed is not { } removed
+            || Whole.FirstOrDefault(replica => replica != removed) is not { Zone: > 0 } driver)
         {
             return true;
         }
@@ -148,10 +167,13 @@ public sealed partial class SimulationRun
         foreach (var replica in Whole)
         {
             var client = LateClient([replica]);
-            SendUntilDone(client, () => new Set($"fresh {replica}", Encoding.UTF8.GetBytes($"{client.Number}.{++_lateCommands}")), () => missing.Remove(replica), why => refusal = why);
+            SendUntilDone(
+                client, () => new Set($"fresh {replica}", Encoding.UTF8.GetBytes($"{client.Number}.{++_lateCommands}")),
+                () => missing.Remove(replica), why => refusal = why);
         }
 
-        return Reach(() => missing.Count == 0, _options.LivenessBound, () => $"no write has succeeded at {string.Join(", ", missing.Order())} ({refusal})");
+        return Reach(() => missing.Count == 0, _options.LivenessBound, () =>
+            $"no write has succeeded at {string.Join(", ", missing.Order())} ({refusal})");
     }
 
     private bool ReadEverything()
@@ -179,17 +201,25 @@ public sealed partial class SimulationRun
             foreach (var mode in _cluster.Protocol.Promises.ReadModes)
             {
                 missing.Add((replica, mode));
-                SendUntilDone(client, () => new Get("k0") { Mode = mode }, () => missing.Remove((replica, mode)), why => refusal = why);
+                SendUntilDone(
+                    client, () => new Get("k0") { Mode = mode }, () => missing.Remove((replica, mode)),
+                    why => refusal = why);
             }
         }
 
-        return Reach(() => missing.Count == 0, _options.LivenessBound, () => $"no read has succeeded as {string.Join(", ", missing.Select(read => $"{read.Mode} at {read.Replica}"))} ({refusal})");
+        return Reach(() => missing.Count == 0, _options.LivenessBound, () =>
+            $"no read has succeeded as "
+            + $"{string.Join(", ", missing.Select(read => $"{read.Mode} at {read.Replica}"))} ({refusal})");
     }
 
-    /// <summary>Sends what it is given, again after a pause, until it is done; why it was not goes to <paramref name="refused"/>.</summary>
+    /// <summary>
+    /// Sends what it is given, again after a pause, until it is done; why it was not goes to
+    /// <paramref name="refused"/>.
+    /// </summary>
     /// <param name="suffices">Which other replies count as done.</param>
     private void SendUntilDone(
-        SimulatedClient client, Func<Command> command, Action done, Action<string> refused, Func<Reply, bool>? suffices = null) => client.Send(command(), reply =>
+        SimulatedClient client, Func<Command> command, Action done, Action<string> refused,
+        Func<Reply, bool>? suffices = null) => client.Send(command(), reply =>
     {
         if (reply.Outcome == Outcome.Done || suffices?.Invoke(reply) == true)
         {
@@ -208,6 +238,7 @@ public sealed partial class SimulationRun
     private bool Reach(Func<bool> goal, TimeSpan within, Func<string> missing)
     {
         Advance(goal, within);
-        return !IsOver && (goal() || Fail($"{within.TotalSeconds:0} s of virtual time after all faults have ended, {missing()}"));
+        return !IsOver
+            && (goal() || Fail($"{within.TotalSeconds:0} s of virtual time after all faults have ended, {missing()}"));
     }
 }

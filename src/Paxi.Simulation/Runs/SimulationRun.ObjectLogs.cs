@@ -16,11 +16,12 @@ public sealed partial class SimulationRun
     private bool HasObjectLogs => ObjectLogGenerator.IsFor(_cluster.Protocol.Promises);
 
     private IEnumerable<string> Keys =>
-        Enumerable.Range(0, _workload.Keys).Select(static key => string.Create(CultureInfo.InvariantCulture, $"k{key}"));
+        Enumerable.Range(0, _workload.Keys)
+            .Select(static key => string.Create(CultureInfo.InvariantCulture, $"k{key}"));
 
     /// <summary>
-    /// Where something stays broken, each key is written: it may be of an owner that is gone. Then there is a transaction, of
-    /// fresh keys, whose states are small enough for one.
+    /// Where something stays broken, each key is written: it may be of an owner that is gone. Then there is a
+    /// transaction, of fresh keys, whose states are small enough for one.
     /// </summary>
     private bool WriteEverything()
     {
@@ -40,7 +41,9 @@ public sealed partial class SimulationRun
         if (!isDone)
         {
             SendUntilDone(
-                client, () => new Transact([.. Whole.Take(3).Select(replica => new Set($"fresh {replica}", LateValue(client)))]),
+                client,
+                () =>
+                    new Transact([.. Whole.Take(3).Select(replica => new Set($"fresh {replica}", LateValue(client)))]),
                 () => isDone = true, why => refusal = why);
         }
 
@@ -54,10 +57,12 @@ public sealed partial class SimulationRun
         string? refusal = null;
         foreach (var key in missing.ToArray())
         {
-            SendUntilDone(client, () => new Set(key, LateValue(client)), () => missing.Remove(key), why => refusal = why);
+            SendUntilDone(
+                client, () => new Set(key, LateValue(client)), () => missing.Remove(key), why => refusal = why);
         }
 
-        return Reach(() => missing.Count == 0, _options.LivenessBound, () => $"{string.Join(", ", missing)} could not be written ({refusal})");
+        return Reach(() => missing.Count == 0, _options.LivenessBound, () =>
+            $"{string.Join(", ", missing)} could not be written ({refusal})");
     }
 
     private byte[] LateValue(SimulatedClient client) =>
@@ -77,7 +82,8 @@ public sealed partial class SimulationRun
             {
                 if (World.Now > until)
                 {
-                    _cluster.Checks.Report(VotesBounded, "docs/wpaxos.md, What is durable when", string.Create(CultureInfo.InvariantCulture,
+                    _cluster.Checks.Report(VotesBounded, "docs/wpaxos.md, What is durable when", string.Create(
+                        CultureInfo.InvariantCulture,
                         $"{replica} holds {held} bytes of votes at rest, and a checkpoint is due at {most / 2}"));
                 }
 
@@ -89,9 +95,13 @@ public sealed partial class SimulationRun
     }
 
     private long VoteBytes(ReplicaId replica) =>
-        _cluster.StatusOf(replica)?.Find("acceptor", "vote_bytes") is { } text ? long.Parse(text, CultureInfo.InvariantCulture) : 0;
+        _cluster.StatusOf(replica)?.Find("acceptor", "vote_bytes") is { } text
+            ? long.Parse(text, CultureInfo.InvariantCulture)
+            : 0;
 
-    /// <summary>A zone dies. Nothing may be able to change hands any more, but owners that have a phase-2 quorum go on.</summary>
+    /// <summary>
+    /// A zone dies. Nothing may be able to change hands any more, but owners that have a phase-2 quorum go on.
+    /// </summary>
     private void OutliveZone()
     {
         if (_plan.Lasting is not { Kind: LastingKind.Zone, Candidates: [var any, ..] } || _workload.Own is not null)
@@ -101,7 +111,8 @@ public sealed partial class SimulationRun
 
         var quorums = _cluster.Epochs.QuorumsOf(_cluster.Epochs.Newest.Number);
         _broken = [.. _cluster.Replicas.Where(replica => replica.Zone == any.Zone)];
-        if (!quorums.IsPhase2Quorum(Whole.Aggregate(VoteSet.Empty, (votes, replica) => votes.With(quorums.IndexOf(replica)))))
+        if (!quorums.IsPhase2Quorum(
+            Whole.Aggregate(VoteSet.Empty, (votes, replica) => votes.With(quorums.IndexOf(replica)))))
         {
             return;
         }
@@ -112,7 +123,8 @@ public sealed partial class SimulationRun
         }
 
         // A heartbeat that is seconds late would make the zone seem alive, and no replica could know better.
-        _cluster.Network.CutOneWay([.. _broken.Select(static dead => $"{dead}")], [.. Whole.Select(static living => $"{living}")]);
+        _cluster.Network.CutOneWay(
+            [.. _broken.Select(static dead => $"{dead}")], [.. Whole.Select(static living => $"{living}")]);
 
         // Until its silence is noticed an object may be handed over, which cannot end.
         Advance(static () => false, 3 * _cluster.Settings.GetTimeSpan("election-timeout"));

@@ -39,16 +39,19 @@ public sealed partial class SimulationRun
     }
 
     /// <summary>
-    /// While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its upgrade.
+    /// While a replica has no vote, the others may begin to use the new version. Then it is right to stop until its
+    /// upgrade.
     /// </summary>
     private bool IsLeftBehind(WorldFailure failure) =>
-        failure.Message.Contains(OutdatedMachineException.MessageFragment, StringComparison.Ordinal) && _cluster.Machines.Keys.Any(replica =>
+        failure.Message.Contains(OutdatedMachineException.MessageFragment, StringComparison.Ordinal)
+        && _cluster.Machines.Keys.Any(replica =>
             _cluster.Node(replica).System.Name == failure.System && _cluster.Epochs.WasEverOut(replica));
 
     private void UpgradeWhenDue()
     {
         var replicas = _cluster.Replicas.Length;
-        if (_outdated.Count > 0 && 2L * _begun * replicas >= (long)_workload.Operations * (replicas - _outdated.Count + 1))
+        if (_outdated.Count > 0
+            && 2L * _begun * replicas >= (long)_workload.Operations * (replicas - _outdated.Count + 1))
         {
             var replica = _outdated.Dequeue();
             World.ScheduleOnce(TimeSpan.Zero, () => Upgrade(replica));
@@ -97,7 +100,8 @@ public sealed partial class SimulationRun
         if (protocol.Promises is not { Linearizable: true, Order: not CommandOrder.None })
         {
             throw new ArgumentException(
-                $"algorithm = {protocol.Name} promises no order of commands, by which a state machine is judged; paxos does");
+                $"algorithm = {protocol.Name} promises no order of commands, "
+                + "by which a state machine is judged; paxos does");
         }
 
         var settings = Reference.Section(ConfigurationFactory.ParseString(_plan.Settings));
@@ -109,7 +113,9 @@ public sealed partial class SimulationRun
             : throw new ArgumentException($"{nameof(RunOptions.Commands)} drew a command of no bytes");
     }
 
-    /// <summary>Each replica gets a write, if there are any. A refusal is an answer too: the state may allow no more.</summary>
+    /// <summary>
+    /// Each replica gets a write, if there are any. A refusal is an answer too: the state may allow no more.
+    /// </summary>
     private bool InvokeEverywhere(Func<Random, Invoke> generate)
     {
         var random = new SeededRandom(_options.Seed).Fork("late commands");
@@ -125,7 +131,8 @@ public sealed partial class SimulationRun
             () => $"no command was answered at {string.Join(", ", missing.Order())} ({refusal})");
 
         Invoke Write() =>
-            Enumerable.Range(0, MaxSamples).Select(_ => generate(random)).FirstOrDefault(command => !command.IsReadOnly) ?? generate(random);
+            Enumerable.Range(0, MaxSamples).Select(_ => generate(random)).FirstOrDefault(command => !command.IsReadOnly)
+            ?? generate(random);
 
         static bool IsRefused(Reply reply) =>
             reply.Outcome == Outcome.Failed && reply.Error!.Split(':')[0] is "invalid" or "refused";

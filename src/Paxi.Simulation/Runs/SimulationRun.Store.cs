@@ -15,12 +15,15 @@ public sealed partial class SimulationRun
     /// <summary>What a write has taken when all was well.</summary>
     private TimeSpan _writeTime;
 
-    /// <exception cref="ArgumentException">The protocol has nothing of the workload; the message is one line.</exception>
+    /// <exception cref="ArgumentException">
+    /// The protocol has nothing of the workload; the message is one line.
+    /// </exception>
     internal static void CheckWorkload(IProtocol protocol, RunOptions options)
     {
         if (options.Workload == WorkloadKind.Store && !protocol.Promises.Transactions)
         {
-            throw new ArgumentException($"--workload store needs a protocol with transactions, as paxos is; {protocol.Name} has none");
+            throw new ArgumentException(
+                $"--workload store needs a protocol with transactions, as paxos is; {protocol.Name} has none");
         }
 
         if (options.Workload == WorkloadKind.Scans && protocol.Promises is not { Transactions: true, OneLog: false })
@@ -36,7 +39,8 @@ public sealed partial class SimulationRun
     private StoreScene CheckStore(StoreMix mix)
     {
         var bounds = new StoreBounds(_cluster.Settings.GetByteSize("store.history-bytes")!.Value, LongestLife);
-        var check = _cluster.StoreCheck = new StoreCheck(new StoreChoices(_cluster.Ledger.Reference), bounds, () => World.Now);
+        var check = _cluster.StoreCheck = new StoreCheck(
+            new StoreChoices(_cluster.Ledger.Reference), bounds, () => World.Now);
         var scene = new StoreScene(_workload, mix, _cluster, MayBegin);
         _cluster.Ledger.ExecutedFirst += check.Apply;
         _cluster.Checks.Add(check);
@@ -44,13 +48,16 @@ public sealed partial class SimulationRun
         return scene;
     }
 
-    /// <summary>As docs/store.md has it. Writes are done again, but no replica may have stepped in for one that ticked.</summary>
+    /// <summary>
+    /// As docs/store.md has it. Writes are done again, but no replica may have stepped in for one that ticked.
+    /// </summary>
     private TimeSpan LongestLife(TimeSpan timeToLive) =>
-        (timeToLive * (1 + (_cluster.Settings.GetLong("lease.max-drift") / 1e6))) + TimeSpan.FromSeconds(0.3 + 2) + (3.5 * _writeTime);
+        (timeToLive * (1 + (_cluster.Settings.GetLong("lease.max-drift") / 1e6))) + TimeSpan.FromSeconds(0.3 + 2)
+        + (3.5 * _writeTime);
 
     /// <summary>
-    /// Every replica has served, so the world is well. One more lease is abandoned with a key; all must end in time, and then each
-    /// replica shows all keys and all the history.
+    /// Every replica has served, so the world is well. One more lease is abandoned with a key; all must end in time,
+    /// and then each replica shows all keys and all the history.
     /// </summary>
     private bool LeasesEnd()
     {
@@ -74,15 +81,16 @@ public sealed partial class SimulationRun
         }
 
         (check.WellSince, _writeTime) = (World.Now, World.Now - grantedAt);
-        Advance(() => check.State.Leases.IsEmpty, TimeSpan.FromTicks(Math.Max(0, (check.LastDue - World.Now).Ticks)) + Instant);
+        Advance(
+            () => check.State.Leases.IsEmpty,
+            TimeSpan.FromTicks(Math.Max(0, (check.LastDue - World.Now).Ticks)) + Instant);
         check.CheckLeasesLeft();
         SimulatedClient[] readers = [.. Whole.Select(replica => LateClient([replica]))];
-        return Serve(readers, () => new Scan(KeyRange.All)) && Serve(readers, () => new ReadChanges([KeyRange.All], check.State.Oldest)
-        {
-            WantsPrevious = true,
-        });
+        return Serve(readers, () => new Scan(KeyRange.All))
+            && Serve(readers, () => new ReadChanges([KeyRange.All], check.State.Oldest) { WantsPrevious = true });
 
-        Put LastKey() => new("abandoned", Encoding.UTF8.GetBytes("last")) { Lease = check.State.Leases.Keys.LastOrDefault() };
+        Put LastKey() =>
+            new("abandoned", Encoding.UTF8.GetBytes("last")) { Lease = check.State.Leases.Keys.LastOrDefault() };
     }
 
     private bool Serve(SimulatedClient[] clients, Func<Command> command)
@@ -94,7 +102,8 @@ public sealed partial class SimulationRun
             SendUntilDone(client, command, () => missing--, why => refusal = why);
         }
 
-        return Reach(() => missing == 0, _options.LivenessBound, () => $"{StoreText.Of(command())} is not done ({refusal})");
+        return Reach(
+            () => missing == 0, _options.LivenessBound, () => $"{StoreText.Of(command())} is not done ({refusal})");
     }
 
     private void CountStore()

@@ -67,7 +67,8 @@ public sealed partial class SimulationRun : IDisposable
         var random = new SeededRandom(options.Seed);
         _plan = options.Plan ?? DrawPlan(protocol, options);
         _sizes = _plan.ZoneSizes.IsEmpty ? options.Sizes : _plan.ZoneSizes;
-        var workload = Workload.Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, _sizes.Length)
+        var workload = Workload
+            .Draw(random.Fork("workload"), options.Operations, options.Clients, protocol.Promises, _sizes.Length)
             .With(_plan.Focus, random.Fork("focus"));
         _workload = (_plan.Conditions.IsFar ? workload.OverLongLinks() : workload) with
         {
@@ -90,7 +91,10 @@ public sealed partial class SimulationRun : IDisposable
             StateMachine = options.StateMachine,
             Invariant = options.Invariant,
             WrapStore = options.WrapStore,
-            MoreChecks = () => new Check?[] { steps, options.StateMachine is null ? new TransactionBytesCheck() : null }.OfType<Check>(),
+            MoreChecks = () => new Check?[]
+            {
+                steps, options.StateMachine is null ? new TransactionBytesCheck() : null,
+            }.OfType<Check>(),
         });
         steps?.Describe(_cluster, options, _workload);
         _injector = new FaultInjector(_cluster, _plan.Conditions);
@@ -114,7 +118,9 @@ public sealed partial class SimulationRun : IDisposable
     }
 
     /// <summary>Generates the fault plan of the seed.</summary>
-    /// <exception cref="ArgumentException"><see cref="RunOptions.Settings"/> are wrong; the message is one line.</exception>
+    /// <exception cref="ArgumentException">
+    /// <see cref="RunOptions.Settings"/> are wrong; the message is one line.
+    /// </exception>
     public static FaultPlan DrawPlan(IProtocol protocol, RunOptions options)
     {
         ArgumentNullException.ThrowIfNull(protocol);
@@ -126,7 +132,8 @@ public sealed partial class SimulationRun : IDisposable
             return plan;
         }
 
-        GivenSettings.Check(protocol, plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes, plan.Settings + given, options.Seed);
+        GivenSettings.Check(
+            protocol, plan.ZoneSizes.IsEmpty ? options.Sizes : plan.ZoneSizes, plan.Settings + given, options.Seed);
         return plan with { Settings = plan.Settings + given };
     }
 
@@ -138,8 +145,12 @@ public sealed partial class SimulationRun : IDisposable
             : null;
         var sampled = objects?.SampleZoneSizes() ?? [];
         var sizes = sampled.IsEmpty ? options.Sizes : sampled;
-        var settings = options.Faults.IsSwarm ? SettingsGenerator.Generate(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol) : "";
-        settings += options.Faults.IsSwarm && HasRevisions(protocol, options) ? StoreMix.DrawSettings(random.Fork("store")) : "";
+        var settings = options.Faults.IsSwarm
+            ? SettingsGenerator.Generate(random.Fork("settings"), sizes.Length, sizes.Sum(), protocol)
+            : "";
+        settings += options.Faults.IsSwarm && HasRevisions(protocol, options)
+            ? StoreMix.DrawSettings(random.Fork("store"))
+            : "";
         var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
         var plan = new FaultPlanGenerator(random, [.. SimulatedCluster.Ids(sizes)], drift, timeout)
@@ -161,13 +172,16 @@ public sealed partial class SimulationRun : IDisposable
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // Work on another thread, a bound of the world: the run cannot go on, and the seed must not be lost.
-            _cluster.Checks.Report(RolesFail, "the simulated world", $"{fault.GetType().Name}: {fault.Message.ReplaceLineEndings(" ")}");
+            _cluster.Checks.Report(
+                RolesFail, "the simulated world", $"{fault.GetType().Name}: {fault.Message.ReplaceLineEndings(" ")}");
         }
 
         if (World.FailureCount > 0)
         {
             var failure = World.Failures[0];
-            var (check, source) = failure.Check is { } other ? (other, "Akka.Remote discards larger ones") : (RolesFail, "a role stops only when its disk fails");
+            var (check, source) = failure.Check is { } other
+                ? (other, "Akka.Remote discards larger ones")
+                : (RolesFail, "a role stops only when its disk fails");
             _cluster.Checks.Report(check, source, failure.ToString().ReplaceLineEndings(" "));
         }
 
@@ -187,7 +201,8 @@ public sealed partial class SimulationRun : IDisposable
             var order = Shuffled(random.Fork($"order {index}"));
             var zone = ZoneOf(index);
             order = _workload.Locality > 0 ? [.. order.OrderBy(replica => replica.Zone != zone)] : order;
-            actors.Add(_cluster.AddClient(order, settings => settings with { Timeout = _workload.Timeout, RetryInterval = _workload.Retry }, zone));
+            actors.Add(_cluster.AddClient(order,
+                settings => settings with { Timeout = _workload.Timeout, RetryInterval = _workload.Retry }, zone));
         }
 
         for (var index = 0; index < _workload.Clients; index++)
@@ -201,7 +216,8 @@ public sealed partial class SimulationRun : IDisposable
 
             _clients.Add(_store is not null
                 ? StoreClient.Start(_store, actor, own, index + 1)
-                : new WorkloadClient(_workload, _cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count)));
+                : new WorkloadClient(
+                    _workload, _cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count)));
         }
 
         if (_options.Workload == WorkloadKind.Store && _cluster.Protocol.Promises.HasKeyLogs)
@@ -213,7 +229,10 @@ public sealed partial class SimulationRun : IDisposable
         Advance(AreClientsDone, FaultPlan.Horizon * 2);
     }
 
-    /// <summary>Runs until the goal, a violation, or the deadline; roles that keep each other busy while time stands still are a violation.</summary>
+    /// <summary>
+    /// Runs until the goal, a violation, or the deadline; roles that keep each other busy while time stands still are a
+    /// violation.
+    /// </summary>
     private void Advance(Func<bool> goal, TimeSpan within)
     {
         World.Run(() => IsOver || goal() || StandsStill(), within);
@@ -234,17 +253,25 @@ public sealed partial class SimulationRun : IDisposable
         }
 
         return steps > MaxStepsInAnInstant
-            && !Fail($"time stands still: {steps} turns of mailboxes and timers within {Instant.TotalMilliseconds:0} ms, without an end; "
+            && !Fail(
+                $"time stands still: {steps} turns of mailboxes and timers within {Instant.TotalMilliseconds:0} "
+                + "ms, without an end; "
                 + $"among them {string.Join(", ", World.Watched)}", mayAsk: false);
     }
 
     /// <param name="message">What is missing.</param>
-    /// <param name="mayAsk">False while the world runs, or would not come to rest: then no replica can be asked.</param>
+    /// <param name="mayAsk">
+    /// False while the world runs, or would not come to rest: then no replica can be asked.
+    /// </param>
     private bool Fail(string message, bool mayAsk = true)
     {
         var states = _cluster.Replicas.Select(id =>
-            $"{id} at {string.Join(' ', _cluster.Ledger.PositionsOf(id).Select(at => at.Value))}{(mayAsk ? $" behind {Leader(id)}" : "")}");
-        _cluster.Checks.Report(Liveness, $"the fault model: {(_plan.Lasting is { } lasting ? $"all heals, but {lasting}" : "everything heals")}", $"{message} (leader {_cluster.Leader}; executed: {string.Join(", ", states)})");
+            $"{id} at {string.Join(' ', _cluster.Ledger.PositionsOf(id).Select(at => at.Value))}"
+            + $"{(mayAsk ? $" behind {Leader(id)}" : "")}");
+        _cluster.Checks.Report(
+            Liveness,
+            $"the fault model: {(_plan.Lasting is { } lasting ? $"all heals, but {lasting}" : "everything heals")}",
+            $"{message} (leader {_cluster.Leader}; executed: {string.Join(", ", states)})");
         return false;
 
         string Leader(ReplicaId id) => _cluster.StatusOf(id) is not { } status ? "nobody, for it does not answer"
@@ -260,13 +287,17 @@ public sealed partial class SimulationRun : IDisposable
 
         if (!_cluster.Protocol.Promises.Linearizable)
         {
-            _undecided = _cluster.Checks.Steps == 0 ? "nothing was judged: the protocol promises no linearizability, and its roles report no step to their observer" : null;
+            _undecided = _cluster.Checks.Steps == 0
+                ? "nothing was judged: the protocol promises no linearizability, "
+                    + "and its roles report no step to their observer"
+                : null;
             return;
         }
 
         if (_options.UsesDecidedOrder && _cluster.Order.Explains(history))
         {
-            // One order that keeps real time and gives every answer is a proof; the search is for histories that it does not explain.
+            // One order that keeps real time and gives every answer is a proof; the search is for histories that it
+            // does not explain.
             _cluster.Coverage["proven by the decided order"]++;
             return;
         }
@@ -275,7 +306,10 @@ public sealed partial class SimulationRun : IDisposable
         switch (_linearizability.Verdict)
         {
             case Verdict.No:
-                _cluster.Checks.Report(Linearizable, "Herlihy and Wing (1990), section 2", $"key {_linearizability.Key}: {_linearizability.Reason}");
+                _cluster.Checks.Report(
+                    Linearizable,
+                    "Herlihy and Wing (1990), section 2",
+                    $"key {_linearizability.Key}: {_linearizability.Reason}");
                 break;
             case Verdict.Unknown:
                 _undecided = $"linearizability: {_linearizability.Reason}";
@@ -299,8 +333,9 @@ public sealed partial class SimulationRun : IDisposable
         _cluster.Coverage["epochs"] += _cluster.Epochs.Newest.Number - 1;
 
         // A lone replica has no link to another, and nobody to stand in for it: those are not missed.
-        foreach (var family in _plan.Used.Where(family => _sizes is not [1] || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption
-            or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)))
+        foreach (var family in _plan.Used.Where(family => _sizes is not [1]
+            || family is not ("clog" or FaultPlan.LostDisks or FaultPlan.LastingFaults or FaultPlan.Corruption
+                or FaultPlan.OldDisks or FaultPlan.DuplicateDisks)))
         {
             _cluster.Coverage[$"planned {family}"] = 1;
         }

@@ -4,8 +4,8 @@ using Paxi.Actors.Store;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// The commands of keys, said as the <see cref="Conditional"/>s of single keys that protocols without one log take, and their answers
-/// back: so the history is one that every other check knows.
+/// The commands of keys, said as the <see cref="Conditional"/>s of single keys that protocols without one log take, and
+/// their answers back: so the history is one that every other check knows.
 /// </summary>
 internal static class AsConditionals
 {
@@ -28,7 +28,10 @@ internal static class AsConditionals
     /// <summary>What the command itself would have been answered.</summary>
     public static Reply Back(Command command, Reply reply) => reply.Store is not ConditionalResult result ? reply
         : command is Transact all
-        ? reply with { Parts = [.. all.Commands.Select((part, index) => Back(part, reply with { Store = result.Results[index] }))] }
+        ? reply with
+        {
+            Parts = [.. all.Commands.Select((part, index) => Back(part, reply with { Store = result.Results[index] }))],
+        }
         : reply with { Value = Found(result)?.Value, Swapped = command is CompareAndSet && result.Succeeded };
 
     private static StoreEntry? Found(ConditionalResult result) => result.Results switch

@@ -2,7 +2,9 @@ using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.StoreRuns;
 
-/// <summary>A fence has one holder, and the fences of a lock ascend with the revisions. From what contenders saw alone.</summary>
+/// <summary>
+/// A fence has one holder, and the fences of a lock ascend with the revisions. From what contenders saw alone.
+/// </summary>
 internal sealed class LockCheck : Check
 {
     private readonly Dictionary<string, SortedList<long, Tenure>> _locks = [];

@@ -4,7 +4,9 @@ using Paxi.Actors.Store;
 
 namespace Paxi.TestKit.StoreRuns;
 
-/// <summary>The store at one instant, as plainly as it can be kept: every revision has all its keys, and nothing is forgotten.</summary>
+/// <summary>
+/// The store at one instant, as plainly as it can be kept: every revision has all its keys, and nothing is forgotten.
+/// </summary>
 internal sealed record ModelState
 {
     /// <summary>By their UTF-8, which is the order of their code points.</summary>
@@ -22,7 +24,8 @@ internal sealed record ModelState
     /// <summary>The first revision that may be read.</summary>
     public long Oldest { get; init; }
 
-    public ImmutableSortedDictionary<long, ModelLease> Leases { get; init; } = ImmutableSortedDictionary<long, ModelLease>.Empty;
+    public ImmutableSortedDictionary<long, ModelLease> Leases { get; init; } =
+        ImmutableSortedDictionary<long, ModelLease>.Empty;
 
     public long Revision => Past.Count;
 
@@ -30,16 +33,20 @@ internal sealed record ModelState
 
     public ModelRevision At(long revision) => Past[(int)revision - 1];
 
-    public IEnumerable<string> KeysOf(long lease) => Keys.Values.Where(entry => entry.Lease == lease).Select(static entry => entry.Key);
+    public IEnumerable<string> KeysOf(long lease) =>
+        Keys.Values.Where(entry => entry.Lease == lease).Select(static entry => entry.Key);
 
     public ModelState Begin() => this with { Past = [new ModelRevision(Keys, [])], Oldest = 1 };
 }
 
 /// <param name="Keys">After it.</param>
 /// <param name="Changes">Each with what it replaced.</param>
-internal sealed record ModelRevision(ImmutableSortedDictionary<string, StoreEntry> Keys, IReadOnlyList<KeyChange> Changes);
+internal sealed record ModelRevision(
+    ImmutableSortedDictionary<string, StoreEntry> Keys, IReadOnlyList<KeyChange> Changes);
 
-/// <summary>One lease from its grant to its end; an id may be granted again. The times are the world's true ones.</summary>
+/// <summary>
+/// One lease from its grant to its end; an id may be granted again. The times are the world's true ones.
+/// </summary>
 internal sealed class ModelLease(long id, TimeSpan timeToLive)
 {
     public long Id => id;

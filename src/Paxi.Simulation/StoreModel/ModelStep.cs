@@ -7,8 +7,8 @@ using Paxi.Actors.Store;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// What a command means, written a second time: it shares the types of commands and results with the store, and no code. Pages end
-/// by their limit alone, since no run fills one.
+/// What a command means, written a second time: it shares the types of commands and results with the store, and no
+/// code. Pages end by their limit alone, since no run fills one.
 /// </summary>
 internal sealed class ModelStep
 {
@@ -40,7 +40,9 @@ internal sealed class ModelStep
         }
 
         var after = step._state;
-        after = step._changes.Count == 0 ? after : after with { Past = after.Past.Add(new ModelRevision(after.Keys, step._changes)) };
+        after = step._changes.Count == 0
+            ? after
+            : after with { Past = after.Past.Add(new ModelRevision(after.Keys, step._changes)) };
         return (after, reply.Store is { } result ? reply with { Store = Stamped(result, after.Revision) } : reply);
     }
 
@@ -72,11 +74,15 @@ internal sealed class ModelStep
         _ => left.Value.Span.SequenceCompareTo(right.Value.Span),
     };
 
-    /// <summary>In any branch, taken or not; the two branches of one transaction exclude each other, and deletes may overlap.</summary>
+    /// <summary>
+    /// In any branch, taken or not; the two branches of one transaction exclude each other, and deletes may overlap.
+    /// </summary>
     private static bool WritesTwice(IReadOnlyList<StoreOperation> branch) => branch.Where((operation, index) =>
         (operation is Conditional inner && (WritesTwice(inner.Then) || WritesTwice(inner.Else)))
-        || Leaves(operation).OfType<Put>().Any(put => branch.Where((_, other) => other != index).SelectMany(Leaves).Any(leaf =>
-            (leaf is Put again && again.Key == put.Key) || (leaf is DeleteRange delete && IsIn(delete.Range, put.Key))))).Any();
+        || Leaves(operation).OfType<Put>()
+            .Any(put => branch.Where((_, other) => other != index).SelectMany(Leaves).Any(leaf =>
+                (leaf is Put again && again.Key == put.Key)
+                || (leaf is DeleteRange delete && IsIn(delete.Range, put.Key))))).Any();
 
     private static IEnumerable<StoreOperation> Leaves(StoreOperation operation) =>
         operation is Conditional all ? all.Then.Concat(all.Else).SelectMany(Leaves) : [operation];
@@ -124,7 +130,8 @@ internal sealed class ModelStep
         Compact compact => DoCompact(compact.Revision),
         ReadChanges read => Changes(read),
         GrantLease grant => Grant(grant.Id == 0 ? chosenId : grant.Id, grant.TimeToLive),
-        RenewLeases renew => new RenewResult([.. renew.Ids.Select(id => _state.Leases.GetValueOrDefault(id)?.TimeToLive ?? default)]),
+        RenewLeases renew =>
+            new RenewResult([.. renew.Ids.Select(id => _state.Leases.GetValueOrDefault(id)?.TimeToLive ?? default)]),
         RevokeLease revoke => Revoke(revoke.Id),
         GetLease get => _state.Leases.GetValueOrDefault(get.Id) is { } lease
             ? new LeaseResult(get.Id, lease.TimeToLive, default, get.WantsKeys ? [.. _state.KeysOf(get.Id)] : [])
@@ -160,7 +167,8 @@ internal sealed class ModelStep
 
     private StoreResult DoScan(Scan scan)
     {
-        if (scan.Revision > _state.Revision || (scan.Revision > 0 && scan.Revision < Math.Min(_state.Oldest, _state.Revision)))
+        if (scan.Revision > _state.Revision
+            || (scan.Revision > 0 && scan.Revision < Math.Min(_state.Oldest, _state.Revision)))
         {
             return Refuse(scan.Revision > _state.Revision ? StoreFault.FutureRevision : StoreFault.Compacted);
         }
@@ -169,13 +177,15 @@ internal sealed class ModelStep
         var chosen = all
             .Where(entry => !scan.CountOnly && IsWithin(entry.ModRevision, scan.MinModRevision, scan.MaxModRevision)
                 && IsWithin(entry.CreateRevision, scan.MinCreateRevision, scan.MaxCreateRevision))
-            .Order(Comparer<StoreEntry>.Create((left, right) => (scan.Descending ? -1 : 1) * Compare(left, right, scan.SortBy)))
+            .Order(Comparer<StoreEntry>.Create(
+                (left, right) => (scan.Descending ? -1 : 1) * Compare(left, right, scan.SortBy)))
             .Select(entry => scan.KeysOnly ? entry with { Value = default } : entry)
             .ToArray();
         var hasMore = scan.Limit > 0 && chosen.Length > scan.Limit;
         return new ScanResult(hasMore ? chosen[..(int)scan.Limit] : chosen, all.Count, hasMore);
 
-        static bool IsWithin(long revision, long least, long most) => revision >= least && (most == 0 || revision <= most);
+        static bool IsWithin(long revision, long least, long most) =>
+            revision >= least && (most == 0 || revision <= most);
     }
 
     /// <summary>As in etcd, the conditions of a transaction inside another are of the store before both.</summary>
@@ -188,8 +198,11 @@ internal sealed class ModelStep
     private bool Holds(Condition condition)
     {
         var found = In(_before.Keys, condition.Range);
-        var named = new StoreEntry("", condition.Value, condition.Number, condition.Number, condition.Number, condition.Number);
-        return found.Count > 0 ? found.TrueForAll(Stands) : condition.Field != EntryField.Value && Stands(new("", default, 0, 0, 0, 0));
+        var named = new StoreEntry(
+            "", condition.Value, condition.Number, condition.Number, condition.Number, condition.Number);
+        return found.Count > 0
+            ? found.TrueForAll(Stands)
+            : condition.Field != EntryField.Value && Stands(new("", default, 0, 0, 0, 0));
 
         bool Stands(StoreEntry entry) => (condition.Relation, Compare(entry, named, condition.Field))
             is (Relation.Equal, 0) or (Relation.Greater, > 0) or (Relation.Less, < 0) or (Relation.NotEqual, not 0);

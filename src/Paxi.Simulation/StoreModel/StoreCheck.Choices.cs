@@ -37,15 +37,17 @@ internal sealed partial class StoreCheck
     }
 
     /// <summary>Those whose time the command has begun anew.</summary>
-    private static ModelLease[] LeasesOf(Command command, Reply reply, ModelState after) => (command, reply.Store) switch
-    {
-        (GrantLease, LeaseResult granted) => [after.Leases[granted.Id]],
-        (RenewLeases renew, _) => [.. renew.Ids.Where(after.Leases.ContainsKey).Select(id => after.Leases[id])],
-        _ => [],
-    };
+    private static ModelLease[] LeasesOf(Command command, Reply reply, ModelState after) =>
+        (command, reply.Store) switch
+        {
+            (GrantLease, LeaseResult granted) => [after.Leases[granted.Id]],
+            (RenewLeases renew, _) => [.. renew.Ids.Where(after.Leases.ContainsKey).Select(id => after.Leases[id])],
+            _ => [],
+        };
 
     private static long Bytes(KeyChange change) =>
-        ChangeBytes + Encoding.UTF8.GetByteCount(change.Key) + (change.Entry?.Value.Length ?? 0) + (change.Previous?.Value.Length ?? 0);
+        ChangeBytes + Encoding.UTF8.GetByteCount(change.Key) + (change.Entry?.Value.Length ?? 0)
+        + (change.Previous?.Value.Length ?? 0);
 
     private long ChosenId()
     {
@@ -72,7 +74,9 @@ internal sealed partial class StoreCheck
         }
     }
 
-    /// <summary>Each is as if it was revoked. Where the history does not tell their order, the largest have made it forget.</summary>
+    /// <summary>
+    /// Each is as if it was revoked. Where the history does not tell their order, the largest have made it forget.
+    /// </summary>
     private ModelState EndLeases(ModelState state)
     {
         var ended = state.Leases.Keys.Except(choices.Leases()).ToArray();
@@ -97,7 +101,8 @@ internal sealed partial class StoreCheck
         var status = choices.Status();
         if (status.Revision != state.Revision)
         {
-            Violate(Text($"the store has come to revision {status.Revision}, and the model to {state.Revision} by the same commands"));
+            Violate(Text($"the store has come to revision {status.Revision}, ")
+                + Text($"and the model to {state.Revision} by the same commands"));
         }
 
         var oldest = status.OldestRevision;
@@ -110,7 +115,8 @@ internal sealed partial class StoreCheck
         var bytes = state.Past.Skip((int)oldest - 2).SelectMany(static revision => revision.Changes).Sum(Bytes);
         if (oldest < state.Oldest || oldest > state.Revision + 1 || bytes <= bounds.HistoryBytes)
         {
-            Violate(Watches, Manual, Text($"at revision {state.Revision} the history begins at {oldest} instead of {state.Oldest}; ")
+            Violate(Watches, Manual, Text(
+                $"at revision {state.Revision} the history begins at {oldest} instead of {state.Oldest}; ")
                 + Text($"with one more it has less than {bytes} of its {bounds.HistoryBytes} bytes"));
         }
 
@@ -129,8 +135,8 @@ internal sealed partial class StoreCheck
         if (lease is { ExpiredAt: { } end, SentAt: { } sent } && end - sent < lease.TimeToLive)
         {
             Violate(NotEarly, Manual, Text($"lease {lease.Id} of {lease.TimeToLive.TotalMilliseconds} ms has ended at ")
-                + Text($"{end.TotalMilliseconds:0.###} ms, {(end - sent).TotalMilliseconds:0.###} ms after a grant or renewal was sent ")
-                + "that is done");
+                + Text($"{end.TotalMilliseconds:0.###} ms, {(end - sent).TotalMilliseconds:0.###} ms after a grant ")
+                + "or renewal was sent that is done");
         }
     }
 
@@ -142,8 +148,10 @@ internal sealed partial class StoreCheck
         if (WellSince is { } since && now() > Due(lease))
         {
             Violate(NotLate, Manual, Text($"lease {lease.Id} of {lease.TimeToLive.TotalMilliseconds} ms, renewed at ")
-                + Text($"{lease.RenewedAt.TotalMilliseconds:0} ms, is there after {Due(lease).TotalMilliseconds:0} ms with the keys ")
-                + Text($"[{string.Join(", ", State.KeysOf(lease.Id))}]; all is well since {since.TotalMilliseconds:0} ms"));
+                + Text($"{lease.RenewedAt.TotalMilliseconds:0} ms, ")
+                + Text($"is there after {Due(lease).TotalMilliseconds:0} ms with the keys ")
+                + Text($"[{string.Join(", ", State.KeysOf(lease.Id))}]; ")
+                + Text($"all is well since {since.TotalMilliseconds:0} ms"));
         }
     }
 }

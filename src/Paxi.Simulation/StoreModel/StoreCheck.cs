@@ -8,10 +8,10 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Judges every answer by the model. The model does the clients' commands in the order in which they first take effect, and keeps
-/// each state. A write must have the answer of one such step after it was sent, which no other has claimed. A read, and a refusal,
-/// must have the answer of a state that is no older than any which was answered from before it was sent. Together that is a
-/// linearization, wherever the order came from.
+/// Judges every answer by the model. The model does the clients' commands in the order in which they first take effect,
+/// and keeps each state. A write must have the answer of one such step after it was sent, which no other has claimed. A
+/// read, and a refusal, must have the answer of a state that is no older than any which was answered from before it was
+/// sent. Together that is a linearization, wherever the order came from.
 /// </summary>
 internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bounds, Func<TimeSpan> now) : Check
 {
@@ -63,7 +63,8 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         var state = State;
         if (_writes.TryGetValue(digest, out var write))
         {
-            (state, var reply) = ModelStep.Do(state, write.Command, write.Command is GrantLease { Id: 0 } ? ChosenId() : 0);
+            (state, var reply) = ModelStep.Do(
+                state, write.Command, write.Command is GrantLease { Id: 0 } ? ChosenId() : 0);
             if (reply.Outcome == Outcome.Done)
             {
                 Spend(write);
@@ -87,7 +88,8 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
             Spend(write);
         }
 
-        if (reply.Outcome == Outcome.Failed && reply.Error!.StartsWith("invalid", StringComparison.Ordinal) && reply.Store is null)
+        if (reply.Outcome == Outcome.Failed && reply.Error!.StartsWith("invalid", StringComparison.Ordinal)
+            && reply.Store is null)
         {
             Violate($"{call}, and the command is valid");
         }
@@ -112,14 +114,18 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         _answered = call.Least is null ? _answered : Math.Max(_answered, place);
     }
 
-    /// <summary>Of equal commands the one that ends first takes the earliest effect, which leaves most to the others.</summary>
+    /// <summary>
+    /// Of equal commands the one that ends first takes the earliest effect, which leaves most to the others.
+    /// </summary>
     private int Claim(Call call, Write write, Reply reply)
     {
         var answer = StoreText.Of(reply);
-        var index = write.Effects.FindIndex(effect => effect.Place >= call.Next && StoreText.Of(effect.Reply) == answer);
+        var index = write.Effects.FindIndex(
+            effect => effect.Place >= call.Next && StoreText.Of(effect.Reply) == answer);
         if (index < 0)
         {
-            var other = write.Effects.FindLast(effect => effect.Place >= call.Next)?.Reply ?? ModelStep.Do(State, call.Command).Reply;
+            var other = write.Effects.FindLast(effect => effect.Place >= call.Next)?.Reply
+                ?? ModelStep.Do(State, call.Command).Reply;
             Violate($"{call}; the model has not done it so, and answers {Cut(StoreText.Of(other))}");
             return 0;
         }
@@ -171,7 +177,8 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
     {
         if (--write.Allowed < 0)
         {
-            Violate(Once, Source, $"{StoreText.Of(write.Command)} takes effect more often than it was sent and has not failed");
+            Violate(Once, Source,
+                $"{StoreText.Of(write.Command)} takes effect more often than it was sent and has not failed");
         }
     }
 
@@ -204,7 +211,8 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
         public TimeSpan? End { get; set; }
 
         public override string ToString() =>
-            Text($"{Start.TotalMilliseconds:0.000} to {(End is { } end ? Text($"{end.TotalMilliseconds:0.000}") : "?")} ms, ")
+            Text($"{Start.TotalMilliseconds:0.000} to ")
+            + Text($"{(End is { } end ? Text($"{end.TotalMilliseconds:0.000}") : "?")} ms, ")
             + Text($"client {Client}: {Cut(StoreText.Of(Command))}{(Least is null ? " (any)" : "")}")
             + (Reply is null ? "" : $" → {Cut(StoreText.Of(Reply))}");
     }

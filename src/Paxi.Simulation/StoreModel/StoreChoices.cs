@@ -6,8 +6,8 @@ using Paxi.Actors.Wire;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// What the store is free to choose, within bounds that the check holds it to: the id of a lease, when a lease runs out, and how far
-/// it compacts by itself. The model cannot know that, and asks.
+/// What the store is free to choose, within bounds that the check holds it to: the id of a lease, when a lease runs
+/// out, and how far it compacts by itself. The model cannot know that, and asks.
 /// </summary>
 /// <param name="reference">A store that has executed the same commands as the model.</param>
 internal sealed class StoreChoices(IStateMachine reference)
@@ -18,10 +18,13 @@ internal sealed class StoreChoices(IStateMachine reference)
 
     public IReadOnlyList<long> Leases() => Ask<LeasesResult>(new ListLeases()).Ids;
 
-    /// <summary>The leases of the keys that went from that revision on, in their order, as far as the history has them.</summary>
+    /// <summary>
+    /// The leases of the keys that went from that revision on, in their order, as far as the history has them.
+    /// </summary>
     public List<long> EndedFrom(long revision) =>
     [
-        .. Ask<ChangesResult>(new ReadChanges([KeyRange.All], Math.Max(revision, Status().OldestRevision)) { WantsPrevious = true })
+        .. Ask<ChangesResult>(
+            new ReadChanges([KeyRange.All], Math.Max(revision, Status().OldestRevision)) { WantsPrevious = true })
             .Changes.Select(static change => change.Previous?.Lease ?? 0),
     ];
 

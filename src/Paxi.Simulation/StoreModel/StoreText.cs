@@ -5,7 +5,9 @@ using Paxi.Actors.Store;
 
 namespace Paxi.TestKit.StoreRuns;
 
-/// <summary>Commands and answers in words. Two answers are the same when their words are: nothing that is judged is left out.</summary>
+/// <summary>
+/// Commands and answers in words. Two answers are the same when their words are: nothing that is judged is left out.
+/// </summary>
 internal static class StoreText
 {
     public static string Of(Command command) => command switch
@@ -48,8 +50,10 @@ internal static class StoreText
         PutResult put => $"replaced {Of(put.Previous)} ",
         DeleteResult delete => Text($"deleted {delete.Deleted} {List(delete.Previous, Of)} "),
         ConditionalResult all => $"{(all.Succeeded ? "then" : "else")} {List(all.Results, Of)} ",
-        ChangesResult page => Text($"{List(page.Changes, Of)} next {page.NextRevision}{Option("index", page.NextIndex)} "),
-        LeaseResult lease => Text($"lease {lease.Id} of {lease.TimeToLive.TotalMilliseconds} ms {List(lease.Keys, key => key)} "),
+        ChangesResult page =>
+            Text($"{List(page.Changes, Of)} next {page.NextRevision}{Option("index", page.NextIndex)} "),
+        LeaseResult lease =>
+            Text($"lease {lease.Id} of {lease.TimeToLive.TotalMilliseconds} ms {List(lease.Keys, key => key)} "),
         RenewResult renewed => $"{List(renewed.TimesToLive, span => Text($"{span.TotalMilliseconds} ms"))} ",
         LeasesResult leases => $"{List(leases.Ids, Of)}{Flag("and more", leases.HasMore)} ",
         StoreStatus status => Text($"oldest {status.OldestRevision}, {status.Keys} keys, {status.Leases} leases "),
@@ -57,8 +61,11 @@ internal static class StoreText
         _ => "",
     } + Text($"@{result.Revision}");
 
-    public static string Of(StoreEntry? entry) => entry is null ? "nothing" : Text(
-        $"{entry.Key}={Of(entry.Value)} c{entry.CreateRevision} m{entry.ModRevision} v{entry.Version}{Option("lease", entry.Lease)}");
+    public static string Of(StoreEntry? entry) =>
+        entry is null
+            ? "nothing"
+            : Text($"{entry.Key}={Of(entry.Value)} c{entry.CreateRevision} m{entry.ModRevision} ")
+                + Text($"v{entry.Version}{Option("lease", entry.Lease)}");
 
     public static string Of(KeyChange change) => Text(
         $"{change.Revision}: {(change.Entry is null ? $"{change.Key} gone" : Of(change.Entry))}")
@@ -84,7 +91,8 @@ internal static class StoreText
         return $"\"{Encoding.UTF8.GetString(head)}\"{Option("and dashes", bytes.Length - head.Length)}";
     }
 
-    private static string List<T>(IEnumerable<T> items, Func<T, string> text) => $"[{string.Join(", ", items.Select(text))}]";
+    private static string List<T>(IEnumerable<T> items, Func<T, string> text) =>
+        $"[{string.Join(", ", items.Select(text))}]";
 
     private static string Option(string name, long number) => number == 0 ? "" : $" {name} {Of(number)}";
 

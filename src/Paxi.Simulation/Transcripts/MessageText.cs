@@ -11,7 +11,10 @@ using Envelope = Paxi.Actors.Links.Envelope;
 
 namespace Paxi.TestKit.Transcripts;
 
-/// <summary>Messages as a transcript shows them: the type, then its fields in their order, batches as the commands that they hold.</summary>
+/// <summary>
+/// Messages as a transcript shows them: the type, then its fields in their order, batches as the commands that they
+/// hold.
+/// </summary>
 internal static class MessageText
 {
     private static readonly ConcurrentDictionary<Type, PropertyInfo[]> Fields = new();
@@ -20,9 +23,14 @@ internal static class MessageText
         ? string.Join(", ", envelope.Messages.Select(Describe))
         : $"{message.GetType().Name}{Show(message)}";
 
-    /// <summary>What a message is called: the type of what it carries, where it merely carries another (as a group's messages in one with the group's number).</summary>
+    /// <summary>
+    /// What a message is called: the type of what it carries, where it merely carries another (as a group's messages in
+    /// one with the group's number).
+    /// </summary>
     public static string NameOf(object message) =>
-        FieldsOf(message.GetType()).FirstOrDefault(IsCarried)?.GetValue(message) is { } carried ? NameOf(carried) : message.GetType().Name;
+        FieldsOf(message.GetType()).FirstOrDefault(IsCarried)?.GetValue(message) is { } carried
+            ? NameOf(carried)
+            : message.GetType().Name;
 
     /// <summary>Every batch inside, however deep.</summary>
     public static IEnumerable<Batch> Batches(object? message) => message switch
@@ -30,13 +38,15 @@ internal static class MessageText
         null or string => [],
         Batch batch => [batch],
         IEnumerable list => list.Cast<object?>().SelectMany(Batches),
-        _ when FieldsOf(message.GetType()) is { Length: > 0 } fields => fields.SelectMany(field => Batches(field.GetValue(message))),
+        _ when FieldsOf(message.GetType()) is { Length: > 0 } fields =>
+            fields.SelectMany(field => Batches(field.GetValue(message))),
         _ => [],
     };
 
     /// <summary>Its number; one that has something in its upper half as well, such as a generation, in two.</summary>
-    public static string Describe(RegisterVersion version) => string.Create(System.Globalization.CultureInfo.InvariantCulture,
-        $"{(version.Number > uint.MaxValue ? $"{version.Number >> 32}:" : "")}{(uint)version.Number}");
+    public static string Describe(RegisterVersion version) =>
+        string.Create(System.Globalization.CultureInfo.InvariantCulture,
+            $"{(version.Number > uint.MaxValue ? $"{version.Number >> 32}:" : "")}{(uint)version.Number}");
 
     public static string Describe(Batch batch)
     {
@@ -52,7 +62,9 @@ internal static class MessageText
             while (reader.NextCommand())
             {
                 text.Append(text.Length > 0 ? ", " : "")
-                    .Append(reader.Session == Batch.OwnSession ? DescribeOwn(reader.Body) : KeyValueText.Describe(reader.Body.Span));
+                    .Append(reader.Session == Batch.OwnSession
+                        ? DescribeOwn(reader.Body)
+                        : KeyValueText.Describe(reader.Body.Span));
             }
         }
 
@@ -74,7 +86,8 @@ internal static class MessageText
             {
                 Batch batch => $"[{Describe(batch)}]",
                 _ when IsCarried(field) => Describe(value),
-                ReadOnlyMemory<byte> command when field.Name == "Command" => command.IsEmpty ? "nothing" : $"[{KeyValueText.Describe(command.Span)}]",
+                ReadOnlyMemory<byte> command when field.Name == "Command" =>
+                    command.IsEmpty ? "nothing" : $"[{KeyValueText.Describe(command.Span)}]",
                 _ => $"{Name(field)}={Value(value)}",
             });
         }
@@ -101,9 +114,13 @@ internal static class MessageText
 
     private static string Name(PropertyInfo field) => char.ToLowerInvariant(field.Name[0]) + field.Name[1..];
 
-    /// <summary>The positional fields of a record; who sends stands on the line already; sizes, and the numbers of sessions and starts, mean nothing to a reader.</summary>
+    /// <summary>
+    /// The positional fields of a record; who sends stands on the line already; sizes, and the numbers of sessions and
+    /// starts, mean nothing to a reader.
+    /// </summary>
     private static PropertyInfo[] FieldsOf(Type type) => Fields.GetOrAdd(type, static of =>
-        of.Namespace?.StartsWith("Paxi", StringComparison.Ordinal) != true || of == typeof(ReplicaId) || of == typeof(Ballot) || of.IsEnum
+        of.Namespace?.StartsWith("Paxi", StringComparison.Ordinal) != true || of == typeof(ReplicaId)
+        || of == typeof(Ballot) || of.IsEnum
             ? []
             : [.. of.GetProperties(BindingFlags.Public | BindingFlags.Instance)
                 .Where(field => field.CanWrite && field.GetIndexParameters().Length == 0)

@@ -30,7 +30,8 @@ internal sealed class Narrator : Check
         }
     }
 
-    public override void Promised(ReplicaId replica, string log, Ballot ballot) => Detail(() => $"{replica} promises {ballot}{In(log)}");
+    public override void Promised(ReplicaId replica, string log, Ballot ballot) =>
+        Detail(() => $"{replica} promises {ballot}{In(log)}");
 
     public override void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, BatchView batch) =>
         Detail(() => $"{replica} votes in {ballot} for slot {Number(slot)}{In(log)}: {Show(batch)}");
@@ -38,7 +39,8 @@ internal sealed class Narrator : Check
     public override void Witnessed(ReplicaId replica, string log, long after, Ballot ballot, BatchView batch) =>
         _lines.Add(() => $"{replica} holds in {ballot} for a slot after {Number(after)}{In(log)}: {Show(batch)}");
 
-    public override void Led(ReplicaId replica, string log, Ballot ballot) => Note($"{replica} leads in {ballot}{In(log)}");
+    public override void Led(ReplicaId replica, string log, Ballot ballot) =>
+        Note($"{replica} leads in {ballot}{In(log)}");
 
     public override void Opened(ReplicaId replica, string log, Ballot ballot, long firstSlot) =>
         Note($"{replica} opens {ballot} to all from slot {Number(firstSlot)}{In(log)}");
@@ -62,28 +64,35 @@ internal sealed class Narrator : Check
     public override void Restored(ReplicaId replica, string log, long slot, RestoredState state) =>
         Note($"{replica} restores a snapshot of everything up to slot {Number(slot)}{In(log)}");
 
-    public override void Holds(ReplicaId replica, string register, RegisterVersion version) => Note($"{replica} has version {MessageText.Describe(version)} of {register}");
+    public override void Holds(ReplicaId replica, string register, RegisterVersion version) =>
+        Note($"{replica} has version {MessageText.Describe(version)} of {register}");
 
     public override void Spreads(ReplicaId replica, Spread spread) => _spread = spread;
 
     public override void Serves(ReplicaId replica, string register, RegisterVersion version) => Note(_spread is not null
-        ? $"{replica} acknowledges a write of {register}, whose owners are {string.Join(", ", _spread.OwnersOf(register))}"
+        ? $"{replica} acknowledges a write of {register}, "
+            + $"whose owners are {string.Join(", ", _spread.OwnersOf(register))}"
         : $"{replica} answers by version {MessageText.Describe(version)} of {register}");
 
-    public override void Forgets(ReplicaId replica, string register, RegisterVersion version) => Note($"{replica} forgets {register}, deleted by version {MessageText.Describe(version)}");
+    public override void Forgets(ReplicaId replica, string register, RegisterVersion version) =>
+        Note($"{replica} forgets {register}, deleted by version {MessageText.Describe(version)}");
 
-    public override void Accepted(ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) =>
+    public override void Accepted(
+        ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) =>
         _lines.Add(() => $"{replica} votes in {ballot} for {instance} after {dependencies}: {Show(batch)}");
 
     public override void Committed(ReplicaId replica, Instance instance, Batch batch, InstanceSet dependencies)
     {
         Learn(batch);
-        _lines.Add(() => $"{replica} knows {instance} to be committed after {dependencies}: {Show(BatchView.Of(batch))}");
+        _lines.Add(
+            () => $"{replica} knows {instance} to be committed after {dependencies}: {Show(BatchView.Of(batch))}");
     }
 
-    public override void Executed(ReplicaId replica, Instance instance, BatchView batch) => _lines.Add(() => $"{replica} executes {instance}: {Show(batch)}");
+    public override void Executed(ReplicaId replica, Instance instance, BatchView batch) =>
+        _lines.Add(() => $"{replica} executes {instance}: {Show(batch)}");
 
-    public override void Restored(ReplicaId replica, InstanceSet executed, RestoredState state) => Note($"{replica} restores a snapshot of {executed}");
+    public override void Restored(ReplicaId replica, InstanceSet executed, RestoredState state) =>
+        Note($"{replica} restores a snapshot of {executed}");
 
     public void Note(string line) => _lines.Add(() => line);
 
@@ -112,7 +121,8 @@ internal sealed class Narrator : Check
         }
     }
 
-    private string Show(BatchView batch) => _batches.GetValueOrDefault(batch.WithoutShare.Digest) ?? batch.WithoutShare.ToString();
+    private string Show(BatchView batch) =>
+        _batches.GetValueOrDefault(batch.WithoutShare.Digest) ?? batch.WithoutShare.ToString();
 
     private static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);
 }

@@ -10,8 +10,8 @@ namespace Paxi.TestKit.Transcripts;
 public sealed record TranscriptStep(string Prose, string Command, string Output, int Line);
 
 /// <summary>
-/// A scenario as text. Lines that begin with <c>#</c> and blank lines are prose; any other line is a command, followed by a line <c>----</c> and the
-/// exact output up to the next blank line.
+/// A scenario as text. Lines that begin with <c>#</c> and blank lines are prose; any other line is a command, followed
+/// by a line <c>----</c> and the exact output up to the next blank line.
 /// </summary>
 /// <param name="Steps">In their order.</param>
 /// <param name="Rest">Prose after the last command.</param>
@@ -36,7 +36,8 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
             var command = index;
             if (index + 1 >= lines.Length || lines[index + 1] != Rule)
             {
-                throw new TranscriptException(command + 1, $"'{lines[command]}' must be followed by a line {Rule} and its output");
+                throw new TranscriptException(
+                    command + 1, $"'{lines[command]}' must be followed by a line {Rule} and its output");
             }
 
             var output = new StringBuilder();
@@ -53,9 +54,13 @@ public sealed record TranscriptFile(IReadOnlyList<TranscriptStep> Steps, string 
         return new TranscriptFile(steps, prose.ToString());
     }
 
-    /// <summary>Without what editors add or take away unseen: blanks at the ends of lines, and lines at the end.</summary>
+    /// <summary>
+    /// Without what editors add or take away unseen: blanks at the ends of lines, and lines at the end.
+    /// </summary>
     internal static string Trimmed(string text) =>
-        string.Join('\n', text.ReplaceLineEndings("\n").Split('\n').Select(static line => line.TrimEnd(' ', '\t'))).TrimEnd('\n') + "\n";
+        string.Join('\n', text.ReplaceLineEndings("\n").Split('\n').Select(static line => line.TrimEnd(' ', '\t')))
+            .TrimEnd('\n')
+        + "\n";
 
     /// <summary>The file's text; <see cref="Parse"/> reads it back.</summary>
     public override string ToString()

@@ -10,11 +10,14 @@ using Envelope = Paxi.Actors.Links.Envelope;
 namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
-/// Carries out the commands of one transcript. Messages between replicas wait on their links until the transcript delivers or drops them; messages to and from clients
-/// pass. Time stands still except in <c>advance</c> and <c>run</c>. What each command prints: what the replicas did, the answers that clients got, the
-/// messages that wait since then.
+/// Carries out the commands of one transcript. Messages between replicas wait on their links until the transcript
+/// delivers or drops them; messages to and from clients pass. Time stands still except in <c>advance</c> and
+/// <c>run</c>. What each command prints: what the replicas did, the answers that clients got, the messages that wait
+/// since then.
 /// </summary>
-/// <param name="find">The protocol of that name; throws <see cref="ArgumentException"/> with one line for one that does not exist.</param>
+/// <param name="find">
+/// The protocol of that name; throws <see cref="ArgumentException"/> with one line for one that does not exist.
+/// </param>
 internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDisposable
 {
     private const int LargestRound = 10_000;
@@ -39,7 +42,9 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
 
     /// <summary>Carries out one command.</summary>
     /// <returns>What it prints, lines ended by newlines.</returns>
-    /// <exception cref="ArgumentException">The command is not understood, or names what does not exist; one line.</exception>
+    /// <exception cref="ArgumentException">
+    /// The command is not understood, or names what does not exist; one line.
+    /// </exception>
     public string Execute(string command)
     {
         var words = command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
@@ -55,7 +60,8 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         }
         else if (_cluster is null)
         {
-            throw new ArgumentException($"'{words[0]}' before 'start ALGORITHM [zones=N] [nodes=N] [spare=N] [key=value ...]'");
+            throw new ArgumentException(
+                $"'{words[0]}' before 'start ALGORITHM [zones=N] [nodes=N] [spare=N] [key=value ...]'");
         }
         else
         {
@@ -144,7 +150,9 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
                 State(words, output);
                 break;
             default:
-                throw new ArgumentException($"'{words[0]}' is no command; there are start, {TranscriptRequest.CommandNames}, deliver, drop, hide, crash, "
+                throw new ArgumentException(
+                    $"'{words[0]}' is no command; there are start, {TranscriptRequest.CommandNames}, deliver, "
+                    + "drop, hide, crash, "
                     + "restart, pause, resume, advance, run, join, leave, state");
         }
 
@@ -165,7 +173,10 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         });
     }
 
-    /// <summary><c>join 4</c> starts the spare replicas of that zone and asks the first voter to let them vote; <c>leave 4</c> asks it to let that zone go.</summary>
+    /// <summary>
+    /// <c>join 4</c> starts the spare replicas of that zone and asks the first voter to let them vote; <c>leave 4</c>
+    /// asks it to let that zone go.
+    /// </summary>
     private void ChangeMembers(string[] words)
     {
         if (words.Length != 2 || !int.TryParse(words[1], NumberStyles.None, CultureInfo.InvariantCulture, out var zone))
@@ -174,10 +185,12 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         }
 
         var joins = words[0] == "join";
-        ReplicaId[] nodes = [.. (joins ? Cluster.Spares : [.. Cluster.Replicas, .. Cluster.Spares]).Where(id => id.Zone == zone)];
+        ReplicaId[] nodes =
+            [.. (joins ? Cluster.Spares : [.. Cluster.Replicas, .. Cluster.Spares]).Where(id => id.Zone == zone)];
         if (nodes.Length == 0)
         {
-            throw new ArgumentException(joins ? $"no zone {zone} is spare; write 'spare=1' at 'start'" : $"there is no zone {zone}");
+            throw new ArgumentException(
+                joins ? $"no zone {zone} is spare; write 'spare=1' at 'start'" : $"there is no zone {zone}");
         }
 
         if (joins)
@@ -205,7 +218,10 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         return client;
     }
 
-    /// <summary><c>deliver</c> for all until none waits; <c>deliver 1.1 -> 1.2</c> for the oldest of that link, with a type for the oldest of those, with <c>all</c> for all.</summary>
+    /// <summary>
+    /// <c>deliver</c> for all until none waits; <c>deliver 1.1 -> 1.2</c> for the oldest of that link, with a type for
+    /// the oldest of those, with <c>all</c> for all.
+    /// </summary>
     private void Move(string[] words)
     {
         var isDelivery = words[0] == "deliver";
@@ -290,12 +306,17 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
         }
     }
 
-    /// <summary><c>state</c>, with ids and roles for those alone: what the roles say of themselves, without what is 0.</summary>
+    /// <summary>
+    /// <c>state</c>, with ids and roles for those alone: what the roles say of themselves, without what is 0.
+    /// </summary>
     private void State(string[] words, StringBuilder output)
     {
-        var ids = words.Skip(1).Where(word => ReplicaId.TryParse(word, out _)).Select(word => Cluster.Node(word).Id).ToArray();
+        var ids = words.Skip(1).Where(word => ReplicaId.TryParse(word, out _)).Select(word => Cluster.Node(word).Id)
+            .ToArray();
         var roles = words.Skip(1).Where(word => !ReplicaId.TryParse(word, out _)).ToArray();
-        foreach (var id in ids.Length > 0 ? ids : [.. Cluster.Replicas, .. Cluster.Spares.Where(id => Cluster.Node(id).IsUp)])
+        foreach (var id in ids.Length > 0
+            ? ids
+            : [.. Cluster.Replicas, .. Cluster.Spares.Where(id => Cluster.Node(id).IsUp)])
         {
             if (Cluster.StatusOf(id) is not { } status)
             {
@@ -303,9 +324,11 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
                 continue;
             }
 
-            foreach (var role in status.Roles.Where(role => roles.Length == 0 ? role.Role is not (KernelRoles.Journal or "links") : roles.Contains(role.Role)))
+            foreach (var role in status.Roles.Where(role =>
+                roles.Length == 0 ? role.Role is not (KernelRoles.Journal or "links") : roles.Contains(role.Role)))
             {
-                var values = string.Join(' ', role.Values.Where(value => value.Value != "0").Select(value => $"{value.Key}={value.Value}"));
+                var values = string.Join(
+                    ' ', role.Values.Where(value => value.Value != "0").Select(value => $"{value.Key}={value.Value}"));
                 output.Append(CultureInfo.InvariantCulture, $"{id} {role.Role}: {values}\n");
             }
         }
@@ -380,9 +403,11 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
 
     private IEnumerable<SimulatedLink> ReplicaLinks() => Cluster.Network.Links.Where(IsBetweenReplicas);
 
-    private static bool IsBetweenReplicas(SimulatedLink link) => ReplicaId.TryParse(link.From.Name, out _) && ReplicaId.TryParse(link.To.Name, out _);
+    private static bool IsBetweenReplicas(SimulatedLink link) =>
+        ReplicaId.TryParse(link.From.Name, out _) && ReplicaId.TryParse(link.To.Name, out _);
 
-    private static object Inner(object message) => message is Envelope { Messages.Count: 1 } envelope ? envelope.Messages[0] : message;
+    private static object Inner(object message) =>
+        message is Envelope { Messages.Count: 1 } envelope ? envelope.Messages[0] : message;
 
     private static string Name(object message) => MessageText.NameOf(Inner(message));
 
@@ -392,7 +417,9 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     private static KeyValuePair<string, string> Pair(string word)
     {
         var equals = word.IndexOf('=', StringComparison.Ordinal);
-        return equals > 0 ? new(word[..equals], word[(equals + 1)..]) : throw new ArgumentException($"'{word}' is not key=value");
+        return equals > 0
+            ? new(word[..equals], word[(equals + 1)..])
+            : throw new ArgumentException($"'{word}' is not key=value");
     }
 
     private static int Number(string key, string value) =>
@@ -404,7 +431,9 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     {
         var text = words.Length == 2 ? words[1] : "";
         var unit = text.EndsWith("ms", StringComparison.Ordinal) ? 2 : 1;
-        return text.EndsWith('s') && double.TryParse(text[..^unit], NumberStyles.Float, CultureInfo.InvariantCulture, out var value) && value is >= 0 and < 1e6
+        return text.EndsWith('s')
+            && double.TryParse(text[..^unit], NumberStyles.Float, CultureInfo.InvariantCulture, out var value)
+            && value is >= 0 and < 1e6
             ? TimeSpan.FromMilliseconds(unit == 2 ? value : value * 1000)
             : throw new ArgumentException($"write '{words[0]} 200ms' or '{words[0]} 2s'");
     }

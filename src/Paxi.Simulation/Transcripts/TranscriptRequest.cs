@@ -5,15 +5,18 @@ using Paxi.Actors.Commands;
 namespace Paxi.TestKit.Transcripts;
 
 /// <summary>
-/// A request of a client as a transcript writes it: <c>put k v</c>, <c>get k</c>, <c>delete k</c>, <c>cas k expected|absent new</c>, or several of these at one instant,
-/// <c>transact put x 1 ; get y</c>. With <c>via=1.2</c> for who is asked, <c>via=1.2,1.3</c> where the second one is asked when the first is silent, and <c>mode=quorum</c> for how a read is answered.
-/// <c>get k context=NAME</c> reads the siblings and calls their context so; a put or a delete with it replaces them.
+/// A request of a client as a transcript writes it: <c>put k v</c>, <c>get k</c>, <c>delete k</c>,
+/// <c>cas k expected|absent new</c>, or several of these at one instant, <c>transact put x 1 ; get y</c>. With
+/// <c>via=1.2</c> for who is asked, <c>via=1.2,1.3</c> where the second one is asked when the first is silent, and
+/// <c>mode=quorum</c> for how a read is answered. <c>get k context=NAME</c> reads the siblings and calls their context
+/// so; a put or a delete with it replaces them.
 /// </summary>
 internal sealed record TranscriptRequest(string Text, Command Command, string? Via)
 {
     public const string CommandNames = "put, get, delete, cas, transact";
 
-    private const string Usage = "write 'put KEY VALUE', 'get KEY', 'delete KEY', 'cas KEY EXPECTED|absent NEW' or 'transact ONE ; ANOTHER'";
+    private const string Usage =
+        "write 'put KEY VALUE', 'get KEY', 'delete KEY', 'cas KEY EXPECTED|absent NEW' or 'transact ONE ; ANOTHER'";
 
     /// <summary>What the transcript calls the context that it reads or passes on; null for a plain request.</summary>
     public string? Context { get; init; }
@@ -29,7 +32,8 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
         ReadMode? mode = null;
         foreach (var word in words.Except(plain))
         {
-            var (name, value) = (word[..word.IndexOf('=', StringComparison.Ordinal)], word[(word.IndexOf('=', StringComparison.Ordinal) + 1)..]);
+            var (name, value) = (word[..word.IndexOf('=', StringComparison.Ordinal)],
+                word[(word.IndexOf('=', StringComparison.Ordinal) + 1)..]);
             switch (name)
             {
                 case "via":
@@ -42,12 +46,15 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
                     mode = parsed;
                     break;
                 default:
-                    throw new ArgumentException($"'{word}' is neither via=ZONE.NODE nor mode={string.Join('|', Enum.GetNames<ReadMode>()).ToLowerInvariant()}");
+                    throw new ArgumentException(
+                        $"'{word}' is neither via=ZONE.NODE nor "
+                        + $"mode={string.Join('|', Enum.GetNames<ReadMode>()).ToLowerInvariant()}");
             }
         }
 
         Command command = plain[0] == "transact" ? new Transact(Parts(plain)) : One(plain);
-        return new TranscriptRequest(string.Join(' ', plain), mode is null ? command : command with { Mode = mode }, via) { Context = context };
+        command = mode is null ? command : command with { Mode = mode };
+        return new TranscriptRequest(string.Join(' ', plain), command, via) { Context = context };
     }
 
     /// <summary>What the client sends.</summary>
@@ -107,5 +114,6 @@ internal sealed record TranscriptRequest(string Text, Command Command, string? V
         _ => $"done, was {Show(reply.Value)}",
     };
 
-    private static string Show(ReadOnlyMemory<byte>? value) => value is { } bytes ? $"\"{Encoding.UTF8.GetString(bytes.Span)}\"" : "absent";
+    private static string Show(ReadOnlyMemory<byte>? value) =>
+        value is { } bytes ? $"\"{Encoding.UTF8.GetString(bytes.Span)}\"" : "absent";
 }

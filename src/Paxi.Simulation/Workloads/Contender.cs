@@ -7,8 +7,8 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Takes a lock by etcd's recipe: each contender has the key <c>name/lease</c>, the lowest create revision holds, and that is its
-/// fence. It writes on the condition that it still holds, also after it has stalled past its lease.
+/// Takes a lock by etcd's recipe: each contender has the key <c>name/lease</c>, the lowest create revision holds, and
+/// that is its fence. It writes on the condition that it still holds, also after it has stalled past its lease.
 /// </summary>
 internal sealed class Contender(StoreScene scene, SimulatedClient client, SeededRandom random, long number)
     : StoreClient(scene, client, random, number)
@@ -27,7 +27,8 @@ internal sealed class Contender(StoreScene scene, SimulatedClient client, Seeded
         var key = string.Create(CultureInfo.InvariantCulture, $"{name}/{lease.Id:x}");
         var first = new Scan(KeyRange.Prefix($"{name}/")) { SortBy = EntryField.CreateRevision, Limit = 1 };
         var renewedAt = Now;
-        yield return new Conditional([Condition.CreatedAt(key, 0)], [new Put(key, Value()) { Lease = lease.Id }, first], [first]);
+        yield return new Conditional(
+            [Condition.CreatedAt(key, 0)], [new Put(key, Value()) { Lease = lease.Id }, first], [first]);
         for (var polls = 0; polls < MostPolls && Holder()?.Key != key; polls++)
         {
             if (Now - renewedAt > lease.TimeToLive / 3)
@@ -56,7 +57,9 @@ internal sealed class Contender(StoreScene scene, SimulatedClient client, Seeded
     }
 
     private StoreEntry? Holder() =>
-        (Result is ConditionalResult { Results: [.., var last] } ? last : Result) is ScanResult { Entries: [var entry] } ? entry : null;
+        (Result is ConditionalResult { Results: [.., var last] } ? last : Result) is ScanResult { Entries: [var entry] }
+            ? entry
+            : null;
 
     private IEnumerable<Command> Hold(string name, StoreEntry own, TimeSpan timeToLive)
     {
@@ -70,7 +73,8 @@ internal sealed class Contender(StoreScene scene, SimulatedClient client, Seeded
                 Wait(timeToLive * (1 + Random.NextDouble()));
             }
 
-            yield return new Conditional([Condition.CreatedAt(own.Key, own.CreateRevision)], [new Put($"under/{name}", Value())], []);
+            yield return new Conditional(
+                [Condition.CreatedAt(own.Key, own.CreateRevision)], [new Put($"under/{name}", Value())], []);
             switch (Result)
             {
                 case ConditionalResult { Succeeded: true } written:

@@ -19,10 +19,11 @@ internal sealed record StoreScene(Workload Workload, StoreMix Mix, SimulatedClus
 }
 
 /// <summary>
-/// One sequential client of the store. What it does is an iterator: each command that it yields is sent after a pause, and the
-/// iterator goes on when <see cref="Reply"/> is the answer.
+/// One sequential client of the store. What it does is an iterator: each command that it yields is sent after a pause,
+/// and the iterator goes on when <see cref="Reply"/> is the answer.
 /// </summary>
-internal abstract class StoreClient(StoreScene scene, SimulatedClient client, SeededRandom random, long number) : IRunClient
+internal abstract class StoreClient(StoreScene scene, SimulatedClient client, SeededRandom random, long number)
+    : IRunClient
 {
     /// <summary>The last two are in one order by their UTF-8, and in the other by their UTF-16.</summary>
     private static readonly string[] s_oddKeys = ["k", "k0/a", "k\uFF5E", "k\U0001F600"];
@@ -119,9 +120,10 @@ internal abstract class StoreClient(StoreScene scene, SimulatedClient client, Se
     }
 
     /// <summary>One of the commands that know of no revisions.</summary>
-    protected Command Plain() => Chance(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => Part())])
-        : Part() is var part && part is Get ? part with { Mode = Mode() }
-        : part;
+    protected Command Plain() =>
+        Chance(15) ? new Transact([.. Enumerable.Range(0, 2 + random.Next(3)).Select(_ => Part())])
+            : Part() is var part && part is Get ? part with { Mode = Mode() }
+            : part;
 
     /// <summary>What it saw or wrote there last; null for absent.</summary>
     protected ReadOnlyMemory<byte>? ValueOf(string key) => _values.GetValueOrDefault(key);
@@ -158,7 +160,10 @@ internal abstract class StoreClient(StoreScene scene, SimulatedClient client, Se
     {
         _work!.MoveNext();
         var command = _work.Current;
-        var pause = _pause ?? (Chance(scene.Workload.Bursts) ? TimeSpan.Zero : scene.Workload.Think * -Math.Log(1.0 - random.NextDouble()));
+        var pause = _pause
+            ?? (Chance(scene.Workload.Bursts)
+                ? TimeSpan.Zero
+                : scene.Workload.Think * -Math.Log(1.0 - random.NextDouble()));
         _pause = null;
         scene.Cluster.World.ScheduleOnce(pause, () =>
         {

@@ -4,13 +4,17 @@ using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.StoreRuns;
 
-/// <summary>What the workload <see cref="WorkloadKind.Store"/> draws beside the pace, the keys and the read modes.</summary>
+/// <summary>
+/// What the workload <see cref="WorkloadKind.Store"/> draws beside the pace, the keys and the read modes.
+/// </summary>
 internal sealed record StoreMix
 {
     /// <summary>Until then clients send only the commands that know of no revisions.</summary>
     public required TimeSpan BeginsAt { get; init; }
 
-    /// <summary>A lease lives for from half of this to one and a half times it, and the store gives at least a second.</summary>
+    /// <summary>
+    /// A lease lives for from half of this to one and a half times it, and the store gives at least a second.
+    /// </summary>
     public required TimeSpan TimeToLive { get; init; }
 
     /// <summary>Of 100 commands of a writer, how many compact.</summary>
@@ -40,12 +44,15 @@ internal sealed record StoreMix
         };
     }
 
-    /// <summary>As HOCON of the section <c>paxi</c>: in half of the runs the history holds from one revision to some hundred.</summary>
+    /// <summary>
+    /// As HOCON of the section <c>paxi</c>: in half of the runs the history holds from one revision to some hundred.
+    /// </summary>
     public static string DrawSettings(SeededRandom random) =>
         random.Next(2) == 0 ? "" : $"store.history-bytes = {new[] { "100", "1k", "4k", "16k" }[random.Next(4)]}\n";
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"in turn as {string.Join('/', Roles)}, revisions from {BeginsAt.TotalMilliseconds:0} ms, {Compactions} % compactions, "
+        $"in turn as {string.Join('/', Roles)}, revisions from {BeginsAt.TotalMilliseconds:0} ms, "
+        + $"{Compactions} % compactions, "
         + $"leases of about {TimeToLive.TotalMilliseconds:0} ms of which {Stalls} % stall, {Locks} locks");
 }
 

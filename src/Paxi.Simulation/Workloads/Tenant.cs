@@ -28,7 +28,8 @@ internal sealed class Tenant(StoreScene scene, SimulatedClient client, SeededRan
         for (var renewals = Random.Next(5); renewals > 0; renewals--)
         {
             // A late one races with the end of the lease.
-            Wait(lease.TimeToLive * (Chance(Scene.Mix.Stalls / 2) ? 0.9 + (Random.NextDouble() / 2) : Random.NextDouble() / 3));
+            Wait(lease.TimeToLive
+                * (Chance(Scene.Mix.Stalls / 2) ? 0.9 + (Random.NextDouble() / 2) : Random.NextDouble() / 3));
             yield return new RenewLeases(Chance(20) ? [Pick<long>(Scene.Leases), lease.Id] : [lease.Id]);
             if (Result is RenewResult { TimesToLive: [.., { Ticks: 0 }] })
             {
@@ -37,6 +38,8 @@ internal sealed class Tenant(StoreScene scene, SimulatedClient client, SeededRan
             }
         }
 
-        yield return Chance(Scene.Mix.Stalls) ? new GetLease(lease.Id) { WantsKeys = true, Mode = Mode() } : new RevokeLease(lease.Id);
+        yield return Chance(Scene.Mix.Stalls)
+            ? new GetLease(lease.Id) { WantsKeys = true, Mode = Mode() }
+            : new RevokeLease(lease.Id);
     }
 }

@@ -6,8 +6,8 @@ using Paxi.TestKit.Simulation;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Keeps a copy of a range: scans it, follows its changes from a cursor, and begins anew when it is told that it fell behind
-/// the history. By itself, without the model, it sees a change that is missing, repeated or out of order.
+/// Keeps a copy of a range: scans it, follows its changes from a cursor, and begins anew when it is told that it fell
+/// behind the history. By itself, without the model, it sees a change that is missing, repeated or out of order.
 /// </summary>
 internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRandom random, long number)
     : StoreClient(scene, client, random, number)
@@ -32,7 +32,9 @@ internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRa
         }
 
         // The second range lies in the first, and must not double a change.
-        KeyRange[] ranges = first.Entries.Count > 0 && Chance(30) ? [range, KeyRange.Of(Pick(first.Entries).Key)] : [range];
+        KeyRange[] ranges = first.Entries.Count > 0 && Chance(30)
+            ? [range, KeyRange.Of(Pick(first.Entries).Key)]
+            : [range];
         var poll = new ReadChanges(ranges, first.Revision + 1) { WantsPrevious = Chance(50) };
         for (var polls = Random.Next(MostPolls); polls >= 0; polls--)
         {
@@ -69,7 +71,8 @@ internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRa
         {
             var before = _copy.GetValueOrDefault(change.Key);
             var follows = change.Entry is { } entry ? entry.Version == (before?.Version ?? 0) + 1 : before is not null;
-            if (change.Revision < least || !follows || (poll.WantsPrevious && StoreText.Of(change.Previous) != StoreText.Of(before)))
+            if (change.Revision < least || !follows
+                || (poll.WantsPrevious && StoreText.Of(change.Previous) != StoreText.Of(before)))
             {
                 Violate($"is at revision {least} with {StoreText.Of(before)}, and is told {StoreText.Of(change)}");
             }
@@ -89,7 +92,8 @@ internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRa
 
     private void Compare(ScanResult scan, long revision)
     {
-        var (held, found) = (_copy.Values.Select(StoreText.Of).ToHashSet(), scan.Entries.Select(StoreText.Of).ToHashSet());
+        var (held, found) =
+            (_copy.Values.Select(StoreText.Of).ToHashSet(), scan.Entries.Select(StoreText.Of).ToHashSet());
         if (!held.SetEquals(found))
         {
             Violate($"was told everything up to revision {revision} and has [{string.Join(", ", held.Except(found))}] "

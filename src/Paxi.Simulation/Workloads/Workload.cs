@@ -9,7 +9,10 @@ using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What the clients of a run do, drawn from its seed: few keys, so that conflicts are many, and every kind of command that the protocol offers.</summary>
+/// <summary>
+/// What the clients of a run do, drawn from its seed: few keys, so that conflicts are many, and every kind of command
+/// that the protocol offers.
+/// </summary>
 public sealed record Workload
 {
     /// <summary>How many operations all clients together begin.</summary>
@@ -18,12 +21,16 @@ public sealed record Workload
     /// <summary>Sequential clients, each with one operation under way at most.</summary>
     public required int Clients { get; init; }
 
-    /// <summary>Client actors; clients that share one share a session of the protocol and travel in one block.</summary>
+    /// <summary>
+    /// Client actors; clients that share one share a session of the protocol and travel in one block.
+    /// </summary>
     public required int Actors { get; init; }
 
     public required int Keys { get; init; }
 
-    /// <summary>Of 100 operations, how many are reads; the rest are sets, deletes, compare-and-sets and transactions.</summary>
+    /// <summary>
+    /// Of 100 operations, how many are reads; the rest are sets, deletes, compare-and-sets and transactions.
+    /// </summary>
     public required int Reads { get; init; }
 
     public required int Deletes { get; init; }
@@ -48,18 +55,23 @@ public sealed record Workload
     public required int Bursts { get; init; }
 
     /// <summary>
-    /// Of 100 elections, after how many an idle client begins at once and goes on without a pause for a while: what a new leader does not know, and what an old one
-    /// still believes, shows in the first moments only.
+    /// Of 100 elections, after how many an idle client begins at once and goes on without a pause for a while: what a
+    /// new leader does not know, and what an old one still believes, shows in the first moments only.
     /// </summary>
     public required int Wakes { get; init; }
 
     /// <summary>Bytes that a few values are filled up to.</summary>
     public required int LargeValue { get; init; }
 
-    /// <summary>Of 100 operations, how many are on keys of the client's zone, of which every zone has its share; 0: all keys are alike to all clients, and so are all replicas.</summary>
+    /// <summary>
+    /// Of 100 operations, how many are on keys of the client's zone, of which every zone has its share; 0: all keys are
+    /// alike to all clients, and so are all replicas.
+    /// </summary>
     public int Locality { get; init; }
 
-    /// <summary>Of 100 operations, how many read siblings, or write with the context that their client has read last.</summary>
+    /// <summary>
+    /// Of 100 operations, how many read siblings, or write with the context that their client has read last.
+    /// </summary>
     public int Contexts { get; init; }
 
     /// <summary>How many zones the keys are shared out to.</summary>
@@ -71,7 +83,9 @@ public sealed record Workload
     /// <summary>After this time it asks another replica.</summary>
     public required TimeSpan Retry { get; init; }
 
-    /// <summary>Draws the commands of a state machine of one's own, in the place of those of the key-value store.</summary>
+    /// <summary>
+    /// Draws the commands of a state machine of one's own, in the place of those of the key-value store.
+    /// </summary>
     internal Func<Random, Invoke>? Own { get; init; }
 
     /// <summary>What is drawn besides for <see cref="WorkloadKind.Store"/>, where the protocol has one log.</summary>
@@ -80,10 +94,15 @@ public sealed record Workload
     /// <summary>Where it has not: three of four clients say their commands <see cref="AsConditionals"/>.</summary>
     internal bool SendsConditionals { get; init; }
 
-    /// <summary>The same, but clients ask again no sooner than by the default: with less than a round trip each command would go to every replica.</summary>
+    /// <summary>
+    /// The same, but clients ask again no sooner than by the default: with less than a round trip each command would go
+    /// to every replica.
+    /// </summary>
     internal Workload OverLongLinks() => this with { Retry = TimeSpan.FromMilliseconds(500) };
 
-    /// <summary>The same with far more of one thing. Where operations are dear they are fewer, over the same time.</summary>
+    /// <summary>
+    /// The same with far more of one thing. Where operations are dear they are fewer, over the same time.
+    /// </summary>
     internal Workload With(RunFocus focus, SeededRandom random) => focus switch
     {
         RunFocus.Transactions => Fewer(3) with
@@ -94,13 +113,16 @@ public sealed record Workload
             Keys = new[] { 5, 10, 13, 30 }[random.Next(4)],
         },
         RunFocus.Restarts => this with { Reads = 20, Keys = Math.Min(Keys, 3), LargeValue = Math.Min(LargeValue, 200) },
-        RunFocus.LargeValues => Fewer(5) with { Reads = 20, Keys = Math.Min(Keys, 3), LargestEvery = Math.Max(4, Operations / 70) },
+        RunFocus.LargeValues =>
+            Fewer(5) with { Reads = 20, Keys = Math.Min(Keys, 3), LargestEvery = Math.Max(4, Operations / 70) },
         _ => this,
     };
 
-    private Workload Fewer(int times) => this with { Operations = Math.Max(1, Operations / times), Think = Think * times };
+    private Workload Fewer(int times) =>
+        this with { Operations = Math.Max(1, Operations / times), Think = Think * times };
 
-    internal static Workload Draw(SeededRandom random, int operations, int clients, ProtocolPromises promises, int zones = 1)
+    internal static Workload Draw(
+        SeededRandom random, int operations, int clients, ProtocolPromises promises, int zones = 1)
     {
         T Pick<T>(params T[] values) => values[random.Next(values.Length)];
         var span = FaultPlan.Horizon * (0.3 + (random.NextDouble() * 0.6));
@@ -131,14 +153,20 @@ public sealed record Workload
     }
 
     private string Mix => Store is not null ? $"{Store}, reads {string.Join('/', ReadModes)}"
-        : Own is not null ? $"of its own state machine, reads {string.Join('/', ReadModes)}" : string.Create(CultureInfo.InvariantCulture,
-        $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, {Swaps} % compare-and-sets, {Transactions} % transactions{(Transactions > 0 ? $" of up to {MostParts} commands" : "")}");
+        : Own is not null ? $"of its own state machine, reads {string.Join('/', ReadModes)}"
+        : string.Create(CultureInfo.InvariantCulture,
+        $"on {Keys} keys: {Reads} % reads ({string.Join('/', ReadModes)}), {Deletes} % deletes, "
+            + $"{Swaps} % compare-and-sets, "
+            + $"{Transactions} % transactions{(Transactions > 0 ? $" of up to {MostParts} commands" : "")}");
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"{Operations} operations of {Clients} clients in {Actors} sessions {Mix}; think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
+        $"{Operations} operations of {Clients} clients in {Actors} sessions {Mix}; "
+        + $"think {Think.TotalMilliseconds:0} ms, bursts {Bursts} %, woken by {Wakes} % of elections, "
         + $"{(SendsConditionals ? "most as conditionals, " : "")}"
         + $"{(Contexts > 0 ? $"{Contexts} % with siblings and contexts, " : "")}"
-        + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}"
+        + $"time-out {Timeout.TotalMilliseconds:0} ms, retry {Retry.TotalMilliseconds:0} ms"
+        + $"{(Locality > 0 ? $", {Locality} % on keys of the own of {Zones} zones" : "")}"
+        + $"{(LargeValue > 0 ? $", values up to {LargeValue} bytes" : "")}"
         + $"{(LargestEvery > 0 ? $", one value of {LargestEvery} up to 1 MiB" : "")}");
 }
 
@@ -148,7 +176,10 @@ internal sealed class WorkloadClient : IRunClient
     /// <summary>Operations that follow without a pause once an election has woken the client.</summary>
     private const int AwakeFor = 6;
 
-    /// <summary>An election does not wake a client that another has woken within this time: where elections are many, the operations would be used up by the first of them.</summary>
+    /// <summary>
+    /// An election does not wake a client that another has woken within this time: where elections are many, the
+    /// operations would be used up by the first of them.
+    /// </summary>
     private static readonly TimeSpan s_rested = TimeSpan.FromSeconds(1);
 
     private readonly Workload _workload;
@@ -168,10 +199,12 @@ internal sealed class WorkloadClient : IRunClient
 
     /// <param name="mayBegin">Takes one operation from what is left; false when there is none.</param>
     /// <param name="zone">Where the client is.</param>
-    public WorkloadClient(Workload workload, SimulatedCluster cluster, SimulatedClient client, SeededRandom random, long number, Func<bool> mayBegin, int zone = 1)
+    public WorkloadClient(Workload workload, SimulatedCluster cluster, SimulatedClient client, SeededRandom random,
+        long number, Func<bool> mayBegin, int zone = 1)
     {
         _zone = zone;
-        (_workload, _cluster, _client, _random, _number, _mayBegin) = (workload, cluster, client, random, number, mayBegin);
+        (_workload, _cluster, _client, _random, _number, _mayBegin) =
+            (workload, cluster, client, random, number, mayBegin);
         _cluster.Elected += Wake;
         Rest(Pause(_workload.Think));
     }
@@ -195,7 +228,10 @@ internal sealed class WorkloadClient : IRunClient
         }
     }
 
-    /// <summary>Begins after the pause, unless another is begun meanwhile. Also without a pause by a timer: the client's turn ends first.</summary>
+    /// <summary>
+    /// Begins after the pause, unless another is begun meanwhile. Also without a pause by a timer: the client's turn
+    /// ends first.
+    /// </summary>
     private void Rest(TimeSpan pause)
     {
         _isIdle = true;
@@ -264,7 +300,8 @@ internal sealed class WorkloadClient : IRunClient
 
         if ((kind -= _workload.Transactions) < 0)
         {
-            KeyCommand[] parts = [.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextPart())];
+            KeyCommand[] parts =
+                [.. Enumerable.Range(0, 2 + _random.Next(_workload.MostParts - 1)).Select(_ => NextPart())];
 
             // With more than one of the largest values the client might refuse it.
             var isTooLarge = parts.Sum(BytesOf) > KeyValueStore.MaxValueBytes * 3 / 2;
@@ -316,7 +353,9 @@ internal sealed class WorkloadClient : IRunClient
         {
             // Key by key to zone after zone; with fewer keys than zones several zones share one.
             var (zone, zones) = (_zone - 1, _workload.Zones);
-            key = zone < _workload.Keys ? zone + (zones * (key % ((_workload.Keys - zone + zones - 1) / zones))) : zone % _workload.Keys;
+            key = zone < _workload.Keys
+                ? zone + (zones * (key % ((_workload.Keys - zone + zones - 1) / zones)))
+                : zone % _workload.Keys;
         }
 
         return string.Create(CultureInfo.InvariantCulture, $"k{key}");
@@ -329,9 +368,12 @@ internal sealed class WorkloadClient : IRunClient
         if (_workload.LargestEvery > 0 && _random.Next(_workload.LargestEvery) == 0)
         {
             LargestValues++;
-            return Encoding.UTF8.GetBytes(text.PadRight(KeyValueStore.MaxValueBytes - _random.Next(KeyValueStore.MaxValueBytes / 2), '-'));
+            return Encoding.UTF8.GetBytes(
+                text.PadRight(KeyValueStore.MaxValueBytes - _random.Next(KeyValueStore.MaxValueBytes / 2), '-'));
         }
 
-        return Encoding.UTF8.GetBytes(_workload.LargeValue > 0 && _random.Next(4) == 0 ? text.PadRight(_random.Next(_workload.LargeValue), '-') : text);
+        return Encoding.UTF8.GetBytes(_workload.LargeValue > 0 && _random.Next(4) == 0
+            ? text.PadRight(_random.Next(_workload.LargeValue), '-')
+            : text);
     }
 }

@@ -13,26 +13,35 @@ internal sealed class Writer(StoreScene scene, SimulatedClient client, SeededRan
 
     private readonly Dictionary<string, StoreEntry> _seen = [];
 
-    protected override IEnumerable<Command> Round() => Chance(Scene.Mix.Compactions) ? [new Compact(Past())] : Random.Next(20) switch
-    {
-        < 4 => [Plain()],
-        < 8 => [DrawPut(Key())],
-        8 => [new DeleteRange(Range()) { WantsPrevious = Chance(50) }],
-        < 11 => [DrawScan() with { Mode = Mode() }],
-        < 13 => Pages(),
-        < 19 => [DrawConditional()],
-        _ => [Pick<Command>(new GetStoreStatus(), new ListLeases(), new GetLease(Lease()) { WantsKeys = true }) with { Mode = Mode() }],
-    };
+    protected override IEnumerable<Command> Round() =>
+        Chance(Scene.Mix.Compactions) ? [new Compact(Past())] : Random.Next(20) switch
+        {
+            < 4 => [Plain()],
+            < 8 => [DrawPut(Key())],
+            8 => [new DeleteRange(Range()) { WantsPrevious = Chance(50) }],
+            < 11 => [DrawScan() with { Mode = Mode() }],
+            < 13 => Pages(),
+            < 19 => [DrawConditional()],
+            _ =>
+            [
+                Pick<Command>(new GetStoreStatus(), new ListLeases(), new GetLease(Lease()) { WantsKeys = true }) with
+                {
+                    Mode = Mode(),
+                },
+            ],
+        };
 
     /// <summary>A revision that the store may have forgotten, and seldom one that it has not come to.</summary>
     private long Past() => Math.Max(1, Revision + 1 - Random.Next(Pick(4, 20, 200)));
 
-    private long Lease() => Scene.Leases.Count == 0 ? 77 : Scene.Leases[^(1 + Random.Next(Math.Min(6, Scene.Leases.Count)))];
+    private long Lease() =>
+        Scene.Leases.Count == 0 ? 77 : Scene.Leases[^(1 + Random.Next(Math.Min(6, Scene.Leases.Count)))];
 
     /// <summary>All at the revision of the first.</summary>
     private IEnumerable<Command> Pages()
     {
-        var scan = new Scan(WideRange()) { Limit = 1 + Random.Next(6), Revision = Chance(30) ? Past() : 0, Mode = Mode() };
+        var scan =
+            new Scan(WideRange()) { Limit = 1 + Random.Next(6), Revision = Chance(30) ? Past() : 0, Mode = Mode() };
         for (var pages = 0; pages < MostPages; pages++)
         {
             yield return scan;
@@ -52,7 +61,11 @@ internal sealed class Writer(StoreScene scene, SimulatedClient client, SeededRan
             }
 
             Count("further pages");
-            scan = scan with { Range = scan.Range.After(last.Key), Revision = scan.Revision > 0 ? scan.Revision : page.Revision };
+            scan = scan with
+            {
+                Range = scan.Range.After(last.Key),
+                Revision = scan.Revision > 0 ? scan.Revision : page.Revision,
+            };
         }
     }
 
@@ -106,7 +119,8 @@ internal sealed class Writer(StoreScene scene, SimulatedClient client, SeededRan
     {
         var key = Key();
         var seen = _seen.GetValueOrDefault(key);
-        var field = Pick(EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value, EntryField.Lease);
+        var field = Pick(
+            EntryField.Version, EntryField.CreateRevision, EntryField.ModRevision, EntryField.Value, EntryField.Lease);
         return new Condition(Chance(80) ? KeyRange.Of(key) : Range(), field, Pick(Enum.GetValues<Relation>()))
         {
             Value = field == EntryField.Value ? seen?.Value ?? ValueOf(key) ?? default : default,

@@ -53,7 +53,8 @@ public abstract record DelayDistribution
     /// <param name="toZone">The zone of the receiver.</param>
     public abstract long Sample(Random random, int fromZone = 0, int toZone = 0);
 
-    private static string Show(TimeSpan span) => string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.###} ms");
+    private static string Show(TimeSpan span) =>
+        string.Create(CultureInfo.InvariantCulture, $"{span.TotalMilliseconds:0.###} ms");
 
     private static TimeSpan NotNegative(TimeSpan delay)
     {
@@ -81,7 +82,8 @@ public abstract record DelayDistribution
         public override long Sample(Random random, int fromZone, int toZone) =>
             Min.Ticks + (long)(-Math.Log(1.0 - random.NextDouble()) * Mean.Ticks);
 
-        public override string ToString() => $"{(Min > TimeSpan.Zero ? $"{Show(Min)} + " : "")}exponential of {Show(Mean)}";
+        public override string ToString() =>
+            $"{(Min > TimeSpan.Zero ? $"{Show(Min)} + " : "")}exponential of {Show(Mean)}";
     }
 
     private sealed record NormalDelay(TimeSpan Mean, TimeSpan Deviation) : DelayDistribution
@@ -111,7 +113,8 @@ public abstract record DelayDistribution
 
         /// <summary>By what stands in the matrix.</summary>
         public bool Equals(ZoneDelay? other) => other is not null && Jitter.Equals(other.Jitter)
-            && Milliseconds.GetLength(0) == other.Milliseconds.GetLength(0) && Milliseconds.Cast<double>().SequenceEqual(other.Milliseconds.Cast<double>());
+            && Milliseconds.GetLength(0) == other.Milliseconds.GetLength(0)
+            && Milliseconds.Cast<double>().SequenceEqual(other.Milliseconds.Cast<double>());
 
         public override int GetHashCode() => HashCode.Combine(Jitter, Milliseconds.GetLength(0), _largest);
 

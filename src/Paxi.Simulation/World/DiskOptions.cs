@@ -10,10 +10,14 @@ public sealed record DiskOptions
     /// <summary>The probability that a commit fails; the store that it failed on fails from then on.</summary>
     public double WriteFailure { get; init; }
 
-    /// <summary>On a crash, the probability that a commit which was written but not yet synced survives all the same.</summary>
+    /// <summary>
+    /// On a crash, the probability that a commit which was written but not yet synced survives all the same.
+    /// </summary>
     public double UnsyncedSurvival { get; init; } = 0.3;
 
-    /// <summary>On a crash, the probability that the first commit that does not survive leaves a torn record behind.</summary>
+    /// <summary>
+    /// On a crash, the probability that the first commit that does not survive leaves a torn record behind.
+    /// </summary>
     public double TornTail { get; init; } = 0.5;
 
     /// <summary>The most commits that wait for the disk at once.</summary>

@@ -1,8 +1,8 @@
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// Work of the simulation came in from a thread that does not run it: an Ask timeout, PipeTo, Task.Run, Task.Delay, or real
-/// input and output. Such work comes at a time that no seed can repeat, so the run fails.
+/// Work of the simulation came in from a thread that does not run it: an Ask timeout, PipeTo, Task.Run, Task.Delay, or
+/// real input and output. Such work comes at a time that no seed can repeat, so the run fails.
 /// </summary>
 public sealed class EscapedWorkException : Exception
 {

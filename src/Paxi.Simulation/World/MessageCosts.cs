@@ -11,12 +11,14 @@ namespace Paxi.TestKit.World;
 public sealed record MessageCosts(TimeSpan Read, TimeSpan Write, TimeSpan Card);
 
 /// <summary>
-/// The processor of a replica: takes what arrives one after another, each for its time. What is to be written goes first: what is being
-/// read meanwhile takes that much longer.
+/// The processor of a replica: takes what arrives one after another, each for its time. What is to be written goes
+/// first: what is being read meanwhile takes that much longer.
 /// </summary>
 internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts costs) : Akka.Dispatch.IRunnable
 {
-    /// <summary>Messages that wait to be read; the sender of a further one would have been stopped by TCP long before.</summary>
+    /// <summary>
+    /// Messages that wait to be read; the sender of a further one would have been stopped by TCP long before.
+    /// </summary>
     private const int LargestQueue = 1 << 20;
 
     private readonly Queue<NetworkDelivery> _waiting = new();
@@ -57,12 +59,15 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
         return _writesUntil;
     }
 
-    /// <summary>Takes a message that has arrived; <see cref="SimulatedNetwork.Take"/> gets it when it is read.</summary>
+    /// <summary>
+    /// Takes a message that has arrived; <see cref="SimulatedNetwork.Take"/> gets it when it is read.
+    /// </summary>
     public void Read(NetworkDelivery delivery)
     {
         if (_waiting.Count >= LargestQueue)
         {
-            throw new InvalidOperationException($"{_waiting.Count} messages wait for the processor of {delivery.Link.To.Name}, its bound");
+            throw new InvalidOperationException(
+                $"{_waiting.Count} messages wait for the processor of {delivery.Link.To.Name}, its bound");
         }
 
         _waiting.Enqueue(delivery);
@@ -108,5 +113,6 @@ internal sealed class MessageProcessor(SimulatedNetwork network, MessageCosts co
 
     private long CostOfWriting(object message) => costs.Card.Ticks + (_written.Add(message) ? costs.Write.Ticks : 0);
 
-    private long CostOfReading(object message) => (message is Actors.Links.Envelope envelope ? envelope.Messages.Count : 1) * (costs.Read + costs.Card).Ticks;
+    private long CostOfReading(object message) =>
+        (message is Actors.Links.Envelope envelope ? envelope.Messages.Count : 1) * (costs.Read + costs.Card).Ticks;
 }

@@ -6,7 +6,8 @@ namespace Paxi.TestKit.World;
 
 /// <summary>One copy of a message on its way over a link.</summary>
 internal sealed class NetworkDelivery(
-    SimulatedNetwork network, SimulatedLink link, object message, WireForm? form, IActorRef? receiver, IActorRef? sender)
+    SimulatedNetwork network, SimulatedLink link, object message, WireForm? form, IActorRef? receiver,
+    IActorRef? sender)
     : IRunnable
 {
     public SimulatedLink Link { get; } = link;

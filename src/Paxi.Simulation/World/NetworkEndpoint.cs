@@ -2,7 +2,10 @@ using Akka.Actor;
 
 namespace Paxi.TestKit.World;
 
-/// <summary>A replica or a client on a <see cref="SimulatedNetwork"/>. It outlives the systems that it runs in, one after another.</summary>
+/// <summary>
+/// A replica or a client on a <see cref="SimulatedNetwork"/>. It outlives the systems that it runs in, one after
+/// another.
+/// </summary>
 public sealed class NetworkEndpoint
 {
     private IActorRef? _links;
@@ -39,7 +42,9 @@ public sealed class NetworkEndpoint
 
     internal void SetLinks(IActorRef links) => _links = links;
 
-    /// <summary>The replica's links actor: the one that was named, else the one at its path; null when there is none yet.</summary>
+    /// <summary>
+    /// The replica's links actor: the one that was named, else the one at its path; null when there is none yet.
+    /// </summary>
     internal IActorRef? FindLinks()
     {
         if (_links is null)

@@ -16,16 +16,22 @@ public sealed record NetworkOptions
     /// <summary>What the second copy takes on top: a long one brings messages of ballots that are long over.</summary>
     public DelayDistribution DuplicationDelay { get; init; } = DelayDistribution.Constant(TimeSpan.Zero);
 
-    /// <summary>The probability that a message is held up by <see cref="ReorderingDelay"/>, so that later ones overtake it.</summary>
+    /// <summary>
+    /// The probability that a message is held up by <see cref="ReorderingDelay"/>, so that later ones overtake it.
+    /// </summary>
     public double Reordering { get; init; }
 
     public DelayDistribution ReorderingDelay { get; init; } =
         DelayDistribution.Exponential(TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
 
-    /// <summary>Keeps the order on each link, as TCP does, except for messages that are reordered or duplicated.</summary>
+    /// <summary>
+    /// Keeps the order on each link, as TCP does, except for messages that are reordered or duplicated.
+    /// </summary>
     public bool IsOrdered { get; init; } = true;
 
-    /// <summary>Passes every message through the serializer of the sender's system and that of the receiver's.</summary>
+    /// <summary>
+    /// Passes every message through the serializer of the sender's system and that of the receiver's.
+    /// </summary>
     public bool Serializes { get; init; } = true;
 
     /// <summary>The processing costs of replicas that start from now on. With null, processing takes no time.</summary>

@@ -2,7 +2,8 @@ namespace Paxi.TestKit.World;
 
 /// <summary>
 /// The clock of one replica: it may run fast or slow against the world's true time, and its wall time may step.
-/// The monotonic time drifts but never steps, as that of a real machine; both stand still while a hypervisor has stopped the machine. All times are ticks of 100 ns.
+/// The monotonic time drifts but never steps, as that of a real machine; both stand still while a hypervisor has
+/// stopped the machine. All times are ticks of 100 ns.
 /// </summary>
 public sealed class SimulatedClock
 {
@@ -36,8 +37,8 @@ public sealed class SimulatedClock
     internal long Wall(long trueTicks) => Monotonic(trueTicks) + _step;
 
     /// <summary>
-    /// The true time that passes while this clock counts <paramref name="localTicks"/>; rounded up, so that a timer never
-    /// fires before its own clock says that it is due.
+    /// The true time that passes while this clock counts <paramref name="localTicks"/>; rounded up, so that a timer
+    /// never fires before its own clock says that it is due.
     /// </summary>
     internal long TrueDelay(long localTicks)
     {
@@ -58,7 +59,9 @@ public sealed class SimulatedClock
         DriftPartsPerMillion = partsPerMillion;
     }
 
-    /// <summary>For how much true time it has stood still so far. What waits by this clock waits for as much longer.</summary>
+    /// <summary>
+    /// For how much true time it has stood still so far. What waits by this clock waits for as much longer.
+    /// </summary>
     internal long StoodStill(long trueTicks) => _stoodStill + (_standsStill ? trueTicks - _trueBase : 0);
 
     internal void StandStill(long trueTicks, bool value)

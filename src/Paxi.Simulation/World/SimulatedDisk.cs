@@ -47,10 +47,14 @@ public sealed class SimulatedDisk
 
     public DiskCounters Counters { get; } = new();
 
-    /// <summary>Every commit fails from now on, until set back and the store opened again: a dead disk, or a full one.</summary>
+    /// <summary>
+    /// Every commit fails from now on, until set back and the store opened again: a dead disk, or a full one.
+    /// </summary>
     public bool IsFailing { get; set; }
 
-    /// <summary>Whether a write failed since the store was opened: the replica that uses it must have stopped answering.</summary>
+    /// <summary>
+    /// Whether a write failed since the store was opened: the replica that uses it must have stopped answering.
+    /// </summary>
     public bool HasFault => _open?.Fault is not null;
 
     /// <summary>Whether the disk still holds a record that was damaged by its key.</summary>
@@ -64,8 +68,8 @@ public sealed class SimulatedDisk
     internal bool WasCorrupted => _corrupted.Count > 0;
 
     /// <summary>
-    /// Opens the store for a system, which is recovery. A torn tail is cut off here. The store is closed by its Dispose or by
-    /// the death of the system.
+    /// Opens the store for a system, which is recovery. A torn tail is cut off here. The store is closed by its Dispose
+    /// or by the death of the system.
     /// </summary>
     /// <exception cref="JournalException">The store is open in a living system already.</exception>
     public IJournalStore Open(SimulatedSystem host)

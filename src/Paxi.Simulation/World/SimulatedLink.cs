@@ -60,7 +60,9 @@ public sealed class SimulatedLink
         }
     }
 
-    /// <summary>Messages wait for <see cref="Deliver"/> or <see cref="Drop"/>, one by one; envelopes are taken apart.</summary>
+    /// <summary>
+    /// Messages wait for <see cref="Deliver"/> or <see cref="Drop"/>, one by one; envelopes are taken apart.
+    /// </summary>
     public bool IsHeld { get; set; }
 
     /// <summary>Messages that wait, the oldest first.</summary>
@@ -74,7 +76,9 @@ public sealed class SimulatedLink
     /// <summary>The earliest arrival that keeps the order of the link.</summary>
     internal long OrderFloor { get; set; }
 
-    /// <summary>Everything that is sent within <paramref name="span"/> waits at the sender until it has passed.</summary>
+    /// <summary>
+    /// Everything that is sent within <paramref name="span"/> waits at the sender until it has passed.
+    /// </summary>
     public void Clog(TimeSpan span)
     {
         _network.World.Record("clog", Name, span.Ticks);

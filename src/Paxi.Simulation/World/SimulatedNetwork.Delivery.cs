@@ -11,7 +11,10 @@ public sealed partial class SimulatedNetwork
     private const ulong SendKind = 0x73656E64;
     private const ulong ArriveKind = 0x61727276;
 
-    /// <summary>Is told what becomes of each message: <c>send</c>, then <c>deliver</c>, <c>lose</c>, <c>cut</c> or <c>unreachable</c>.</summary>
+    /// <summary>
+    /// Is told what becomes of each message: <c>send</c>, then <c>deliver</c>, <c>lose</c>, <c>cut</c> or
+    /// <c>unreachable</c>.
+    /// </summary>
     internal Action<string, NetworkDelivery>? Moved { get; set; }
 
     /// <summary>Is told when a link is cut or opened.</summary>
@@ -152,7 +155,9 @@ public sealed partial class SimulatedNetwork
         }
     }
 
-    /// <summary>A message of our own that the serializers do not take is a defect, so it counts as a failure of the world.</summary>
+    /// <summary>
+    /// A message of our own that the serializers do not take is a defect, so it counts as a failure of the world.
+    /// </summary>
     private void Refuse(SimulatedLink link, object message, Exception fault)
     {
         Counters.Unserializable++;
@@ -207,7 +212,8 @@ public sealed partial class SimulatedNetwork
     }
 
     /// <summary>
-    /// Protocols are tried beyond what Akka.Remote does to them, which never delivers a message twice. Clients rely on that: what they sent once, and was refused, had no effect.
+    /// Protocols are tried beyond what Akka.Remote does to them, which never delivers a message twice. Clients rely on
+    /// that: what they sent once, and was refused, had no effect.
     /// </summary>
     private static bool HasCommands(object message) => message switch
     {

@@ -40,7 +40,9 @@ public sealed partial class SimulatedNetwork
     /// <summary>How many messages wait on held links.</summary>
     public int HeldCount => Links.Sum(link => link.HeldCount);
 
-    /// <summary>Delivers the oldest message that waits on the held link; the world must run for the receiver to take it.</summary>
+    /// <summary>
+    /// Delivers the oldest message that waits on the held link; the world must run for the receiver to take it.
+    /// </summary>
     public object Deliver(string from, string to) => Unwrap(Link(from, to).Deliver());
 
     /// <summary>Loses the oldest message that waits on the held link.</summary>
@@ -62,7 +64,8 @@ public sealed partial class SimulatedNetwork
                 {
                     if (delivered++ >= bound)
                     {
-                        throw new InvalidOperationException($"more than {bound} messages were delivered: do they ever end?");
+                        throw new InvalidOperationException(
+                            $"more than {bound} messages were delivered: do they ever end?");
                     }
 
                     link.Deliver();
@@ -88,8 +91,8 @@ public sealed partial class SimulatedNetwork
     }
 
     /// <summary>
-    /// Splits the endpoints that are named into groups that do not hear each other; endpoints that are not named, clients
-    /// for instance, hear everyone.
+    /// Splits the endpoints that are named into groups that do not hear each other; endpoints that are not named,
+    /// clients for instance, hear everyone.
     /// </summary>
     public void Split(params IReadOnlyList<IReadOnlyCollection<string>> groups)
     {
@@ -125,7 +128,9 @@ public sealed partial class SimulatedNetwork
         }
     }
 
-    /// <summary>Opens every cut and clogged link and drops what links say on their own; the network's options stay.</summary>
+    /// <summary>
+    /// Opens every cut and clogged link and drops what links say on their own; the network's options stay.
+    /// </summary>
     public void Heal()
     {
         World.Record("heal", "network");

@@ -26,7 +26,9 @@ public sealed partial class SimulatedNetwork
     /// <summary>The largest serialized message that passes.</summary>
     public const int MaxMessageBytes = SystemConfiguration.MaxFrameBytes - AkkaHeaderBytes;
 
-    /// <param name="form">Null with serialization off: then only what says of itself that it is large is serialized, to be measured.</param>
+    /// <param name="form">
+    /// Null with serialization off: then only what says of itself that it is large is serialized, to be measured.
+    /// </param>
     private bool FitsFrame(SimulatedLink link, object message, WireForm? form)
     {
         if (form is null && Hint(message) > MaxMessageBytes / 2)
@@ -41,11 +43,10 @@ public sealed partial class SimulatedNetwork
 
         Counters.Oversized++;
         Trace("oversized", link, message, form.Bytes.Length);
-        World.AddFailure(new WorldFailure(World.Now, link.From.Name, link.Name, string.Create(CultureInfo.InvariantCulture,
-            $"a message larger than a frame: {Describe(message)} takes {form.Bytes.Length:N0} bytes, {MaxMessageBytes:N0} pass"), null)
-        {
-            Check = FrameCheck,
-        });
+        var error = string.Create(CultureInfo.InvariantCulture,
+            $"a message larger than a frame: {Describe(message)} takes {form.Bytes.Length:N0} bytes, "
+            + $"{MaxMessageBytes:N0} pass");
+        World.AddFailure(new WorldFailure(World.Now, link.From.Name, link.Name, error, null) { Check = FrameCheck });
         return false;
     }
 
@@ -63,5 +64,7 @@ public sealed partial class SimulatedNetwork
         : string.Join(", ", envelope.Messages
             .GroupBy(static inner => inner.GetType().Name)
             .OrderByDescending(static type => type.Sum(static inner => (long)inner.SizeHint))
-            .Select(static type => type.Count() == 1 ? type.Key : string.Create(CultureInfo.InvariantCulture, $"{type.Count()} {type.Key}")));
+            .Select(static type => type.Count() == 1
+                ? type.Key
+                : string.Create(CultureInfo.InvariantCulture, $"{type.Count()} {type.Key}")));
 }

@@ -46,8 +46,8 @@ public sealed partial class SimulatedNetwork
     public NetworkCounters Counters { get; } = new();
 
     /// <summary>
-    /// Says how to tell a client from its reference when it did not send over this network; the default finds none, and the
-    /// reply goes straight to the client.
+    /// Says how to tell a client from its reference when it did not send over this network; the default finds none, and
+    /// the reply goes straight to the client.
     /// </summary>
     public Func<IActorRef, NetworkEndpoint?>? FindClient { get; set; }
 
@@ -78,7 +78,8 @@ public sealed partial class SimulatedNetwork
     /// <exception cref="ArgumentException">No endpoint has that name.</exception>
     public NetworkEndpoint Endpoint(string name) => _byName.TryGetValue(name, out var endpoint)
         ? endpoint
-        : throw new ArgumentException($"'{name}' is no endpoint; there are {string.Join(", ", _endpoints)}", nameof(name));
+        : throw new ArgumentException(
+            $"'{name}' is no endpoint; there are {string.Join(", ", _endpoints)}", nameof(name));
 
     /// <summary>One direction between two endpoints, by their names.</summary>
     public SimulatedLink Link(string from, string to) => Link(Endpoint(from), Endpoint(to));
@@ -138,7 +139,8 @@ public sealed partial class SimulatedNetwork
         _byClient[client] = endpoint;
     }
 
-    private sealed class ReplicaTransport(SimulatedNetwork network, NetworkEndpoint self, SimulatedSystem system) : ITransport
+    private sealed class ReplicaTransport(SimulatedNetwork network, NetworkEndpoint self, SimulatedSystem system)
+        : ITransport
     {
         public void Send(ReplicaId to, Envelope envelope)
         {

@@ -12,7 +12,9 @@ namespace Paxi.TestKit.World;
 /// <param name="world">The world.</param>
 /// <param name="network">The network that its transport belongs to.</param>
 /// <param name="id">The replica.</param>
-/// <param name="boot">Starts the actors in <see cref="System"/>, from <see cref="Transport"/> and <see cref="Store"/>.</param>
+/// <param name="boot">
+/// Starts the actors in <see cref="System"/>, from <see cref="Transport"/> and <see cref="Store"/>.
+/// </param>
 /// <param name="disk">Defaults when null.</param>
 /// <param name="settings">Configuration of the actor system, parsed once for all nodes.</param>
 public sealed class SimulatedNode(
@@ -29,7 +31,9 @@ public sealed class SimulatedNode(
 
     public ReplicaId Id { get; } = id;
 
-    /// <summary>The replica's id as text; the actor system has the same with a dash, since Akka allows no dot.</summary>
+    /// <summary>
+    /// The replica's id as text; the actor system has the same with a dash, since Akka allows no dot.
+    /// </summary>
     public string Name { get; } = id.ToString();
 
     public SimulatedDisk Disk { get; } = new(world, id.ToString(), disk);
@@ -71,7 +75,8 @@ public sealed class SimulatedNode(
     }
 
     /// <summary>
-    /// Cuts the power: the actor system ends at once, what was not synced is lost or torn. Nothing happens when it is down.
+    /// Cuts the power: the actor system ends at once, what was not synced is lost or torn. Nothing happens when it is
+    /// down.
     /// </summary>
     public void Crash()
     {

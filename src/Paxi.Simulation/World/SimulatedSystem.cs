@@ -3,7 +3,8 @@ using Akka.Actor;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// An actor system inside a <see cref="SimulatedWorld"/>, with its own clock, which the world can pause, resume and kill.
+/// An actor system inside a <see cref="SimulatedWorld"/>, with its own clock, which the world can pause, resume and
+/// kill.
 /// </summary>
 public sealed class SimulatedSystem
 {
@@ -38,7 +39,9 @@ public sealed class SimulatedSystem
     /// <summary>Killed: nothing of it runs ever again.</summary>
     public bool IsDead { get; private set; }
 
-    /// <summary>Called once when the system is killed, before anything else runs; not when the world is disposed of.</summary>
+    /// <summary>
+    /// Called once when the system is killed, before anything else runs; not when the world is disposed of.
+    /// </summary>
     public event Action? Killed;
 
     /// <summary>The wall time that this system's actors read.</summary>
@@ -58,7 +61,8 @@ public sealed class SimulatedSystem
     }
 
     /// <summary>
-    /// Holds back every mailbox and timer of the system, as a long garbage collection or a stopped process does. Messages to it queue up; its clock goes on.
+    /// Holds back every mailbox and timer of the system, as a long garbage collection or a stopped process does.
+    /// Messages to it queue up; its clock goes on.
     /// </summary>
     public void Pause()
     {
@@ -67,8 +71,9 @@ public sealed class SimulatedSystem
     }
 
     /// <summary>
-    /// Holds back everything as <see cref="Pause"/> does, and its clock stands still until it goes on, as in a virtual machine that its hypervisor stops or moves: it does not know that time has passed, and
-    /// its timers wait for what was left of them.
+    /// Holds back everything as <see cref="Pause"/> does, and its clock stands still until it goes on, as in a virtual
+    /// machine that its hypervisor stops or moves: it does not know that time has passed, and its timers wait for what
+    /// was left of them.
     /// </summary>
     public void Suspend()
     {
@@ -77,7 +82,9 @@ public sealed class SimulatedSystem
         Clock.StandStill(World.NowTicks, true);
     }
 
-    /// <summary>Lets the system run again, after either: first what was ready, then the timers that fell due, in their order.</summary>
+    /// <summary>
+    /// Lets the system run again, after either: first what was ready, then the timers that fell due, in their order.
+    /// </summary>
     public void Resume()
     {
         if (!IsPaused)
@@ -95,7 +102,8 @@ public sealed class SimulatedSystem
 
         while (_heldTimers.TryDequeue(out var held))
         {
-            World.AddTimer(Math.Max(World.NowTicks, held.Work.Due(held.Time, World.NowTicks)), held.Work.Since(World.NowTicks));
+            World.AddTimer(
+                Math.Max(World.NowTicks, held.Work.Due(held.Time, World.NowTicks)), held.Work.Since(World.NowTicks));
         }
     }
 
@@ -128,7 +136,9 @@ public sealed class SimulatedSystem
         Clock.SetDrift(World.NowTicks, partsPerMillion);
     }
 
-    /// <summary>Steps the wall time, as a correction by NTP does; the monotonic time and the timers do not notice.</summary>
+    /// <summary>
+    /// Steps the wall time, as a correction by NTP does; the monotonic time and the timers do not notice.
+    /// </summary>
     public void StepClock(TimeSpan by)
     {
         World.Record("step-clock", Name, by.Ticks);

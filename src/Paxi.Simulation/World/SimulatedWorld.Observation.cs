@@ -52,8 +52,8 @@ public sealed partial class SimulatedWorld
     }
 
     /// <summary>
-    /// Makes the calling thread the one that drives the world. Entering <see cref="Run"/> does the same; an asynchronous test
-    /// that hopped threads calls this before it sends.
+    /// Makes the calling thread the one that drives the world. Entering <see cref="Run"/> does the same; an
+    /// asynchronous test that hopped threads calls this before it sends.
     /// </summary>
     public void Adopt()
     {
@@ -75,7 +75,9 @@ public sealed partial class SimulatedWorld
     /// <summary>Adds a record with a payload, for instance a message on a link.</summary>
     /// <param name="kind">What happened, a word.</param>
     /// <param name="endpoint">Where, for instance <c>1.1 -> 1.2</c>.</param>
-    /// <param name="detail">What it was about, for instance the type of the message; no address, no hash code, no uid.</param>
+    /// <param name="detail">
+    /// What it was about, for instance the type of the message; no address, no hash code, no uid.
+    /// </param>
     /// <param name="payload">Hashed in full; the line has its length only.</param>
     /// <param name="number">A number that belongs to it.</param>
     public void Record(string kind, string endpoint, string detail, ReadOnlySpan<byte> payload, long number = 0)
@@ -109,7 +111,10 @@ public sealed partial class SimulatedWorld
         }
     }
 
-    /// <summary>Notes, from now on, the messages that actors get: the first so many, as <c>replica-1-1/user/replica/leader Tick</c>.</summary>
+    /// <summary>
+    /// Notes, from now on, the messages that actors get: the first so many, as
+    /// <c>replica-1-1/user/replica/leader Tick</c>.
+    /// </summary>
     internal void WatchMessages(int most) => _watchLeft = most;
 
     /// <summary>What was noted since <see cref="WatchMessages"/>.</summary>
@@ -153,7 +158,8 @@ public sealed partial class SimulatedWorld
     }
 
     /// <summary>
-    /// Notices a message from another thread. The message itself goes its way, for Akka has no way to refuse it; the run fails.
+    /// Notices a message from another thread. The message itself goes its way, for Akka has no way to refuse it; the
+    /// run fails.
     /// </summary>
     internal void CheckThread(ActorCell cell, object message)
     {
@@ -191,7 +197,8 @@ public sealed partial class SimulatedWorld
     private static string Describe(string what)
     {
         var trace = Environment.StackTrace;
-        return $"{what} came from thread {Environment.CurrentManagedThreadId}, which does not run the world (Ask timeout, "
+        return $"{what} came from thread {Environment.CurrentManagedThreadId}, "
+            + "which does not run the world (Ask timeout, "
             + "PipeTo, Task and real input and output are forbidden in the simulation):\n"
             + trace[..Math.Min(trace.Length, LargestEscapeReport)];
     }

@@ -8,8 +8,8 @@ namespace Paxi.TestKit.World;
 public sealed partial class SimulatedWorld
 {
     /// <summary>
-    /// Runs until <paramref name="until"/> holds, the virtual time <paramref name="within"/> has passed (time then stands
-    /// exactly there), nothing is left to do, or <paramref name="stepLimit"/> is used up; whichever comes first.
+    /// Runs until <paramref name="until"/> holds, the virtual time <paramref name="within"/> has passed (time then
+    /// stands exactly there), nothing is left to do, or <paramref name="stepLimit"/> is used up; whichever comes first.
     /// </summary>
     /// <param name="until">Asked before the first step and after each.</param>
     /// <param name="within">From now; null sets no deadline.</param>
@@ -35,7 +35,9 @@ public sealed partial class SimulatedWorld
         }
     }
 
-    /// <summary>Runs everything that happens within the next <paramref name="span"/>; time then stands there exactly.</summary>
+    /// <summary>
+    /// Runs everything that happens within the next <paramref name="span"/>; time then stands there exactly.
+    /// </summary>
     public RunOutcome Advance(TimeSpan span) => Run(within: span);
 
     /// <summary>Runs what is ready, and the timers that are due now; time does not pass.</summary>

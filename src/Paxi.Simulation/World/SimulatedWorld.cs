@@ -72,7 +72,9 @@ public sealed partial class SimulatedWorld : IDisposable
     /// Makes an actor system that lives in this world. A name may come again once the system that had it is dead.
     /// </summary>
     /// <param name="name">Unique among the living systems.</param>
-    /// <param name="extra">Configuration that goes before <see cref="DefaultConfig"/>; parse it once, not per system.</param>
+    /// <param name="extra">
+    /// Configuration that goes before <see cref="DefaultConfig"/>; parse it once, not per system.
+    /// </param>
     /// <param name="clock">The clock of the machine that it runs on; a new one, exact, when null.</param>
     public SimulatedSystem CreateSystem(string name, Config? extra = null, SimulatedClock? clock = null)
     {
@@ -105,7 +107,9 @@ public sealed partial class SimulatedWorld : IDisposable
     /// <summary>Calls <paramref name="action"/> after a virtual delay.</summary>
     /// <param name="delay">At least zero; zero comes after everything that is ready now.</param>
     /// <param name="action">Runs on the world's thread.</param>
-    /// <param name="owner">Held back while this system is paused, dropped when it is dead; null for the world itself.</param>
+    /// <param name="owner">
+    /// Held back while this system is paused, dropped when it is dead; null for the world itself.
+    /// </param>
     public void ScheduleOnce(TimeSpan delay, Action action, SimulatedSystem? owner = null) =>
         ScheduleWork(delay.Ticks, action, owner);
 

@@ -17,11 +17,17 @@ internal struct TimerWork
     /// <summary>Ticks of the owner's clock between firings; 0 fires once.</summary>
     public long Interval;
 
-    /// <summary>For how long the owner's clock had stood still when the timer was set; see <see cref="Since"/>.</summary>
+    /// <summary>
+    /// For how long the owner's clock had stood still when the timer was set; see <see cref="Since"/>.
+    /// </summary>
     public long StoodStill;
 
-    /// <summary>When it is due that was to fire at <paramref name="time"/>: later by what the owner's clock stood still since it was set.</summary>
-    public readonly long Due(long time, long now) => Owner is null ? time : time + Owner.Clock.StoodStill(now) - StoodStill;
+    /// <summary>
+    /// When it is due that was to fire at <paramref name="time"/>: later by what the owner's clock stood still since it
+    /// was set.
+    /// </summary>
+    public readonly long Due(long time, long now) =>
+        Owner is null ? time : time + Owner.Clock.StoodStill(now) - StoodStill;
 
     /// <summary>The same work, set now.</summary>
     public readonly TimerWork Since(long now) => this with { StoodStill = Owner?.Clock.StoodStill(now) ?? 0 };
@@ -30,9 +36,9 @@ internal struct TimerWork
 }
 
 /// <summary>
-/// A binary heap of timers keyed by (time, sequence), so that timers due at the same tick fire in the order in which they
-/// were set. Keys are kept apart from the work, so that sifting moves 24 bytes. Cancelled timers stay until they would
-/// fire or until the heap has doubled since the last sweep.
+/// A binary heap of timers keyed by (time, sequence), so that timers due at the same tick fire in the order in which
+/// they were set. Keys are kept apart from the work, so that sifting moves 24 bytes. Cancelled timers stay until they
+/// would fire or until the heap has doubled since the last sweep.
 /// </summary>
 internal sealed class TimerQueue(int bound)
 {

@@ -5,8 +5,9 @@ using System.Numerics;
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// A running 128-bit hash over the records of a run, in two multiply-rotate lanes of 64 bits. Two runs with equal hashes did
-/// the same things at the same virtual times. It depends on no process, runtime or string hash seed; not cryptographic.
+/// A running 128-bit hash over the records of a run, in two multiply-rotate lanes of 64 bits. Two runs with equal
+/// hashes did the same things at the same virtual times. It depends on no process, runtime or string hash seed; not
+/// cryptographic.
 /// </summary>
 public struct TraceHash : IEquatable<TraceHash>
 {

@@ -3,7 +3,10 @@ using Akka.Event;
 
 namespace Paxi.TestKit.World;
 
-/// <summary>An error that an actor system logged, mostly an exception that an actor did not handle; or what the world itself found wrong.</summary>
+/// <summary>
+/// An error that an actor system logged, mostly an exception that an actor did not handle; or what the world itself
+/// found wrong.
+/// </summary>
 /// <param name="At">The true virtual time.</param>
 /// <param name="System">The name of the system.</param>
 /// <param name="Source">The log source, an actor's path mostly.</param>
@@ -66,7 +69,9 @@ public sealed class WorldFailedException : Exception
     public IReadOnlyList<WorldFailure> Failures { get; } = [];
 }
 
-/// <summary>Listens to a system's event stream for errors and hands them to the world at once, without a mailbox.</summary>
+/// <summary>
+/// Listens to a system's event stream for errors and hands them to the world at once, without a mailbox.
+/// </summary>
 internal sealed class FailureListener(SimulatedSystem host) : MinimalActorRef
 {
     public override ActorPath Path { get; } =

@@ -7,8 +7,8 @@ public sealed record WorldOptions
     public ulong Seed { get; init; } = 1;
 
     /// <summary>
-    /// Runs what is ready in a random order instead of first in, first out. Actors on one machine have no promised order
-    /// between them; this explores the orders.
+    /// Runs what is ready in a random order instead of first in, first out. Actors on one machine have no promised
+    /// order between them; this explores the orders.
     /// </summary>
     public bool ShuffleReadyWork { get; init; }
 

@@ -386,7 +386,8 @@ public sealed class DispatcherTests : Akka.TestKit.Xunit2.TestKit
 
     private sealed class TurnWitness : UntypedActor
     {
-        protected override void OnReceive(object message) => Sender.Tell((Thread.CurrentThread.IsThreadPoolThread, InlineExecution.IsRunning));
+        protected override void OnReceive(object message) =>
+            Sender.Tell((Thread.CurrentThread.IsThreadPoolThread, InlineExecution.IsRunning));
     }
 
     private sealed class Cutter(IActorRef next) : UntypedActor

@@ -18,7 +18,8 @@ public sealed class FaultDrawTests
     [Fact]
     public void Every_family_and_every_kind_of_fault_is_drawn()
     {
-        var plans = Enumerable.Range(1, 400).Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
+        var plans = Enumerable.Range(1, 400)
+            .Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
         foreach (var family in FaultChoice.Swarm.Families)
         {
             var uses = plans.Count(plan => plan.Used.Contains(family));
@@ -80,7 +81,8 @@ public sealed class FaultDrawTests
         Assert.Contains(Plans(3), static plan => plan.Used.Contains(FaultPlan.LostDisks) && plan.Used.Contains(FaultPlan.Members));
 
         static FaultPlan[] Plans(int zones) => [.. Enumerable.Range(1, 100).Select(seed => new FaultPlanGenerator(
-            new SeededRandom((ulong)seed), [.. SimulatedCluster.Ids(zones, 3)], MaxDrift, TimeSpan.FromMilliseconds(300)).Generate(FaultChoice.Swarm.Families, swarm: true, ""))];
+            new SeededRandom((ulong)seed), [.. SimulatedCluster.Ids(zones, 3)], MaxDrift,
+            TimeSpan.FromMilliseconds(300)).Generate(FaultChoice.Swarm.Families, swarm: true, ""))];
     }
 
     /// <summary>A lease rests on clocks that go, so a run in which one stands still has none.</summary>
@@ -90,7 +92,8 @@ public sealed class FaultDrawTests
         string[] others = [.. FaultChoice.Swarm.Families.Where(family => family != FaultPlan.Suspensions)];
         for (var seed = 1UL; seed <= 100; seed++)
         {
-            var (with, without) = (Generate(seed, FaultChoice.Swarm.Families, swarm: true), Generate(seed, others, swarm: true));
+            var (with, without) =
+                (Generate(seed, FaultChoice.Swarm.Families, swarm: true), Generate(seed, others, swarm: true));
             Assert.Equal(without.Conditions, with.Conditions);
             Assert.Equal(without.Events.Select(fault => fault.ToString()), with.Events.Where(fault => fault is not SuspendEvent).Select(fault => fault.ToString()));
             Assert.Equal(with.Events.Any(fault => fault is SuspendEvent), with.Settings.Contains("lease.duration = 0\n", StringComparison.Ordinal));
@@ -129,8 +132,10 @@ public sealed class FaultDrawTests
     [Fact]
     public void Some_runs_remove_whom_the_voters_do_not_hear()
     {
-        var plans = Enumerable.Range(1, 400).Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
-        var removals = plans.Where(static plan => plan.Settings.Contains("remove-unreachable = on", StringComparison.Ordinal)).ToArray();
+        var plans = Enumerable.Range(1, 400)
+            .Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).ToArray();
+        var removals = plans.Where(static plan =>
+            plan.Settings.Contains("remove-unreachable = on", StringComparison.Ordinal)).ToArray();
         Assert.InRange(removals.Length, 45, 90);
         Assert.Equal(removals, plans.Where(static plan => plan.Events.Any(IsOutOfReach)));
         foreach (var plan in removals)
@@ -146,7 +151,8 @@ public sealed class FaultDrawTests
     [Fact]
     public void Clocks_stay_within_the_bound_that_correct_code_may_rely_on()
     {
-        var drifts = Enumerable.Range(1, 400).SelectMany(seed => Generate((ulong)seed, ["clock"], swarm: false).Events).Cast<ClockEvent>()
+        var drifts = Enumerable.Range(1, 400).SelectMany(seed => Generate((ulong)seed, ["clock"], swarm: false).Events)
+            .Cast<ClockEvent>()
             .Select(clock => clock.DriftPartsPerMillion).ToArray();
         Assert.All(drifts, drift => Assert.InRange(drift, -MaxDrift, MaxDrift));
         Assert.True(drifts.Max() > MaxDrift * 0.9 && drifts.Min() < -MaxDrift * 0.9);
@@ -169,8 +175,16 @@ public sealed class FaultDrawTests
     [Fact]
     public void Runs_with_gaps_have_a_deep_pipeline_and_the_other_draws_are_what_they_were()
     {
-        var plans = Enumerable.Range(1, 100).Select(seed => new FaultPlanGenerator(new SeededRandom((ulong)seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500))
-            .Generate([.. FaultChoice.Swarm.Families.Where(family => family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions))], swarm: true, "batch.pipeline = 1\nthrifty = on\n")).ToArray();
+        var plans = Enumerable.Range(1, 100).Select(seed =>
+            new FaultPlanGenerator(new SeededRandom((ulong)seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500))
+                .Generate(
+                    [
+                        .. FaultChoice.Swarm.Families.Where(family =>
+                            family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions)),
+                    ],
+                    swarm: true,
+                    "batch.pipeline = 1\nthrifty = on\n"))
+                    .ToArray();
         var gaps = plans.Where(plan => plan.Events.Any(fault => fault is GapsEvent)).ToArray();
         Assert.InRange(gaps.Length, 15, 45);
         Assert.All(gaps.Where(static plan => !plan.Conditions.IsFar), plan => Assert.Equal("thrifty = on\nbatch.pipeline = 32\nretransmit-interval = 250ms\n", plan.Settings));
@@ -183,7 +197,9 @@ public sealed class FaultDrawTests
     [Fact]
     public void In_one_run_of_sixteen_replicas_are_far_apart()
     {
-        var far = Enumerable.Range(1, 800).Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true)).Where(static plan => plan.Conditions.IsFar).ToArray();
+        var far = Enumerable.Range(1, 800)
+            .Select(seed => Generate((ulong)seed, FaultChoice.Swarm.Families, swarm: true))
+            .Where(static plan => plan.Conditions.IsFar).ToArray();
         Assert.InRange(far.Length, 30, 75);
         Assert.All(far, plan => Assert.Contains("election-timeout = 500ms\n", plan.Settings, StringComparison.Ordinal));
     }
@@ -211,5 +227,6 @@ public sealed class FaultDrawTests
     }
 
     private static FaultPlan Generate(ulong seed, IReadOnlyCollection<string> families, bool swarm) =>
-        new FaultPlanGenerator(new SeededRandom(seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500)).Generate(families, swarm, "");
+        new FaultPlanGenerator(new SeededRandom(seed), Replicas, MaxDrift, TimeSpan.FromMilliseconds(500))
+            .Generate(families, swarm, "");
 }
