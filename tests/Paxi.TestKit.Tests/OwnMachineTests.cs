@@ -95,7 +95,7 @@ public sealed class OwnMachineTests
     {
         var (check, suite) = NewCheck();
         var body = "transfer ann bob 1"u8.ToArray();
-        var end = check.Begin(body, isAnswerJudged: true);
+        var end = check.Begin(body, isAnswerChecked: true);
         if (takesEffect)
         {
             check.Apply(BatchView.DigestOf(body), body);
@@ -112,10 +112,11 @@ public sealed class OwnMachineTests
     {
         var (check, suite) = NewCheck();
         var (write, read) = ("transfer ann bob 1"u8.ToArray(), "balance ann"u8.ToArray());
-        var end = beginsFirst ? check.Begin(read, isAnswerJudged: true) : null;
-        check.Begin(write, isAnswerJudged: true);
+        var end = beginsFirst ? check.Begin(read, isAnswerChecked: true) : null;
+        check.Begin(write, isAnswerChecked: true);
         check.Apply(BatchView.DigestOf(write), write);
-        (end ?? check.Begin(read, isAnswerJudged: true))(new Reply { Outcome = Outcome.Done, Value = "100"u8.ToArray() });
+        end ??= check.Begin(read, isAnswerChecked: true);
+        end(new Reply { Outcome = Outcome.Done, Value = "100"u8.ToArray() });
         Assert.Equal(beginsFirst, suite.Violation is null);
     }
 

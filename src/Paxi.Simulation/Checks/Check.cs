@@ -99,15 +99,18 @@ public abstract class Check
 
     /// <inheritdoc cref="IReplicaObserver.Writes"/>
     public virtual void Writes(
-        ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command) { }
+        ReplicaId replica, string register, RegisterVersion version, string? context, ReadOnlyMemory<byte> command)
+    { }
 
     /// <inheritdoc cref="IReplicaObserver.Shows"/>
     public virtual void Shows(
-        ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context) { }
+        ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings, string context)
+    { }
 
     /// <summary>A replica's vote for an instance is durable.</summary>
     public virtual void Accepted(
-        ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies) { }
+        ReplicaId replica, Instance instance, Ballot ballot, BatchView batch, InstanceSet dependencies)
+    { }
 
     /// <summary>A replica knows the instance's batch and what it depends on.</summary>
     public virtual void Committed(ReplicaId replica, Instance instance, Batch batch, InstanceSet dependencies) { }

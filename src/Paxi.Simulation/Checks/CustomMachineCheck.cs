@@ -28,7 +28,7 @@ internal sealed class CustomMachineCheck(IStateMachine reference, Func<IStateMac
 
     /// <summary>A client sends the command.</summary>
     /// <param name="body">The command as the state machine gets it.</param>
-    /// <param name="isAnswerChecked">False where the reply has not the bytes of the result, or may be stale.</param>
+    /// <param name="isAnswerChecked">False if the reply lacks the bytes of the result, or may be stale.</param>
     /// <returns>A callback for the command's reply.</returns>
     public Action<Reply> Begin(ReadOnlyMemory<byte> body, bool isAnswerChecked)
     {
