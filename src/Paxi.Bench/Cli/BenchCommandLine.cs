@@ -31,6 +31,7 @@ internal static class BenchCommandLine
         MicroCommand.Create(),
         EtcdCommand.Create(),
         VersusEtcdCommand.Create(),
+        RegionsCommand.Create(),
         EmbeddedCommand.Create(),
         RestCommand.Create(),
         EchoCommand.CreateServer(),

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Bench.Comparisons;
-using Paxi.Bench.Processes;
 using Paxi.Bench.Runs;
 using Paxi.Bench.Versus;
 using Paxi.Node.Cli;
@@ -85,7 +84,9 @@ internal static class VersusEtcdCommand
 
     private static async Task<int> RunAsync(VersusSpec spec, string[] parts, TextWriter? json, TextWriter output, CancellationToken cancellation)
     {
-        var version = spec.Systems.Contains(Contender.Etcd) ? await EtcdVersionAsync(spec.Program, cancellation) : null;
+        var version = spec.Systems.Contains(Contender.Etcd)
+            ? await EtcdCluster.VersionAsync(spec.Program, "give --without etcd", cancellation)
+            : null;
         var names = spec.Systems.Select(system => system == Contender.Paxi ? "paxi (paxos)" : $"etcd {version}");
         output.WriteLine($"{string.Join(" and ", names)}: three members with disks, "
             + $"{EtcdConnection.Library} to the leader on up to {spec.Connections} connections, "
@@ -131,28 +132,5 @@ internal static class VersusEtcdCommand
         }
 
         return findings;
-    }
-
-    /// <exception cref="UsageException">There is no etcd.</exception>
-    private static async Task<string> EtcdVersionAsync(string program, CancellationToken cancellation)
-    {
-        const string Label = "etcd Version: ";
-        const string Advice = "install it (Debian: etcd-server), name it with --program, or give --without etcd";
-        try
-        {
-            await using var etcd = ChildProcess.Start("etcd", program, ["--version"]);
-            await Task.WhenAny(etcd.Exited, Task.Delay(Session.Timeout, cancellation));
-            cancellation.ThrowIfCancellationRequested();
-            if (etcd.LastLines.FirstOrDefault(static line => line.StartsWith(Label, StringComparison.Ordinal)) is { } found)
-            {
-                return found[Label.Length..];
-            }
-        }
-        catch (UsageException)
-        {
-            throw new UsageException($"there is no program '{program}'{(program.Contains('/') ? "" : " on the PATH")}; {Advice}");
-        }
-
-        throw new UsageException($"'{program} --version' does not answer as etcd does; {Advice}");
     }
 }

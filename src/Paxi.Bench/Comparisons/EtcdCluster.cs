@@ -8,6 +8,7 @@ namespace Paxi.Bench.Comparisons;
 internal sealed class EtcdCluster : IAsyncDisposable
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(60);
 
     private readonly List<ChildProcess> _members = [];
     private Task<BenchException>? _death;
@@ -22,9 +23,14 @@ internal sealed class EtcdCluster : IAsyncDisposable
     /// <summary>Completes when a member ends; says which, with its last lines.</summary>
     public Task<BenchException> Death => _death ??= Lives.OfAsync("etcd member", _members);
 
+    /// <param name="listenPort">
+    /// For members behind a proxy: where a member (from 0) listens for a port that it advertises. Null without a proxy.
+    /// </param>
     /// <exception cref="UsageException">There is no etcd.</exception>
-    public static EtcdCluster Start(string program, int members, string directory)
+    public static EtcdCluster Start(
+        string program, int members, string directory, Func<int, int, int>? listenPort = null)
     {
+        string Listen(int member, int port) => $"http://127.0.0.1:{listenPort?.Invoke(member, port) ?? port}";
         var ports = FreePorts.Take(members * 2);
         Uri[] clients = [.. ports[..members].Select(static port => new Uri($"http://127.0.0.1:{port}"))];
         var peers = string.Join(',', Enumerable.Range(0, members).Select(index => $"m{index + 1}=http://127.0.0.1:{ports[members + index]}"));
@@ -36,12 +42,39 @@ internal sealed class EtcdCluster : IAsyncDisposable
             cluster._members.Add(ChildProcess.Start($"m{index + 1}", program,
             [
                 "--name", $"m{index + 1}", "--data-dir", Path.Combine(directory, $"m{index + 1}"), "--log-level", "error",
-                "--listen-client-urls", client, "--advertise-client-urls", client,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", peers,
+                "--listen-client-urls", Listen(index, ports[index]), "--advertise-client-urls", client,
+                "--listen-peer-urls", Listen(index, ports[members + index]),
+                "--initial-advertise-peer-urls", peer, "--initial-cluster", peers,
             ]));
         }
 
         return cluster;
+    }
+
+    /// <param name="otherwise">How to do without etcd, for the error.</param>
+    /// <exception cref="UsageException">There is no etcd.</exception>
+    public static async Task<string> VersionAsync(string program, string otherwise, CancellationToken cancellation)
+    {
+        const string Label = "etcd Version: ";
+        var advice = $"install it (Debian: etcd-server), name it with --program, or {otherwise}";
+        try
+        {
+            await using var etcd = ChildProcess.Start("etcd", program, ["--version"]);
+            await Task.WhenAny(etcd.Exited, Task.Delay(VersionTimeout, cancellation));
+            cancellation.ThrowIfCancellationRequested();
+            var found = etcd.LastLines.FirstOrDefault(static line => line.StartsWith(Label, StringComparison.Ordinal));
+            if (found is not null)
+            {
+                return found[Label.Length..];
+            }
+        }
+        catch (UsageException)
+        {
+            throw new UsageException(
+                $"there is no program '{program}'{(program.Contains('/') ? "" : " on the PATH")}; {advice}");
+        }
+
+        throw new UsageException($"'{program} --version' does not answer as etcd does; {advice}");
     }
 
     public async ValueTask DisposeAsync()

@@ -1,7 +1,10 @@
 using System.Reflection;
+using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Paxi.Node.Etcd.Messages;
+using LockClient = Paxi.Node.Etcd.Messages.Locks.Lock.LockClient;
+using UInt64Value = Google.Protobuf.WellKnownTypes.UInt64Value;
 
 namespace Paxi.Bench.Comparisons;
 
@@ -13,6 +16,12 @@ internal sealed class EtcdConnection : IDisposable
 {
     /// <summary>A watch response that reports many expired leases can exceed the default of 4 MiB.</summary>
     private const int MaxResponseBytes = 64 << 20;
+
+    /// <summary>Paxi's .proto files lack this method. Field 1 of the request is a member ID.</summary>
+    private static readonly Method<byte[], byte[]> s_moveLeader = new(
+        MethodType.Unary, "etcdserverpb.Maintenance", "MoveLeader",
+        Marshallers.Create<byte[]>(static bytes => bytes, static bytes => bytes),
+        Marshallers.Create<byte[]>(static bytes => bytes, static bytes => bytes));
 
     private readonly GrpcChannel _channel;
 
@@ -27,6 +36,7 @@ internal sealed class EtcdConnection : IDisposable
         Keys = new KV.KVClient(_channel);
         Watches = new Watch.WatchClient(_channel);
         Leases = new Lease.LeaseClient(_channel);
+        Locks = new LockClient(_channel);
     }
 
     /// <summary>The name and version of the client library, such as "Grpc.Net.Client 2.85.0".</summary>
@@ -46,6 +56,8 @@ internal sealed class EtcdConnection : IDisposable
 
     public Lease.LeaseClient Leases { get; }
 
+    public LockClient Locks { get; }
+
     public static EtcdConnection[] Many(Uri server, int count) =>
         [.. Enumerable.Range(0, count).Select(_ => new EtcdConnection(server))];
 
@@ -57,6 +69,15 @@ internal sealed class EtcdConnection : IDisposable
     {
         var status = await new Maintenance.MaintenanceClient(_channel).StatusAsync(new Nothing(), options);
         return status.Leader != 0 && status.Leader == status.Header.MemberId;
+    }
+
+    /// <summary>Makes this server, which must be etcd's leader, hand over to another member.</summary>
+    /// <exception cref="RpcException">It did not.</exception>
+    public async Task MoveLeaderAsync(EtcdConnection successor, CallOptions options)
+    {
+        var status = await new Maintenance.MaintenanceClient(successor._channel).StatusAsync(new Nothing(), options);
+        var request = new UInt64Value { Value = status.Header.MemberId }.ToByteArray();
+        await _channel.CreateCallInvoker().AsyncUnaryCall(s_moveLeader, host: null, options, request);
     }
 
     /// <summary>Closes the channel and cancels the calls that are still running.</summary>

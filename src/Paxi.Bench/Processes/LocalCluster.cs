@@ -8,7 +8,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 {
     private static readonly TimeSpan StopPatience = TimeSpan.FromSeconds(5);
 
-    private readonly string _configPath;
+    private readonly Func<ReplicaId, string> _configOf;
     private readonly Lock _lock = new();
     private readonly SortedDictionary<ReplicaId, ChildProcess> _replicas = [];
 
@@ -18,7 +18,8 @@ internal sealed class LocalCluster : IAsyncDisposable
     private readonly TaskCompletionSource<BenchException> _death = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _isStopping;
 
-    private LocalCluster(string configPath, PaxiSettings settings) => (_configPath, Settings) = (configPath, settings);
+    private LocalCluster(Func<ReplicaId, string> configOf, PaxiSettings settings) =>
+        (_configOf, Settings) = (configOf, settings);
 
     public PaxiSettings Settings { get; }
 
@@ -40,9 +41,12 @@ internal sealed class LocalCluster : IAsyncDisposable
     /// <summary>Starts all of them; they need not be ready yet.</summary>
     /// <param name="configPath">The file that <paramref name="settings"/> came from.</param>
     /// <param name="settings">Algorithm, journal and data directory are handed on.</param>
-    public static LocalCluster Start(string configPath, PaxiSettings settings)
+    public static LocalCluster Start(string configPath, PaxiSettings settings) => Start(_ => configPath, settings);
+
+    /// <summary>The same, with a file for each replica.</summary>
+    public static LocalCluster Start(Func<ReplicaId, string> configOf, PaxiSettings settings)
     {
-        var cluster = new LocalCluster(configPath, settings);
+        var cluster = new LocalCluster(configOf, settings);
         foreach (var id in settings.Ids)
         {
             cluster.Start(id);
@@ -122,7 +126,7 @@ internal sealed class LocalCluster : IAsyncDisposable
 
             var replica = ChildProcess.StartDotnet(id.ToString(), "paxi.dll",
             [
-                "server", "--id", id.ToString(), "--config", _configPath, "--algorithm", Settings.Algorithm,
+                "server", "--id", id.ToString(), "--config", _configOf(id), "--algorithm", Settings.Algorithm,
                 "--journal", Settings.Journal == JournalKind.Disk ? "disk" : "memory", "--data", Settings.DataDirectory,
             ]);
             _replicas[id] = replica;

@@ -49,8 +49,7 @@ internal sealed class Regions
         var rows = new List<int>();
         foreach (var word in text.Split(',', StringSplitOptions.TrimEntries))
         {
-            var row = Array.FindIndex(s_all, region => word.Equals(region.Code, StringComparison.OrdinalIgnoreCase)
-                || word.Equals(region.Name, StringComparison.OrdinalIgnoreCase));
+            var row = RowOf(word);
             if (row < 0)
             {
                 throw new ConfigurationException(
@@ -70,6 +69,9 @@ internal sealed class Regions
             : throw new ConfigurationException("--regions needs at least two regions, with commas, as in C,O,V");
     }
 
+    /// <summary>The zone of a region, by its code or name; null if it is not among these.</summary>
+    public int? ZoneOf(string region) => Array.IndexOf(_rows, RowOf(region)) is >= 0 and var index ? index + 1 : null;
+
     /// <summary>The round trip between two zones, numbered from 1. It is zero for a zone without a region.</summary>
     public TimeSpan RoundTrip(int fromZone, int toZone) => Has(fromZone) && Has(toZone)
         ? TimeSpan.FromMilliseconds(s_roundTrips[_rows[fromZone - 1], _rows[toZone - 1]])
@@ -87,6 +89,10 @@ internal sealed class Regions
                 + "name one region for each zone, or add --nodes 3 to replace the file's addresses");
         }
     }
+
+    private static int RowOf(string word) => Array.FindIndex(s_all, region =>
+        word.Equals(region.Code, StringComparison.OrdinalIgnoreCase)
+        || word.Equals(region.Name, StringComparison.OrdinalIgnoreCase));
 
     private bool Has(int zone) => zone >= 1 && zone <= Count;
 }

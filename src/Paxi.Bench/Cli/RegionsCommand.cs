@@ -1,0 +1,123 @@
+using System.CommandLine;
+using System.Diagnostics;
+using System.Globalization;
+using Paxi.Bench.Comparisons;
+using Paxi.Bench.MultiRegion;
+using Paxi.Bench.Runs;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Bench.Cli;
+
+/// <summary><c>regions</c>: etcd and Paxi as real processes over links with the same delays.</summary>
+internal static class RegionsCommand
+{
+    private const string ResultFile = "regions.json";
+
+    private static readonly string s_systems = string.Join(',', RegionSystem.All.Select(static system => system.Name));
+
+    public static Command Create()
+    {
+        var regions = BenchOptions.Text("--regions", "R,R", $"some of {Regions.Choices} (default: C,O,V)");
+        var systems = BenchOptions.Text("--systems", "S,S", $"which systems (default: {s_systems})");
+        var localities = BenchOptions.Text(
+            "--localities", "P,P", "percentages of operations on the region's own keys (default: 95,70)");
+        var leader = BenchOptions.Text(
+            "--leader", "R", "the region of the leaders of etcd and paxos (default: the one nearest to the others)");
+        var nodes = BenchOptions.Whole("--nodes", "replicas of wpaxos in each region", 3, 1, 5);
+        var clients = BenchOptions.Whole("--clients", "clients in each region", 10, 1, 1000);
+        var rate = BenchOptions.Real("--rate", "writes, reads and locks a second in each region", 60, 1, 100_000);
+        var keys = BenchOptions.Whole("--K", "keys of each region, which has as many locks", 30, 1, 100_000);
+        var valueBytes = BenchOptions.Whole("--value-bytes", "length of each value", 100, 1, 8192);
+        var warmUp = BenchOptions.Real("--warm-up", "seconds of load on Paxi while .NET compiles it", 60, 0, 3600);
+        var settle = BenchOptions.Real("--settle", "seconds of load before each measurement", 10, 0, 3600);
+        var seconds = BenchOptions.Real("--seconds", "of each measurement", 30, 0.1, 3600);
+        var program = BenchOptions.Text("--program", "FILE", "etcd's program (default: etcd)");
+        var data = BenchOptions.Text("--data", "DIR", "where to put temporary data (default: the system's place)");
+        var set = BenchOptions.Text("--set", "HOCON", "settings for the replicas of Paxi");
+        var folder = BenchOptions.Text("--out", "DIR", $"where the results go (default: in {RunFolder.DefaultParent})");
+        var json = BenchOptions.Json();
+        var command = new Command("regions", "Latencies of etcd, paxos and wpaxos as processes in emulated regions")
+        {
+            regions, systems, localities, leader, nodes, clients, rate, keys, valueBytes, warmUp, settle, seconds,
+            program, data, set, folder, json,
+        };
+        command.SetAction((parsed, cancellation) =>
+        {
+            var chosen = Regions.Parse(parsed.GetValue(regions) ?? "C,O,V");
+            var spec = new RegionSpec
+            {
+                Regions = chosen,
+                Systems = Systems(parsed.GetValue(systems) ?? s_systems),
+                Localities = Percentages(parsed.GetValue(localities) ?? "95,70"),
+                Leader = parsed.GetValue(leader) is not { } name ? RegionSpec.Center(chosen)
+                    : chosen.ZoneOf(name) ?? throw new UsageException(
+                        $"--leader is '{name}'; it may be {string.Join(", ", chosen.Names)}, or the letter of one"),
+                Nodes = (int)parsed.GetValue(nodes),
+                Clients = (int)parsed.GetValue(clients),
+                Rate = parsed.GetValue(rate),
+                Keys = (int)parsed.GetValue(keys),
+                ValueBytes = (int)parsed.GetValue(valueBytes),
+                WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
+                Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)),
+                Length = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+                Program = parsed.GetValue(program) ?? "etcd",
+                Data = parsed.GetValue(data),
+                Settings = parsed.GetValue(set),
+            };
+            return RunAsync(spec, parsed.GetValue(folder), parsed.JsonOutput(json), Console.Out, cancellation);
+        });
+        return command;
+    }
+
+    private static RegionSystem[] Systems(string text) =>
+    [
+        .. text.Split(',').Distinct().Select(name => RegionSystem.All.FirstOrDefault(system => system.Name == name)
+            ?? throw new UsageException($"--systems is '{text}'; it may be some of {s_systems}")),
+    ];
+
+    private static int[] Percentages(string text) =>
+    [
+        .. text.Split(',').Select(word =>
+            int.TryParse(word, NumberStyles.None, CultureInfo.InvariantCulture, out var percent) && percent <= 100
+                ? percent
+                : throw new UsageException($"--localities is '{text}'; it may be whole numbers, 0 to 100, as in 95,70"))
+            .Distinct(),
+    ];
+
+    private static async Task<int> RunAsync(
+        RegionSpec spec, string? place, TextWriter? json, TextWriter output, CancellationToken cancellation)
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            throw new UsageException("this command needs Linux, whose /proc says which process has made a connection");
+        }
+
+        var version = spec.Systems.Contains(RegionSystem.Etcd)
+            ? await EtcdCluster.VersionAsync(spec.Program, "leave etcd out of --systems", cancellation)
+            : null;
+        var folder = RunFolder.Create(place, "regions");
+        foreach (var line in RegionReport.Method(spec, version))
+        {
+            output.WriteLine(line);
+        }
+
+        var results = new List<RegionResult>();
+        foreach (var system in spec.Systems)
+        {
+            var clock = Stopwatch.StartNew();
+            output.WriteLine($"measuring {system.Name}");
+            results.AddRange(await RegionRun.RunAsync(spec, system, cancellation));
+            output.WriteLine($"  done after {(int)clock.Elapsed.TotalSeconds} s");
+        }
+
+        var report = new RegionReport(spec, version, results);
+        var text = report.ToJson();
+        report.Print(output);
+        folder.WriteText(ResultFile, text + "\n");
+        RunFolder.Draw(() => report.WritePage(folder.Path));
+        output.WriteLine($"The results and charts are in {folder.Path}");
+        json?.WriteLine(text);
+        return results.TrueForAll(static result => result.IsSound) ? ExitStatus.Good : ExitStatus.Failed;
+    }
+}

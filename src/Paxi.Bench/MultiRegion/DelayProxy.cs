@@ -1,0 +1,145 @@
+using System.Net;
+using System.Net.Sockets;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>
+/// A TCP proxy on loopback that delays the bytes of both directions. It has threads of its own and blocking sockets,
+/// so the delays depend neither on the thread pool nor on the coarse timers of .NET. The caller must send first.
+/// </summary>
+internal sealed class DelayProxy : IDisposable
+{
+    private const int ChunkBytes = 32 << 10;
+
+    private readonly Socket _listener = NewSocket();
+    private readonly IPEndPoint _target;
+    private readonly Func<int, TimeSpan?> _delayOf;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly CancellationToken _stopped;
+
+    /// <param name="port">Where the proxy listens.</param>
+    /// <param name="target">The port to which it forwards.</param>
+    /// <param name="delayOf">The one-way delay of a connection by its source port; null closes the connection.</param>
+    /// <exception cref="SocketException">The port is in use.</exception>
+    public DelayProxy(int port, int target, Func<int, TimeSpan?> delayOf)
+    {
+        (_target, _delayOf, _stopped) = (new IPEndPoint(IPAddress.Loopback, target), delayOf, _stop.Token);
+        _listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
+        _listener.Listen();
+        Start(Accept);
+    }
+
+    /// <summary>Closes the port and all connections.</summary>
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _listener.Dispose();
+        _stop.Dispose();
+    }
+
+    private static Socket NewSocket() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+
+    private static Thread Start(Action work)
+    {
+        var thread = new Thread(() => UntilClosed(work)) { IsBackground = true, Name = "delay proxy" };
+        thread.Start();
+        return thread;
+    }
+
+    private static void UntilClosed(Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (Exception end) when (end is SocketException or ObjectDisposedException)
+        {
+            // One end has gone or is not there yet. The other end sees its connection close, as without a proxy.
+        }
+    }
+
+    private static void Send(Socket to, ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+        {
+            bytes = bytes[to.Send(bytes)..];
+        }
+    }
+
+    private static void Copy(Socket from, Socket to)
+    {
+        var buffer = new byte[ChunkBytes];
+        while (from.Receive(buffer) is > 0 and var length)
+        {
+            Send(to, buffer.AsSpan(0, length));
+        }
+    }
+
+    /// <summary>Reads while earlier chunks wait, so that the delay does not limit the rate.</summary>
+    private static void CopyLater(Socket from, Socket to, TimeSpan delay, CancellationTokenSource closed)
+    {
+        var line = new DelayLine(delay);
+        var writer = Start(() =>
+        {
+            UntilClosed(() =>
+            {
+                while (line.Take() is { } bytes)
+                {
+                    Send(to, bytes);
+                }
+            });
+            line.Close();
+            closed.Cancel();
+        });
+        UntilClosed(() =>
+        {
+            var buffer = new byte[ChunkBytes];
+            int length;
+            do
+            {
+                length = from.Receive(buffer);
+            }
+            while (length > 0 && line.Add(buffer[..length]));
+        });
+        line.Close();
+        writer.Join();
+    }
+
+    private void Accept()
+    {
+        while (true)
+        {
+            var caller = _listener.Accept();
+            Start(() => Serve(caller));
+        }
+    }
+
+    /// <summary>The connection closes when either end has closed and its last bytes are delivered.</summary>
+    private void Serve(Socket accepted)
+    {
+        using var caller = accepted;
+        using var server = NewSocket();
+        using var closed = CancellationTokenSource.CreateLinkedTokenSource(_stopped);
+        using var closeCaller = closed.Token.Register(() => UntilClosed(() => caller.Shutdown(SocketShutdown.Both)));
+        server.Connect(_target);
+        using var closeServer = closed.Token.Register(() => UntilClosed(() => server.Shutdown(SocketShutdown.Both)));
+        (caller.NoDelay, server.NoDelay) = (true, true);
+
+        // Finding the delay is expensive, and a replica often connects only to see whether a port is open.
+        if (caller.Receive(new byte[1], SocketFlags.Peek) == 0
+            || _delayOf(((IPEndPoint)caller.RemoteEndPoint!).Port) is not { } delay)
+        {
+            return;
+        }
+
+        var back = Start(() => Forward(server, caller));
+        Forward(caller, server);
+        back.Join();
+
+        void Forward(Socket from, Socket to)
+        {
+            UntilClosed(delay > TimeSpan.Zero ? () => CopyLater(from, to, delay, closed) : () => Copy(from, to));
+            closed.Cancel();
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using Google.Protobuf;
+using Grpc.Core;
+using Paxi.Bench.Comparisons;
+using Paxi.Bench.Processes;
+using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Etcd.Messages.Locks;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>etcd with one member in each region, called through Grpc.Net.Client.</summary>
+internal sealed class EtcdRegionStore : IRegionStore
+{
+    /// <summary>Longer than any run, so the leases need no keep-alive.</summary>
+    private const int LeaseSeconds = 86_400;
+
+    private readonly EtcdCluster _cluster;
+    private readonly EtcdConnection[] _connections;
+
+    public EtcdRegionStore(RegionSpec spec, RegionNetwork network, string directory)
+    {
+        _cluster = EtcdCluster.Start(
+            spec.Program, spec.Regions.Count, directory, (member, port) => network.Expose(port, member + 1));
+        foreach (var (member, process) in _cluster.Processes.Index())
+        {
+            network.Place(process.Id, member + 1);
+        }
+
+        _connections = [.. _cluster.Clients.Select(static member => new EtcdConnection(member))];
+    }
+
+    public Task<BenchException> Death => _cluster.Death;
+
+    public async Task MoveLeaderAsync(int zone, CancellationToken cancellation)
+    {
+        var leader = (await FindLeaderAsync(cancellation))!.Value;
+        if (leader != zone)
+        {
+            await _connections[leader - 1].MoveLeaderAsync(_connections[zone - 1], Options(cancellation));
+        }
+    }
+
+    public async Task<int?> FindLeaderAsync(CancellationToken cancellation)
+    {
+        var leads = await Task.WhenAll(_connections.Select(member => member.IsLeaderAsync(Options(cancellation))));
+        return leads.Contains(true) ? Array.IndexOf(leads, true) + 1 : throw new BenchException("etcd has no leader");
+    }
+
+    public async Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation)
+    {
+        var connection = _connections[zone - 1];
+        var request = new LeaseGrantRequest { Seconds = LeaseSeconds };
+        return new Client(connection, (await connection.Leases.LeaseGrantAsync(request, Options(cancellation))).Id);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        Array.ForEach(_connections, static connection => connection.Dispose());
+        return _cluster.DisposeAsync();
+    }
+
+    private static CallOptions Options(CancellationToken cancellation) =>
+        EtcdConnection.Within(RegionSpec.Timeout).WithCancellationToken(cancellation);
+
+    /// <summary>It keeps one lease for all its locks, as a session of etcd's Go client does.</summary>
+    private sealed class Client(EtcdConnection connection, long lease) : IRegionClient
+    {
+        public async Task WriteAsync(string key, byte[] value, CancellationToken cancellation) =>
+            await connection.Keys.PutAsync(
+                new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(value) },
+                Options(cancellation));
+
+        public async Task<bool> ReadAsync(string key, CancellationToken cancellation)
+        {
+            var request = new RangeRequest { Key = ByteString.CopyFromUtf8(key) };
+            return (await connection.Keys.RangeAsync(request, Options(cancellation))).Kvs.Count == 1;
+        }
+
+        public async Task<Func<Task>> LockAsync(string name, CancellationToken cancellation)
+        {
+            var request = new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = lease };
+            var held = await connection.Locks.LockAsync(request, Options(cancellation));
+            return async () =>
+                await connection.Locks.UnlockAsync(new UnlockRequest { Key = held.Key }, Options(cancellation));
+        }
+    }
+}

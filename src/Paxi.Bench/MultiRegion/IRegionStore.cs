@@ -1,0 +1,36 @@
+using Paxi.Bench.Processes;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>A running cluster of one of the compared systems.</summary>
+internal interface IRegionStore : IAsyncDisposable
+{
+    /// <summary>Completes when a member ends.</summary>
+    Task<BenchException> Death { get; }
+
+    /// <summary>Moves the leader to that region, where the system has a command for it.</summary>
+    Task MoveLeaderAsync(int zone, CancellationToken cancellation);
+
+    /// <summary>The region of the leader, from 1; null for a system without one.</summary>
+    Task<int?> FindLeaderAsync(CancellationToken cancellation);
+
+    /// <summary>A client that calls only the members of its region. It ends with the store.</summary>
+    Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation);
+}
+
+/// <summary>
+/// One caller, which has one operation under way. An operation that fails throws an exception that
+/// <see cref="Failures.IsOne"/> recognizes.
+/// </summary>
+internal interface IRegionClient
+{
+    Task WriteAsync(string key, byte[] value, CancellationToken cancellation);
+
+    /// <summary>A linearizable read.</summary>
+    /// <returns>Whether the key has a value.</returns>
+    Task<bool> ReadAsync(string key, CancellationToken cancellation);
+
+    /// <returns>The function that releases the lock.</returns>
+    /// <exception cref="NotSupportedException">The system has no locks.</exception>
+    Task<Func<Task>> LockAsync(string name, CancellationToken cancellation);
+}

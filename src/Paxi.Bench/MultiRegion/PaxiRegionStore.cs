@@ -1,0 +1,106 @@
+using Microsoft.Extensions.Logging.Abstractions;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Store;
+using Paxi.Bench.Processes;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>Paxi with a zone in each region, called through one <see cref="PaxiClient"/> for each region.</summary>
+internal sealed class PaxiRegionStore : IRegionStore
+{
+    /// <summary>
+    /// Replica 1.1 is the first to stand for election, so zone 1 is put into the leader's region. The other replicas
+    /// get this setting, so that they do not overtake it while it starts.
+    /// </summary>
+    private const string Follower = "paxi.election-timeout = 10s";
+
+    private readonly LocalCluster _cluster;
+    private readonly PaxiClient[] _clients;
+    private readonly int _leader;
+
+    public PaxiRegionStore(RegionSpec spec, RegionSystem system, RegionNetwork network, string directory)
+    {
+        _leader = spec.Leader;
+        var grid = system.Fz is { } fz ? FormattableString.Invariant($"paxi.grid.fz = {fz}\n") : "";
+        var path = ClusterFile.Write(
+            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: false, grid + spec.Settings);
+        var settings = ClusterFile.Load(path, new SettingsOverrides
+        {
+            Algorithm = system.Algorithm,
+            Journal = "disk",
+            Data = Path.Combine(directory, "data"),
+        });
+
+        string FileOf(ReplicaId id) => Path.Combine(directory, $"{id}.hocon");
+        foreach (var replica in settings.Replicas)
+        {
+            var port = network.Expose(replica.Remote.Port!.Value, RegionOf(replica.Id));
+            var role = system == RegionSystem.Paxos && replica.Id.Zone != 1 ? Follower : "";
+            File.WriteAllText(FileOf(replica.Id), FormattableString.Invariant(
+                $"{File.ReadAllText(path)}\n{role}\nakka.remote.dot-netty.tcp.port = {port}\n"));
+        }
+
+        _cluster = LocalCluster.Start(FileOf, settings);
+        foreach (var (name, process) in _cluster.Processes)
+        {
+            network.Place(process, RegionOf(ReplicaId.Parse(name)));
+        }
+
+        // A client knows only the replicas of its region, which forward to the leader or owner over the delayed links.
+        _clients =
+        [
+            .. settings.Replicas.GroupBy(replica => RegionOf(replica.Id)).OrderBy(static zone => zone.Key)
+                .Select(zone => settings with { Replicas = [.. zone] })
+                .Select(static own => PaxiClient.Connect(own, first: null, "127.0.0.1", NullLoggerFactory.Instance)),
+        ];
+    }
+
+    public Task<BenchException> Death => _cluster.Death;
+
+    /// <summary>Paxi has no such command. See <see cref="Follower"/>.</summary>
+    public Task MoveLeaderAsync(int zone, CancellationToken cancellation) => Task.CompletedTask;
+
+    public async Task<int?> FindLeaderAsync(CancellationToken cancellation)
+    {
+        var reply = await _clients[0].SendAsync(new Set("leader", new byte[1]), cancellation);
+        return reply.Outcome != Outcome.Done ? throw new BenchException($"a write was not done: {reply.Error}")
+            : _cluster.Settings.Algorithm == RegionSystem.Paxos.Algorithm ? RegionOf(reply.Ballot.Owner)
+            : null;
+    }
+
+    public Task<IRegionClient> ConnectAsync(int zone, CancellationToken cancellation) =>
+        Task.FromResult<IRegionClient>(new Client(_clients[zone - 1]));
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_clients.Select(static client => client.DisposeAsync().AsTask()));
+        await _cluster.DisposeAsync();
+    }
+
+    private int RegionOf(ReplicaId replica) => replica.Zone == 1 ? _leader : replica.Zone == _leader ? 1 : replica.Zone;
+
+    private sealed class Client(PaxiClient client) : IRegionClient
+    {
+        public Task WriteAsync(string key, byte[] value, CancellationToken cancellation) =>
+            client.SetAsync(key, value, cancellation);
+
+        public async Task<bool> ReadAsync(string key, CancellationToken cancellation) =>
+            await client.GetAsync(key, cancellation: cancellation) is not null;
+
+        public async Task<Func<Task>> LockAsync(string name, CancellationToken cancellation)
+        {
+            try
+            {
+                var held = await client.AcquireLockAsync(name, cancellation: cancellation)
+                    .WaitAsync(RegionSpec.Timeout, cancellation);
+                return () => held.DisposeAsync().AsTask();
+            }
+            catch (StoreRefusedException refusal) when (refusal.Fault == StoreFault.NoOrder)
+            {
+                throw new NotSupportedException(refusal.Message, refusal);
+            }
+        }
+    }
+}

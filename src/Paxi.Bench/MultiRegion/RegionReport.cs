@@ -1,0 +1,186 @@
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using Paxi.Bench.Comparisons;
+using Paxi.Bench.Reports;
+using Paxi.Bench.Runs;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>The results of a comparison across regions, as text, as JSON and as a page with charts.</summary>
+/// <param name="etcdVersion">Null when etcd is not measured.</param>
+internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOnlyList<RegionResult> results)
+{
+    public const string Tradeoff = "With fz = 0, a write is acknowledged when it is on the disks of one region. While "
+        + "that region is down, its keys and locks are unavailable, and no key can move or be created anywhere. If its "
+        + "disks are lost, so are its last writes. With three regions, etcd, paxos and fz = 1 survive the loss of one.";
+
+    private const string LatencyHeading = "latency in ms: median / mean / 99th percentile";
+    private const string SpeedupHeading =
+        "etcd's median divided by each system's, in the regions without etcd's leader";
+
+    private static readonly JsonSerializerOptions s_json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
+    };
+
+    private readonly List<RegionSpeedup> _speedups = RegionSpeedup.Of(results);
+
+    public static string NameOf(RegionOperation operation) =>
+        JsonNamingPolicy.SnakeCaseLower.ConvertName($"{operation}");
+
+    /// <summary>What is measured, for the start of the output and for the page.</summary>
+    public static IEnumerable<string> Method(RegionSpec spec, string? etcdVersion)
+    {
+        yield return $"Round trips, added by a TCP proxy in front of each member: {RoundTrips(spec)}.";
+        yield return FormattableString.Invariant(
+            $"etcd{(etcdVersion is null ? "" : $" {etcdVersion}")} and paxos have 1 member in each region, and ")
+            + FormattableString.Invariant($"wpaxos has {spec.Nodes}. All sync to one disk and share ")
+            + $"{Environment.ProcessorCount} cores with the clients.";
+        yield return FormattableString.Invariant(
+            $"Each region has {spec.Keys} keys, {spec.Keys} locks and {spec.Clients} clients, which begin {spec.Rate} ")
+            + "writes, reads or uncontended locks a second.";
+        yield return $"Clients call their own region: Paxi through Paxi.Client, etcd through {EtcdConnection.Library}.";
+    }
+
+    public void Print(TextWriter output)
+    {
+        foreach (var (heading, rows) in Tables())
+        {
+            output.WriteLine();
+            output.WriteLine(heading);
+            var widths = rows[0].Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
+            foreach (var row in rows)
+            {
+                var cells = row.Select((cell, column) => $"  {cell.PadRight(widths[column])} ");
+                output.WriteLine(string.Concat(cells).TrimEnd());
+            }
+        }
+
+        output.WriteLine();
+        foreach (var note in Notes())
+        {
+            output.WriteLine(note);
+        }
+    }
+
+    public string ToJson() => JsonSerializer.Serialize(
+        new
+        {
+            Host = HostFacts.Gather().ToDictionary(),
+            Etcd = etcdVersion,
+            Regions = spec.Regions.Names,
+            RoundTripsMs = spec.Zones.Select(from =>
+                spec.Zones.Select(to => spec.Regions.RoundTrip(from, to).TotalMilliseconds)),
+            Sizes = new
+            {
+                spec.Nodes,
+                spec.Clients,
+                spec.Rate,
+                spec.Keys,
+                spec.ValueBytes,
+                WarmUp = spec.WarmUp.TotalSeconds,
+                Settle = spec.Settle.TotalSeconds,
+                Seconds = spec.Length.TotalSeconds,
+                spec.Settings,
+            },
+            Results = results,
+            Speedups = _speedups,
+            Notes = Notes(),
+        },
+        s_json);
+
+    /// <summary>Writes the page, and each of its charts as a picture.</summary>
+    public void WritePage(string folder)
+    {
+        var page = new Page(folder, $"Emulated round trips: {RoundTrips(spec)}");
+        page.Element("h1", "Latency across regions");
+        foreach (var line in Method(spec, etcdVersion).Concat(Notes()))
+        {
+            page.Element("p", line);
+        }
+
+        foreach (var locality in results.GroupBy(static result => result.Locality))
+        {
+            page.Add(RegionChart.Of(spec, [.. locality], RegionOperation.Write, RegionOperation.Lock));
+            page.Add(RegionChart.Of(spec, [.. locality], RegionOperation.Read, RegionOperation.Unlock));
+        }
+
+        foreach (var (heading, rows) in Tables())
+        {
+            page.Element("h2", heading);
+            var cells = rows.ConvertAll(static row => Array.ConvertAll(row, static text => new Cell(text)));
+            page.Table(cells[0], cells.Skip(1));
+        }
+
+        page.Write(ReportPage.FileName);
+    }
+
+    private static string RoundTrips(RegionSpec spec) => string.Join(", ",
+        from one in spec.Zones
+        from other in spec.Zones
+        where one < other
+        let milliseconds = spec.Regions.RoundTrip(one, other).TotalMilliseconds
+        select FormattableString.Invariant($"{spec.NameOf(one)} to {spec.NameOf(other)} {milliseconds} ms"));
+
+    private static string Text(RegionLatency? row) => row switch
+    {
+        null => "not offered",
+        { MedianMs: { } median, MeanMs: { } mean, P99Ms: { } p99 } =>
+            string.Join(" / ", new[] { median, mean, p99 }.Select(RunCharts.Digits)),
+        _ => "none done",
+    };
+
+    /// <summary>The first row of each table names its columns.</summary>
+    private IEnumerable<(string Heading, List<string[]> Rows)> Tables()
+    {
+        foreach (var locality in results.GroupBy(static result => result.Locality))
+        {
+            yield return ($"{locality.Key} % locality, {LatencyHeading}",
+                Table([.. locality], spec.Regions.Names, static (result, region, operation) =>
+                    Text(result.Find(region, operation))));
+            var speedups = _speedups.FindAll(speedup => speedup.Locality == locality.Key);
+            if (speedups.Count > 0)
+            {
+                yield return ($"{locality.Key} % locality, {SpeedupHeading}", Table(
+                    [.. locality.Where(static result => result.System != RegionSystem.Etcd.Name)],
+                    [.. speedups.Select(static speedup => speedup.Region).Distinct()],
+                    (result, region, operation) => speedups
+                        .Find(one => (one.System, one.Region, one.Operation) == (result.System, region, operation))
+                        ?.Ratio.ToString("0.0", CultureInfo.InvariantCulture) ?? "-"));
+            }
+        }
+    }
+
+    private static List<string[]> Table(
+        RegionResult[] columns, IReadOnlyList<string> regions,
+        Func<RegionResult, string, RegionOperation, string> cell) =>
+    [
+        ["operation", "region", .. columns.Select(static result => result.System)],
+        .. from operation in Enum.GetValues<RegionOperation>()
+           from region in regions
+           select (string[])[NameOf(operation), region, .. columns.Select(result => cell(result, region, operation))],
+    ];
+
+    private IEnumerable<string> Notes()
+    {
+        foreach (var led in results.Where(static result => result.Leader is not null).GroupBy(static led => led.System))
+        {
+            var places = led.Select(static result => $"{result.Leader} at {result.Locality} %");
+            yield return $"The leader of {led.Key} was in {string.Join(" and in ", places)}.";
+        }
+
+        foreach (var result in results.Where(static result => !result.IsSound))
+        {
+            yield return $"{result.System} at {result.Locality} % locality: " + (result.FirstError is { } error
+                ? $"{result.Latencies.Sum(static row => row.Failed)} operations failed, the first with: {error}"
+                : "an operation was never measured in some region; raise --seconds or --rate");
+        }
+
+        if (spec.Systems.Contains(RegionSystem.Fz0))
+        {
+            yield return Tradeoff;
+        }
+    }
+}

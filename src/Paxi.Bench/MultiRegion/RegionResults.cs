@@ -1,0 +1,79 @@
+using HdrHistogram;
+using Paxi.Bench.Versus;
+
+namespace Paxi.Bench.MultiRegion;
+
+internal enum RegionOperation
+{
+    Write,
+    Read,
+    Lock,
+    Unlock,
+}
+
+/// <summary>The latencies of one operation in one region. The times are null when no operation succeeded.</summary>
+/// <param name="Failed">Includes the failures while the load settled.</param>
+internal sealed record RegionLatency(
+    string Region, RegionOperation Operation, long Done, long Failed, double? MedianMs, double? MeanMs, double? P99Ms);
+
+/// <summary>One system at one locality.</summary>
+/// <param name="Locality">In percent.</param>
+/// <param name="Leader">The leader's region after the measurement; null for a system without a leader.</param>
+/// <param name="HasLocks">False if the system refuses locks. Their rows are missing then.</param>
+/// <param name="FirstError">Null when nothing failed.</param>
+internal sealed record RegionResult(
+    string System, int Locality, string? Leader, bool HasLocks, string? FirstError,
+    IReadOnlyList<RegionLatency> Latencies)
+{
+    public bool IsSound => FirstError is null && Latencies.All(static row => row.Done > 0);
+
+    public RegionLatency? Find(string region, RegionOperation operation) =>
+        Latencies.FirstOrDefault(row => row.Region == region && row.Operation == operation);
+}
+
+/// <summary>etcd's median divided by that of another system, in a region without etcd's leader.</summary>
+internal sealed record RegionSpeedup(
+    string System, int Locality, string Region, RegionOperation Operation, double Ratio)
+{
+    /// <summary>Empty if etcd was not measured.</summary>
+    public static List<RegionSpeedup> Of(IReadOnlyList<RegionResult> results) =>
+    [
+        .. from etcd in results
+           where etcd.System == RegionSystem.Etcd.Name
+           from other in results
+           where other.Locality == etcd.Locality && other.System != etcd.System
+           from row in other.Latencies
+           where row.Region != etcd.Leader
+           let ratio = etcd.Find(row.Region, row.Operation)?.MedianMs / row.MedianMs
+           where ratio is not null
+           select new RegionSpeedup(other.System, other.Locality, row.Region, row.Operation, ratio.Value),
+    ];
+}
+
+/// <summary>Collects the latencies of one operation in one region. Thread-safe.</summary>
+internal sealed class LatencyRecorder
+{
+    private readonly LongHistogram _microseconds = Turns.NewHistogram();
+    private readonly Lock _gate = new();
+    private long _failed;
+
+    public void Done(long began)
+    {
+        lock (_gate)
+        {
+            _microseconds.RecordSince(began);
+        }
+    }
+
+    public void Failed() => Interlocked.Increment(ref _failed);
+
+    /// <summary>Call it after the load has ended.</summary>
+    public RegionLatency Summarize(string region, RegionOperation operation)
+    {
+        var (median, p99, _) = Turns.Percentiles([_microseconds]);
+        var done = _microseconds.TotalCount;
+        return done == 0
+            ? new RegionLatency(region, operation, 0, _failed, null, null, null)
+            : new RegionLatency(region, operation, done, _failed, median, _microseconds.GetMean() / 1e3, p99);
+    }
+}

@@ -1,0 +1,50 @@
+using Paxi.Bench.Processes;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>Starts one system with fresh data, measures it at each locality, and leaves nothing of it.</summary>
+internal static class RegionRun
+{
+    /// <exception cref="BenchException">A member died, or the cluster did not start.</exception>
+    public static async Task<List<RegionResult>> RunAsync(
+        RegionSpec spec, RegionSystem system, CancellationToken cancellation)
+    {
+        using var directory = new TemporaryDirectory(spec.Data);
+        using var network = new RegionNetwork(spec.Regions);
+        await using IRegionStore store = system == RegionSystem.Etcd
+            ? new EtcdRegionStore(spec, network, directory.Path)
+            : new PaxiRegionStore(spec, system, network, directory.Path);
+        return await Lives.WhileAsync(store.Death, stop => MeasureAsync(spec, system, store, stop), cancellation);
+    }
+
+    private static async Task<List<RegionResult>> MeasureAsync(
+        RegionSpec spec, RegionSystem system, IRegionStore store, CancellationToken cancellation)
+    {
+        Task<T> RetryAsync<T>(string what, Func<Task<T>> call) =>
+            Failures.RetryAsync($"{system.Name}: {what}", call, cancellation);
+
+        await RetryAsync("the start", async () =>
+        {
+            await store.MoveLeaderAsync(spec.Leader, cancellation);
+            return await store.FindLeaderAsync(cancellation);
+        });
+        var clients = await Task.WhenAll(spec.Zones.Select(zone => Task.WhenAll(Enumerable.Range(0, spec.Clients)
+            .Select(_ => RetryAsync("connecting", () => store.ConnectAsync(zone, cancellation))))));
+        if (system != RegionSystem.Etcd && spec.WarmUp > TimeSpan.Zero)
+        {
+            await new RegionLoad(spec, clients, "warm-up", spec.Localities.Min())
+                .RunAsync(spec.WarmUp, TimeSpan.Zero, cancellation);
+        }
+
+        var results = new List<RegionResult>();
+        foreach (var locality in spec.Localities)
+        {
+            var load = new RegionLoad(spec, clients, FormattableString.Invariant($"at-{locality}"), locality);
+            await load.RunAsync(spec.Settle, spec.Length, cancellation);
+            var leader = await RetryAsync("finding the leader", () => store.FindLeaderAsync(cancellation));
+            results.Add(load.Result(system.Name, leader is { } zone ? spec.NameOf(zone) : null));
+        }
+
+        return results;
+    }
+}

@@ -1,0 +1,74 @@
+using Paxi.Node.Configuration;
+
+namespace Paxi.Bench.MultiRegion;
+
+/// <summary>One of the compared systems.</summary>
+/// <param name="Name">As in <c>--systems</c> and in the results.</param>
+/// <param name="Algorithm">Paxi's protocol; null for etcd.</param>
+/// <param name="Fz">How many regions <c>wpaxos</c> may lose; null for the other systems.</param>
+internal sealed record RegionSystem(string Name, string? Algorithm, int? Fz)
+{
+    public static readonly RegionSystem Etcd = new("etcd", null, null);
+    public static readonly RegionSystem Paxos = new("paxos", "paxos", null);
+    public static readonly RegionSystem Fz1 = new("wpaxos-fz1", "wpaxos", 1);
+    public static readonly RegionSystem Fz0 = new("wpaxos-fz0", "wpaxos", 0);
+
+    public static IReadOnlyList<RegionSystem> All { get; } = [Etcd, Paxos, Fz1, Fz0];
+}
+
+/// <summary>The sizes of a comparison across regions. Regions are numbered from 1, as zones are.</summary>
+internal sealed record RegionSpec
+{
+    /// <summary>A call to etcd, or a wait for a lock, fails after this time.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
+
+    public required Regions Regions { get; init; }
+
+    public required IReadOnlyList<RegionSystem> Systems { get; init; }
+
+    /// <summary>The percentages of the operations that use the keys of the client's own region.</summary>
+    public required IReadOnlyList<int> Localities { get; init; }
+
+    /// <summary>The region in which etcd and <c>paxos</c> should have their leader.</summary>
+    public required int Leader { get; init; }
+
+    /// <summary>The replicas of <c>wpaxos</c> in each region.</summary>
+    public int Nodes { get; init; }
+
+    /// <summary>In each region.</summary>
+    public int Clients { get; init; }
+
+    /// <summary>Steps a second in each region. A step is a write, a read, or a lock with its unlock.</summary>
+    public double Rate { get; init; }
+
+    /// <summary>The keys of each region. It has as many locks.</summary>
+    public int Keys { get; init; }
+
+    public int ValueBytes { get; init; }
+
+    /// <summary>The load before Paxi's first measurement, while .NET compiles its code.</summary>
+    public TimeSpan WarmUp { get; init; }
+
+    /// <summary>The load before each measurement of any system, on the keys of that measurement.</summary>
+    public TimeSpan Settle { get; init; }
+
+    public TimeSpan Length { get; init; }
+
+    public string Program { get; init; } = "etcd";
+
+    /// <summary>Where temporary directories go; null for the system's place.</summary>
+    public string? Data { get; init; }
+
+    /// <summary>HOCON for the replicas of Paxi; null for none.</summary>
+    public string? Settings { get; init; }
+
+    public IEnumerable<int> Zones => Enumerable.Range(1, Regions.Count);
+
+    /// <summary>The region with the shortest round trips to the others, which is the best one for a leader.</summary>
+    public static int Center(Regions regions) => Enumerable.Range(1, regions.Count).MinBy(from =>
+        Enumerable.Range(1, regions.Count).Sum(to => regions.RoundTrip(from, to).Ticks));
+
+    public int MembersInRegion(RegionSystem system) => system.Fz is null ? 1 : Nodes;
+
+    public string NameOf(int zone) => Regions.Names[zone - 1];
+}

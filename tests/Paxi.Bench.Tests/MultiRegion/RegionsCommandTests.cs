@@ -1,0 +1,128 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Paxi.Bench.Cli;
+using Paxi.Bench.MultiRegion;
+using Paxi.Bench.Processes;
+using Paxi.Node.Cli;
+using Paxi.Node.Configuration;
+using Paxi.Tests;
+using Xunit;
+
+namespace Paxi.Bench.Tests.MultiRegion;
+
+public sealed class RegionsCommandTests
+{
+    private static readonly RegionSpec s_spec = new()
+    {
+        Regions = Regions.Parse("C,O,V"),
+        Systems = RegionSystem.All,
+        Localities = [95],
+        Leader = 2,
+        Clients = 2,
+        Rate = 5000,
+        Keys = 4,
+    };
+
+    [Theory]
+    [InlineData("--regions C,X", "there is no region 'X'")]
+    [InlineData("--systems etcd,raft", "it may be some of etcd,paxos,wpaxos-fz1,wpaxos-fz0")]
+    [InlineData("--localities 0.95", "whole numbers, 0 to 100")]
+    [InlineData("--leader T", "it may be California, Ohio, Virginia")]
+    public async Task A_wrong_option_is_reported_in_one_line(string words, string part)
+    {
+        var error = new StringWriter();
+
+        string[] arguments = ["regions", .. words.Split(' ')];
+        var status = await BenchCommandLine.RunAsync(BenchCommandLine.Create(), arguments, error);
+
+        Assert.Equal(ExitStatus.Usage, status);
+        Assert.Contains(part, Assert.Single(error.ToString().TrimEnd().Split('\n')), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_default_leader_is_in_the_most_central_region() =>
+        Assert.Equal("Ohio", s_spec.NameOf(RegionSpec.Center(s_spec.Regions)));
+
+    [Fact]
+    public void The_report_compares_the_regions_without_the_leader_of_etcd_and_says_what_is_given_up()
+    {
+        static RegionResult Writes(RegionSystem system, string? leader, params double[] medians) =>
+            new(system.Name, 95, leader, HasLocks: false, FirstError: null,
+            [
+                .. medians.Zip(s_spec.Regions.Names, static (median, region) =>
+                    new RegionLatency(region, RegionOperation.Write, 1, 0, median, median, median)),
+            ]);
+        RegionResult[] results =
+            [Writes(RegionSystem.Etcd, "Ohio", 60, 11, 22), Writes(RegionSystem.Fz0, null, 2, 2, 4)];
+        var output = new StringWriter();
+
+        new RegionReport(s_spec, "3.4", results).Print(output);
+
+        Assert.Equal(
+            [("California", 30.0), ("Virginia", 5.5)],
+            RegionSpeedup.Of(results).Select(one => (one.Region, one.Ratio)));
+        Assert.Matches(@"write +Virginia +5\.5\s", output.ToString());
+        Assert.Matches("lock +Ohio +not offered", output.ToString());
+        Assert.Contains(RegionReport.Tradeoff, output.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(100, "1")]
+    [InlineData(0, "2 3")]
+    [Trait("Category", "processes")]
+    public async Task The_locality_selects_the_keys_and_a_lost_key_is_a_failure(int locality, string homes)
+    {
+        ForgetfulClient[] clients = [new(), new(), new()];
+        var load = new RegionLoad(s_spec, [.. clients.Select(one => new IRegionClient[] { one, one })], "p", locality);
+
+        await load.RunAsync(TimeSpan.Zero, TimeSpan.FromSeconds(1), CancellationToken.None);
+
+        Assert.Subset(homes.Split(' ').ToHashSet(), clients[0].Reads.Select(key => key.Split('/')[2]).ToHashSet());
+        var result = load.Result("any", leader: null);
+        Assert.Equal(clients[0].Reads.Count, result.Find("California", RegionOperation.Read)!.Failed);
+        Assert.False(result.IsSound);
+    }
+
+    [LinuxFact]
+    [Trait("Category", "processes")]
+    public async Task Paxos_pays_for_the_way_to_its_leader_and_for_a_quorum()
+    {
+        using var data = new TemporaryDirectory(null);
+        using var folder = new TemporaryDirectory(null);
+        const string Options =
+            "--systems paxos --regions O,V --leader V --localities 95 --warm-up 0 --settle 0 --seconds 3 --K 10";
+        string[] arguments = ["regions", "--json", "--data", data.Path, "--out", folder.Path, .. Options.Split(' ')];
+        var printed = new List<string>();
+
+        await using var bench = ChildProcess.StartDotnet("bench", "paxi-bench.dll", arguments, printed.Add);
+        await bench.Exited.WaitAsync(TimeSpan.FromMinutes(3));
+
+        Assert.True(bench.ExitCode == ExitStatus.Good, string.Join('\n', bench.LastLines));
+        var result = Assert.Single(JsonElement.Parse(Assert.Single(printed)).GetProperty("results").EnumerateArray());
+        var rows = result.GetProperty("latencies").EnumerateArray().ToList();
+        Assert.Equal(8, rows.Count);
+        Assert.All(rows, row =>
+        {
+            var trips = row.GetProperty("region").GetString() == result.GetProperty("leader").GetString() ? 1 : 2;
+            Assert.InRange(row.GetProperty("median_ms").GetDouble(), 11 * trips, double.MaxValue);
+        });
+        Assert.True(File.Exists(Path.Combine(folder.Path, "charts", "write-lock-95.png")));
+        Assert.Empty(Directory.GetFileSystemEntries(data.Path));
+    }
+
+    private sealed class ForgetfulClient : IRegionClient
+    {
+        public ConcurrentQueue<string> Reads { get; } = new();
+
+        public Task WriteAsync(string key, byte[] value, CancellationToken cancellation) => Task.CompletedTask;
+
+        public Task<bool> ReadAsync(string key, CancellationToken cancellation)
+        {
+            Reads.Enqueue(key);
+            return Task.FromResult(false);
+        }
+
+        public Task<Func<Task>> LockAsync(string name, CancellationToken cancellation) =>
+            Task.FromResult<Func<Task>>(static () => Task.CompletedTask);
+    }
+}
