@@ -4,7 +4,7 @@ using Alignment = ScottPlot.Alignment;
 
 namespace Paxi.Bench.MultiRegion;
 
-/// <summary>The medians at one locality: a group of bars for each operation and region, a bar for each system.</summary>
+/// <summary>The medians at one locality: a group for each operation and region, with a bar for each system.</summary>
 internal static class RegionChart
 {
     private const double GroupWidth = 0.84;

@@ -138,7 +138,7 @@ internal sealed partial class SettingKind
         ["read"] = ["log", "leader", "quorum", "any"],
         ["store.revisions"] = ["on-use", "on", "off"],
         ["epochs.changes"] = ["off", "local", "on"],
-        ["steal.policy"] = [Null, "immediate", "consecutive", "majority", "ema"],
+        ["steal.policy"] = [Null, "immediate", "consecutive", "majority", "ema", "share"],
     };
 
     /// <summary>Ranges other than "from 1".</summary>

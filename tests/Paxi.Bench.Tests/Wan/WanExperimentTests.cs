@@ -114,6 +114,25 @@ public class WanExperimentTests
         Assert.Contains("K is 0", Assert.Throws<ArgumentException>(() => WanWorkload.Same(3, new() { K = 0 })).Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("majority", false)]
+    [InlineData("share", true)]
+    [Trait("Category", "swarm")]
+    public void WithClosedLoopsOnlyThePolicyShareKeepsEveryMedianLocal(string policy, bool isLocal)
+    {
+        var result = WanExperiment.Run(Small("wpaxos") with
+        {
+            Matrix = RegionMatrix.Composite,
+            Workload = WanWorkload.Normal(5, new() { K = 100, Sigma = 10 }),
+            Nodes = 1,
+            WarmUp = TimeSpan.FromSeconds(10),
+            Configuration = $"steal.policy = {policy}",
+            IsChecked = true,
+        });
+        Assert.True(result.Run.Report.Linearizable, result.Run.Report.Check);
+        Assert.Equal(isLocal, Enumerable.Range(0, 5).All(region => result.Samples.Percentile(50, region) < 3));
+    }
+
     private static WanSettings Small(string algorithm) => new()
     {
         Protocol = ProtocolList.Find(algorithm),

@@ -76,7 +76,7 @@ public sealed class StealPolicyTests
     [Theory]
     [InlineData("ema", 1.5, "paxi.steal.threshold = 1.5; with policy = ema it may be from 0.001 to 1")]
     [InlineData("consecutive", 0, "paxi.steal.threshold = 0; with policy = consecutive it may be from 1 to 1000000")]
-    [InlineData("fair", 1, "paxi.steal.policy = fair; it may be null, immediate, consecutive, majority, ema")]
+    [InlineData("fair", 1, "paxi.steal.policy = fair; it may be null, immediate, consecutive, majority, ema, share")]
     public void What_cannot_be_is_said_in_one_line(string name, double threshold, string line) =>
         Assert.Equal(line, Assert.Throws<ArgumentException>(() => StealPolicies.Find(name, threshold)).Message);
 

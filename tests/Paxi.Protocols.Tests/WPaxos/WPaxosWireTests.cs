@@ -118,6 +118,7 @@ public sealed class WPaxosWireTests : IDisposable
             new ObjectState(s_from, places[0], new byte[] { 4, 5 }),
             new Beat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
+            new Demand(s_from, PerSecond: 70_000),
             new TableRequest(s_from, -1, default),
             new TableRequest(s_from, WPaxosWire.Buckets - 1, other),
             new TableDigests(s_from, [1, ulong.MaxValue]),

@@ -15,6 +15,9 @@ public sealed record StealPolicyDefinition(string Name, double Least, double Mos
 /// <summary>Every policy there is; one line each.</summary>
 public static class StealPolicies
 {
+    /// <summary>The policy <c>majority</c>, with each request divided by the total request rate of its zone.</summary>
+    internal const string Share = "share";
+
     public static IReadOnlyList<StealPolicyDefinition> All { get; } =
     [
         new("null", 0, 1e6, null),
@@ -22,6 +25,7 @@ public static class StealPolicies
         new("consecutive", 1, 1e6, static threshold => new ConsecutivePolicy((int)threshold)),
         new("majority", 0.001, 1e6, static threshold => new MajorityPolicy(TimeSpan.FromSeconds(threshold))),
         new("ema", 0.001, 1, static threshold => new EmaPolicy(threshold)),
+        new(Share, 0.001, 1e6, static threshold => new MajorityPolicy(TimeSpan.FromSeconds(threshold))),
     ];
 
     /// <returns>Makes the policy of an object; null where it never moves.</returns>
@@ -78,12 +82,15 @@ internal sealed class ConsecutivePolicy(int threshold) : IStealPolicy
 /// </summary>
 internal sealed class MajorityPolicy(TimeSpan interval) : IStealPolicy
 {
-    private readonly List<(ushort Zone, int Hits)> _zones = [];
+    private readonly List<(ushort Zone, double Hits)> _zones = [];
     private TimeSpan? _since;
-    private int _total;
+    private double _total;
     private ushort? _majority;
 
-    public bool Hit(ReplicaId asked, TimeSpan now)
+    public bool Hit(ReplicaId asked, TimeSpan now) => Hit(asked, now, weight: 1);
+
+    /// <summary>A request that counts as <paramref name="weight"/> requests.</summary>
+    public bool Hit(ReplicaId asked, TimeSpan now, double weight)
     {
         _since ??= now;
         if (now - _since >= interval)
@@ -101,23 +108,23 @@ internal sealed class MajorityPolicy(TimeSpan interval) : IStealPolicy
             (_since, _total) = (now, 0);
         }
 
-        Count(asked.Zone);
+        Count(asked.Zone, weight);
         return _majority == asked.Zone;
     }
 
-    private void Count(ushort zone)
+    private void Count(ushort zone, double weight)
     {
-        _total++;
+        _total += weight;
         for (var index = 0; index < _zones.Count; index++)
         {
             if (_zones[index].Zone == zone)
             {
-                _zones[index] = (zone, _zones[index].Hits + 1);
+                _zones[index] = (zone, _zones[index].Hits + weight);
                 return;
             }
         }
 
-        _zones.Add((zone, 1));
+        _zones.Add((zone, weight));
     }
 }
 

@@ -43,7 +43,9 @@ internal enum ServeMode : byte
 
 /// <summary>Parent → child: get these decided.</summary>
 /// <param name="RoundTrip">To the farthest members.</param>
-internal sealed record Serve(OwnedRequest Request, ServeMode Mode, TimeSpan RoundTrip) : INoSerializationVerificationNeeded;
+/// <param name="Weight">How much the request counts for the steal policy.</param>
+internal sealed record Serve(OwnedRequest Request, ServeMode Mode, TimeSpan RoundTrip, double Weight = 1)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>Parent → child: the owner wants this replica to have the object.</summary>
 internal sealed record TakeOver : INoSerializationVerificationNeeded

@@ -209,6 +209,12 @@ public sealed record Beat(ReplicaId From, long Objects, ulong Digest) : IWireMes
 /// <param name="HearsYou">Whether the sender hears the receiver, and so may promise and vote for it.</param>
 public sealed record NoQuorum(ReplicaId From, bool HearsYou) : IWireMessage;
 
+/// <summary>
+/// Router → all routers, with each heartbeat, and only under the policy <c>share</c>: how many requests a second the
+/// sender gets from its clients. It affects where objects move, and never what is decided.
+/// </summary>
+internal sealed record Demand(ReplicaId From, uint PerSecond) : IWireMessage;
+
 /// <summary>Learner → learner of another replica: tell me the digests of your buckets (<paramref name="Bucket"/> is -1), or what is in one.</summary>
 /// <param name="After">In a bucket: objects behind this one, in ascending order; empty from the start.</param>
 public sealed record TableRequest(ReplicaId From, int Bucket, ObjectKey After) : IWireMessage

@@ -108,6 +108,9 @@ internal static partial class WPaxosWire
         registry.Register<NoQuorum>(FirstTag + 22, WPaxosRoles.Peers,
             static (message, writer) => writer.Bool(message.HearsYou),
             static (ref reader, from) => new(from, reader.Bool()));
+        registry.Register<Demand>(FirstTag + 23, WPaxosRoles.Owners,
+            static (message, writer) => writer.UInt32(message.PerSecond),
+            static (ref reader, from) => new(from, reader.UInt32()));
         registry.Register<TableRequest>(FirstTag + 10, WPaxosRoles.Learner, static (message, writer) =>
         {
             writer.VarInt(message.Bucket + 1);

@@ -151,7 +151,7 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         if (request.IsRead && CanRead)
         {
             AskRead(request);
-            Follow(request.Asked, now);
+            Follow(request.Asked, now, serve.Weight);
             return;
         }
 
@@ -174,7 +174,7 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         {
             case State.Owning:
                 FillNowOrQueue();
-                Follow(request.Asked, now);
+                Follow(request.Asked, now, serve.Weight);
                 break;
             case State.Idle:
                 AskAfterBackOff();
@@ -185,18 +185,18 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
     }
 
     /// <summary>The object goes where its requests come from.</summary>
-    private void Follow(ReplicaId asked, TimeSpan now)
+    private void Follow(ReplicaId asked, TimeSpan now, double weight)
     {
-        if (_policy is { } policy && IsBetterOffAt(asked, policy, now))
+        if (_policy is { } policy && IsBetterOffAt(asked, policy, now, weight))
         {
             Context.Parent.Tell(new Move(_object, asked), Self);
         }
     }
 
     /// <summary>The policy decides between zones. Within the zone the object follows its clients, slowly, for phase 1 costs more than the hop that it saves.</summary>
-    private bool IsBetterOffAt(ReplicaId asked, IStealPolicy policy, TimeSpan now)
+    private bool IsBetterOffAt(ReplicaId asked, IStealPolicy policy, TimeSpan now, double weight)
     {
-        var isHit = policy.Hit(asked, now);
+        var isHit = policy is MajorityPolicy weighted ? weighted.Hit(asked, now, weight) : policy.Hit(asked, now);
         var isStreak = _streak.Hit(asked, now, StreakLength * _options.ElectionTimeout);
         return asked.Zone == _context.Self.Zone ? isStreak && asked != _context.Self : isHit;
     }

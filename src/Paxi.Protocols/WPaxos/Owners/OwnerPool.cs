@@ -77,7 +77,8 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
         owner.IsPreparing |= mode != ServeMode.IfOwned && !Table[key].IsOwned;
         owner.Waiting += request.Batch.Count;
         Waiting += request.Batch.Count;
-        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.LongestRoundTrip), router.Actor);
+        var weight = router.Demand?.WeightOf(request.Asked.Zone) ?? 1;
+        owner.Actor.Tell(new Serve(request, mode, router.Neighbours.LongestRoundTrip, weight), router.Actor);
     }
 
     /// <summary>The owner actor, which runs phase 1 for what it is told next unless the object is owned here.</summary>

@@ -113,6 +113,9 @@ internal sealed partial class RouterActor : RoleActor
             case Handover handover:
                 OnHandover(handover);
                 break;
+            case Demand demand:
+                OnDemand(demand);
+                break;
             case Unsettled unsettled:
                 OnUnsettled(unsettled);
                 break;
@@ -172,6 +175,11 @@ internal sealed partial class RouterActor : RoleActor
 
     private void Take(OwnedPart part, OwnedRequest request)
     {
+        if (request.Hops == 0)
+        {
+            _router.Demand?.Count();
+        }
+
         if (part.Transaction is { } objects)
         {
             _coordinator.Take(objects, request);
@@ -194,8 +202,21 @@ internal sealed partial class RouterActor : RoleActor
         _routes.SendPassedOn();
     }
 
+    private void OnDemand(Demand demand)
+    {
+        if (_router.IsFromMember(demand.From))
+        {
+            _router.Demand?.Hear(demand, _router.Now);
+        }
+    }
+
     private void OnTick()
     {
+        if (_router.Demand?.Tick(_router.Now) is { } demand)
+        {
+            _context.Links.Broadcast(demand);
+        }
+
         _neighbours.ChooseTargets();
         _votes.SendAgain();
         _reads.AskAgain();

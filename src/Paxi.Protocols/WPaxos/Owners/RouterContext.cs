@@ -18,6 +18,9 @@ internal sealed class RouterContext
         (Replica, Options, Actor) = (replica, options, actor.Self);
         (_clock, _timers) = (actor.System.Scheduler, timers);
         Neighbours = new Neighbours(replica.Self, replica.Quorums, replica.Epoch.Before.Except(replica.Epoch.Voters), options.ElectionTimeout);
+        Demand = options is { IsAdaptive: true, Policy: Policies.StealPolicies.Share }
+            ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
+            : null;
         Flusher = new Flusher(timers, Actor);
         Counts = new RouterCounts(replica.Self);
         Random = replica.Random(WPaxosRoles.Owners);
@@ -31,6 +34,9 @@ internal sealed class RouterContext
     public IActorRef Actor { get; }
 
     public Neighbours Neighbours { get; }
+
+    /// <summary>Null unless the steal policy needs it.</summary>
+    public ZoneDemand? Demand { get; }
 
     public RouterCounts Counts { get; }
 
