@@ -41,8 +41,9 @@ internal static class SourceProject
     public static SyntaxTree Parse(string text, string path) =>
         CSharpSyntaxTree.ParseText(text, new CSharpParseOptions(LanguageVersion.Latest), path);
 
-    private static IEnumerable<string> Files(string project) =>
-        Directory.GetFiles(Folder(project), "*.cs", SearchOption.AllDirectories)
+    /// <summary>The files outside <c>bin</c> and <c>obj</c>, as paths relative to the project.</summary>
+    public static IEnumerable<string> Files(string project, string pattern = "*.cs") =>
+        Directory.GetFiles(Folder(project), pattern, SearchOption.AllDirectories)
             .Select(file => Path.GetRelativePath(Folder(project), file).Replace('\\', '/'))
             .Where(static file => file.Split('/')[0] is not ("bin" or "obj"));
 

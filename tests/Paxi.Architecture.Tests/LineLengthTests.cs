@@ -1,0 +1,57 @@
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.Text;
+using Xunit;
+
+namespace Paxi.Architecture.Tests;
+
+/// <summary>Enforces <c>max_line_length</c> of <c>.editorconfig</c>, which the compiler and formatter ignore.</summary>
+public sealed class LineLengthTests
+{
+    private const int Limit = 120;
+
+    [Theory]
+    [InlineData("Paxi.Core")]
+    [InlineData("Paxi.KeyValue")]
+    [InlineData("Paxi.Client")]
+    [InlineData("Paxi.Remoting")]
+    [InlineData("Paxi.Simulation")]
+    public void Every_line_fits_the_limit(string project)
+    {
+        var found = SourceProject.Files(project, "*")
+            .Where(static file => Path.GetExtension(file) is ".cs" or ".csproj" or ".conf")
+            .Order(StringComparer.Ordinal)
+            .SelectMany(file => LongLines(file, File.ReadAllText(Path.Combine(SourceProject.Folder(project), file)))
+                .Select(line => $"src/{project}/{file}:{line.LineNumber + 1} has {line.Span.Length} columns"))
+            .ToList();
+
+        Assert.True(found.Count == 0, $"""
+            Wrap these lines to {Limit} columns by hand; dotnet format does not do it. Continue a comment on the next
+            line, break code after a comma or before an operator, and split a long string with +.
+            {string.Join(Environment.NewLine, found)}
+            """);
+    }
+
+    [Theory]
+    [InlineData("A.cs", "//{0}", 118, false)]
+    [InlineData("A.cs", "//{0}\r\n", 118, false)]
+    [InlineData("A.cs", "//{0}", 119, true)]
+    [InlineData("A.cs", "var text = \"{0}\";", 120, true)]
+    [InlineData("A.cs", "var text = \"\"\"\n{0}\n\"\"\";", 121, false)]
+    [InlineData("a.conf", "#{0}", 120, true)]
+    public void Only_a_raw_string_may_exceed_the_limit(string file, string template, int filler, bool isReported)
+    {
+        var text = template.Replace("{0}", new string('x', filler), StringComparison.Ordinal);
+        Assert.Equal(isReported, LongLines(file, text).Any());
+    }
+
+    private static IEnumerable<TextLine> LongLines(string file, string text) => SourceText.From(text).Lines
+        .Where(line => line.Span.Length > Limit && !(Path.GetExtension(file) == ".cs" && IsInRawString(text, line)));
+
+    /// <summary>A line inside a multi-line raw string cannot be wrapped without changing the string.</summary>
+    private static bool IsInRawString(string text, TextLine line) =>
+        SourceProject.Parse(text, "").GetRoot().FindToken(line.Start) is var token
+        && token.Span.Contains(line.Span)
+        && (token.IsKind(SyntaxKind.MultiLineRawStringLiteralToken)
+            || token.IsKind(SyntaxKind.InterpolatedStringTextToken));
+}
