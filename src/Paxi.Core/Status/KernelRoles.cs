@@ -3,10 +3,10 @@ namespace Paxi.Actors.Replicas;
 /// <summary>Names of the kernel's own roles.</summary>
 public static class KernelRoles
 {
-    /// <summary>Group commit: <c>JournalActor</c>.</summary>
+    /// <summary>The role that writes to the journal with group commit: <c>JournalActor</c>.</summary>
     public const string Journal = "journal";
 
-    /// <summary>Client requests in, replies out: <c>GatewayActor</c>.</summary>
+    /// <summary>The role that receives client requests and sends the replies: <c>GatewayActor</c>.</summary>
     public const string Gateway = "gateway";
 
     /// <summary>Membership: the current voters, and changes to them.</summary>

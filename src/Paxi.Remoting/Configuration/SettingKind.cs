@@ -14,7 +14,7 @@ internal sealed partial class SettingKind
         (MayBe, _accepts, _shortest) = (may, accepts, shortest);
 
     /// <summary>
-    /// What HOCON's null reads as: the parser does not tell the value from the word, in quotes or not.
+    /// The text that a HOCON null is read as. The parser does not distinguish it from the string "null".
     /// </summary>
     public const string Null = "null";
 

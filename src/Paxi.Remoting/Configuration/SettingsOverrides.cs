@@ -23,7 +23,7 @@ public sealed record SettingsOverrides
     /// <summary><c>--token-file FILE</c>: the file with the token that this process authenticates with.</summary>
     public string? TokenFile { get; init; }
 
-    /// <summary><c>--authority FILE</c>: for <c>paxi.tls.authority</c>.</summary>
+    /// <summary><c>--authority FILE</c>: overrides <c>paxi.tls.authority</c>.</summary>
     public string? Authority { get; init; }
 
     /// <summary>
@@ -32,7 +32,7 @@ public sealed record SettingsOverrides
     /// </summary>
     public string? Certificate { get; init; }
 
-    /// <summary><c>--key FILE</c>: for <c>paxi.tls.key</c>.</summary>
+    /// <summary><c>--key FILE</c>: overrides <c>paxi.tls.key</c>.</summary>
     public string? Key { get; init; }
 
     /// <summary>

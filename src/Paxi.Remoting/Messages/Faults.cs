@@ -16,7 +16,9 @@ public sealed record CrashFault(TimeSpan For) : Fault(For);
 /// <summary>Nothing that this replica sends reaches <paramref name="To"/>.</summary>
 public sealed record DropFault(ReplicaId To, TimeSpan For) : Fault(For);
 
-/// <summary>What this replica sends to <paramref name="To"/> arrives later by <paramref name="Delay"/>.</summary>
+/// <summary>
+/// Delays every message that this replica sends to <paramref name="To"/> by <paramref name="Delay"/>.
+/// </summary>
 public sealed record SlowFault(ReplicaId To, TimeSpan Delay, TimeSpan For) : Fault(For);
 
 /// <summary>

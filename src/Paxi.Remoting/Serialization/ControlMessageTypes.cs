@@ -15,7 +15,7 @@ internal sealed class ControlMessageTypes
     private readonly List<Type> _lists = [];
     private readonly HashSet<Type> _seen = [];
 
-    /// <summary>Objects by the number that stands for them on the wire.</summary>
+    /// <summary>The object types, indexed by their number on the wire.</summary>
     public IReadOnlyList<Type> Objects => _objects;
 
     /// <summary>Arrays and lists of objects; they go by name.</summary>

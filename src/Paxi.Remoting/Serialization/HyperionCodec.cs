@@ -138,8 +138,8 @@ internal sealed class HyperionCodec
     }
 
     /// <summary>
-    /// Writes whatever stands behind an <see cref="IReadOnlyList{T}"/> as an array. What the compiler makes of a
-    /// collection expression is a type without a name, which nobody could put on a list.
+    /// Writes any <see cref="IReadOnlyList{T}"/> as an array. The compiler turns a collection expression into an
+    /// unnamed type, which could not be put on the list of allowed types.
     /// </summary>
     private sealed class ReadOnlyListFactory : ValueSerializerFactory
     {

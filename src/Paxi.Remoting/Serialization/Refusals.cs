@@ -10,7 +10,7 @@ namespace Paxi.Actors.Wire;
 /// </summary>
 public sealed class Refusals
 {
-    /// <summary>How many kinds are told apart; later ones are counted, not logged.</summary>
+    /// <summary>How many kinds of rejection are tracked. Further kinds are counted, but not logged.</summary>
     public const int MaxKinds = 64;
 
     private const int MaxKindLength = 100;

@@ -72,7 +72,7 @@ internal sealed class HoconFile
     public string? Variable(string name) => _environment(name);
 
     /// <summary>The expanded text of a file.</summary>
-    /// <param name="includedFrom">Where the include stands, or null.</param>
+    /// <param name="includedFrom">The location of the include directive, or null.</param>
     public string Read(string path, string? includedFrom)
     {
         var from = includedFrom is null ? "" : $" (included at {includedFrom})";

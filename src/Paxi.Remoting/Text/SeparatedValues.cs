@@ -23,7 +23,7 @@ public sealed class SeparatedValues(int longestRow)
     /// </summary>
     public char? Separator { get; set; }
 
-    /// <summary>Where the last row began, from 1.</summary>
+    /// <summary>The line on which the last row began, counted from 1.</summary>
     public int Line { get; private set; }
 
     /// <summary>Whether the last line ended within quotes, so that the next one goes on with its row.</summary>

@@ -51,7 +51,7 @@ public static class TextFile
         }
     });
 
-    /// <param name="bytes">Of the whole file.</param>
+    /// <param name="bytes">The contents of the file.</param>
     /// <param name="check">Checks each line, and throws if it does not accept a guessed encoding.</param>
     internal static string Decode(byte[] bytes, Action<TextLines, string> check)
     {

@@ -30,7 +30,7 @@ public sealed class TextLines(Stream stream, int longestLine)
     /// <summary>The number of the last line that was read, starting at 1.</summary>
     public int Number { get; private set; }
 
-    /// <summary>What ended that line; empty at the end of the text.</summary>
+    /// <summary>The line ending of that line. It is empty at the end of the text.</summary>
     public string End { get; private set; } = "";
 
     /// <summary>Whether that line is no UTF-8, and was taken for Windows-1252.</summary>

@@ -88,7 +88,7 @@ internal sealed class ClusterIds : IExtension
         _gates.Keys.Select(gate => gate.ReportedBy(peer)).FirstOrDefault(static cluster => cluster != 0);
 
     /// <summary>Whether an open connection shows that the process at that address is of another cluster.</summary>
-    /// <param name="uid">Of the actor system that is meant; null for any.</param>
+    /// <param name="uid">The UID of the peer's actor system, or null for any.</param>
     public bool IsForeign(Address peer, long? uid = null)
     {
         var name = PeerInfo.NameOf(peer);
@@ -117,5 +117,5 @@ internal sealed class ClusterIds : IExtension
 
 /// <summary>Published on the event stream when a connection turns out to lead to another cluster.</summary>
 /// <param name="Name">The <see cref="PeerInfo.NameOf"/> the peer's address.</param>
-/// <param name="Uid">Of the peer's actor system.</param>
+/// <param name="Uid">The UID of the peer's actor system.</param>
 internal sealed record ForeignPeer(string Name, ulong Uid) : INoSerializationVerificationNeeded;

@@ -19,7 +19,7 @@ internal sealed class FrameReader(int maxFrameBytes)
     /// <summary>Whether the next frame is there as a whole.</summary>
     public bool HasFrame => _to - _from >= HeaderBytes && _to - _from - HeaderBytes >= NextLength;
 
-    /// <summary>Of the frame whose length has come.</summary>
+    /// <summary>The length of the next frame, once its length prefix has arrived.</summary>
     private uint NextLength => BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_from));
 
     /// <summary>Where the next bytes are to be put; never empty. Only while there is no whole frame.</summary>

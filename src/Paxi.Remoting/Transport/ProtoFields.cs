@@ -44,7 +44,7 @@ internal ref struct ProtoFields(ReadOnlyMemory<byte> message)
     /// <summary>Of a field with so many bytes, whose number is below 16.</summary>
     public static int SizeOf(int bytes) => 1 + Google.Protobuf.CodedOutputStream.ComputeLengthSize(bytes) + bytes;
 
-    /// <summary>What stands in front of so many bytes.</summary>
+    /// <summary>Writes the tag and the length of a length-delimited field.</summary>
     public static void Begin(WireWriter writer, int number, int bytes)
     {
         writer.Byte((byte)((number << 3) | Delimited));

@@ -63,7 +63,7 @@ internal sealed class SocketSettings
 
     public bool IsKeepAlive { get; }
 
-    /// <summary>Of the addresses that a name has, those of this family come first.</summary>
+    /// <summary>Addresses of this family are tried first when a name resolves to several.</summary>
     public AddressFamily Family { get; }
 
     public void Apply(Socket socket)
@@ -101,7 +101,7 @@ internal sealed class SocketSettings
         return (new IPEndPoint(address, port), other is null ? null : new IPEndPoint(other, port));
     }
 
-    /// <summary>As it stands in an address: a literal one of IPv6 in brackets.</summary>
+    /// <summary>Formats a host for use in an address: an IPv6 literal is put in brackets.</summary>
     public static string Bracketed(string host) =>
         IPAddress.TryParse(host, out var literal) && literal.AddressFamily == AddressFamily.InterNetworkV6
             ? $"[{host.Trim('[', ']')}]"

@@ -176,7 +176,9 @@ public sealed partial class SocketTransport : Transport
         }
     }
 
-    /// <summary>What was written is sent as far as the kernel takes it at once; nothing is waited for.</summary>
+    /// <summary>
+    /// Sends as much of the pending output as the kernel accepts at once, and does not wait for the rest.
+    /// </summary>
     public override Task<bool> Shutdown()
     {
         _isShutDown = true;

@@ -9,11 +9,11 @@ namespace Paxi.TestKit.Checks;
 /// A batch, represented by a 128-bit digest so that checks can compare it cheaply. The digest is not cryptographic. Two
 /// different batches of one run collide with a probability below 2^-80.
 /// </summary>
-/// <param name="Count">How many commands.</param>
-/// <param name="Digest">Of the payload, and of the kind and the attempt of a share.</param>
+/// <param name="Count">The number of commands.</param>
+/// <param name="Digest">A hash of the payload, and of the kind and the attempt of a share.</param>
 public readonly record struct BatchView(int Count, UInt128 Digest)
 {
-    /// <summary>What a transaction over several logs does in the slot; null when none does.</summary>
+    /// <summary>The step that a transaction over several logs takes in this slot, or null if there is none.</summary>
     public SlotShareKind? Share { get; init; }
 
     /// <summary>Whether the slot has neither a command nor a share.</summary>
@@ -51,7 +51,9 @@ public readonly record struct BatchView(int Count, UInt128 Digest)
         return hash.Value;
     }
 
-    /// <summary>As messages show it: the kind of the share or how many commands, and a part of the digest.</summary>
+    /// <summary>
+    /// Formats the batch for messages: the kind of share or the number of commands, and part of the digest.
+    /// </summary>
     public override string ToString() =>
         Share is { } share ? $"{share.ToString().ToLowerInvariant()} #{(uint)Digest:x8}"
             : Count == 0 ? "no-op" : $"{Count} command{(Count == 1 ? "" : "s")} #{(uint)Digest:x8}";

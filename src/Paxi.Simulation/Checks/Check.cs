@@ -36,7 +36,7 @@ public abstract class Check
     /// <summary>A short name, such as <c>agreement</c>.</summary>
     public abstract string Name { get; }
 
-    /// <summary>Where the property is stated.</summary>
+    /// <summary>The source that states the property, such as a section of a paper.</summary>
     public abstract string Source { get; }
 
     /// <summary>The roles of a replica start, in this epoch.</summary>
@@ -82,7 +82,7 @@ public abstract class Check
     /// </summary>
     public virtual void Restored(ReplicaId replica, string log, long slot, RestoredState state) { }
 
-    /// <summary>That version of a register is durable at the replica.</summary>
+    /// <summary>Called when this version of a register is durable at the replica.</summary>
     public virtual void Holds(ReplicaId replica, string register, RegisterVersion version) { }
 
     /// <summary>The replica answers a client with that version of a register.</summary>
@@ -91,7 +91,9 @@ public abstract class Check
     /// <summary>The replica has forgotten a register whose last version was this deletion.</summary>
     public virtual void Forgets(ReplicaId replica, string register, RegisterVersion version) { }
 
-    /// <summary>Those versions of a register are all that the replica has of it; none replaces another.</summary>
+    /// <summary>
+    /// Called when these versions are all that the replica has of a register. None of them replaces another.
+    /// </summary>
     public virtual void Holds(ReplicaId replica, string register, IReadOnlyCollection<RegisterVersion> siblings) { }
 
     /// <inheritdoc cref="IReplicaObserver.Spreads"/>
@@ -131,8 +133,7 @@ public abstract class Check
     public virtual void LostDisk(ReplicaId replica) { }
 
     /// <summary>
-    /// A client has the answer to an operation: it is completed, or has failed for certain (its <c>Ok</c> is then
-    /// false).
+    /// Called when an operation has completed, or has certainly failed. In the latter case its <c>Ok</c> is false.
     /// </summary>
     public virtual void Answered(ClientAnswer answer) { }
 

@@ -13,8 +13,8 @@ public sealed class ConflictOrderCheck(InstanceBook book) : Check
     private readonly SortedDictionary<ReplicaId, Places> _executed = [];
 
     /// <summary>
-    /// By the first execution anywhere. Of two that conflict that one came first everywhere: whoever executed the later
-    /// one had executed it before.
+    /// The position of each instance, by its first execution on any replica. Of two conflicting instances, the one with
+    /// the lower position came first everywhere, because a replica that executed the later one had already executed it.
     /// </summary>
     private readonly Dictionary<Instance, int> _order = [];
 

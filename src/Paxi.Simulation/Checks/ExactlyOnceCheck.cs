@@ -5,9 +5,9 @@ using Paxi.Actors.OwnMachines;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A command, named by its session and its sequence number in it, takes effect at most once, however often it was sent,
-/// proposed and decided; and a slot has the same effects on every replica, because the sessions are part of the
-/// replicated state.
+/// Checks that a command takes effect at most once, however often it was sent, proposed and decided. A command is
+/// identified by its session and sequence number. Also checks that a slot has the same effects on every replica, since
+/// sessions are part of the replicated state.
 /// </summary>
 public sealed class ExactlyOnceCheck : Check
 {

@@ -3,8 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A replica executes the slots in order, without a gap and none twice, from the start of the log or from the snapshot
-/// that it was restored from; so at any time each replica has executed a prefix of the same sequence.
+/// Checks that each replica executes slots in order, without gaps or repeats, from the start of the log or from its
+/// snapshot. So every replica has always executed a prefix of the same sequence.
 /// </summary>
 public sealed class ExecutedPrefixCheck : Check
 {

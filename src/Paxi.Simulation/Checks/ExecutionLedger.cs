@@ -76,14 +76,14 @@ public sealed class ExecutionLedger
     internal event Action<UInt128, byte[]>? ExecutedFirst;
 
     /// <summary>
-    /// Called once, when the first replica's state machine is told <see cref="IObjectStateMachine.OrderEachObject"/>.
+    /// Raised once, at the first call of <see cref="IObjectStateMachine.OrderEachObject"/> on any replica.
     /// </summary>
     internal event Action? OrdersEachObject;
 
     /// <summary>Raised when a replica starts and creates its state machine.</summary>
     public event Action<ReplicaId>? Restarted;
 
-    /// <summary>The state machine of a replica that starts: an empty one, observed.</summary>
+    /// <summary>Creates an empty, observed state machine for a replica that starts.</summary>
     public IStateMachine Create(ReplicaId replica)
     {
         var execution = new ReplicaExecution(this, Machines.GetValueOrDefault(replica, _machine)());
@@ -98,8 +98,8 @@ public sealed class ExecutionLedger
     }
 
     /// <summary>
-    /// The state machine of one log of a replica, which has one for each; made after <see cref="Create(ReplicaId)"/>,
-    /// which tells that the replica starts anew.
+    /// Creates the state machine of one log, for a replica that has one per log. Call it after
+    /// <see cref="Create(ReplicaId)"/>, which signals that the replica has started.
     /// </summary>
     public IStateMachine Create(ReplicaId replica, string log)
     {
@@ -206,8 +206,8 @@ public sealed class ExecutionLedger
     }
 
     /// <summary>
-    /// The replica has executed the instance. Instances have no one order, so their number stands for the position in
-    /// the log, and the sum of their digests for its chain.
+    /// Records that the replica has executed the instance. Instances have no total order, so their count serves as the
+    /// log position, and the sum of their digests as the hash chain.
     /// </summary>
     internal SlotEffects Executed(ReplicaId replica, Instance instance)
     {
@@ -407,10 +407,10 @@ internal sealed class PendingEffect(UInt128 digest, byte[] body, IReadOnlyList<s
 
     public byte[] Body => body;
 
-    /// <summary>What it is about, where the state machine can tell.</summary>
+    /// <summary>The objects that the command touches, if the state machine can list them.</summary>
     public IReadOnlyList<string> Objects => objects;
 
-    /// <summary>Those in whose logs it was not reported yet.</summary>
+    /// <summary>The objects in whose logs the effect has not been reported yet.</summary>
     public HashSet<string> Left { get; } = [.. objects];
 
     /// <summary>

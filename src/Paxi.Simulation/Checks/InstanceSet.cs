@@ -36,7 +36,7 @@ public sealed class InstanceSet : IEquatable<InstanceSet>
         _ranges.Exists(
             range => range.Owner == instance.Owner && range.First <= instance.Index && instance.Index <= range.Last);
 
-    /// <summary>It has all instances of that owner up to this index.</summary>
+    /// <summary>The index up to which the set contains all of that owner's instances.</summary>
     public long PrefixOf(ReplicaId owner) => _ranges.Find(range => range.Owner == owner && range.First <= 1).Last;
 
     public bool IsWithin(InstanceSet other) =>
@@ -50,7 +50,7 @@ public sealed class InstanceSet : IEquatable<InstanceSet>
     public override int GetHashCode() =>
         _ranges.Count == 0 ? 0 : HashCode.Combine(_ranges.Count, _ranges[0], _ranges[^1]);
 
-    /// <summary>As messages show it: <c>{1.1#3, 1.2#1-7}</c>.</summary>
+    /// <summary>Formats the set for messages, as in <c>{1.1#3, 1.2#1-7}</c>.</summary>
     public override string ToString() => $"{{{string.Join(", ", _ranges.Select(Show))}}}";
 
     private static string Show(InstanceRange range) =>

@@ -6,9 +6,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A replica's state machine, which tells the ledger what takes effect. Its snapshots carry, before the state machine's
-/// own, a digest of all that took effect, so that the ledger can tell whether a restored replica holds exactly what the
-/// snapshot claims to cover.
+/// Wraps a replica's state machine and reports to the ledger what takes effect. Its snapshots start with a digest of
+/// everything that took effect, so the ledger can check that a restored replica holds exactly what the snapshot claims
+/// to cover.
 /// </summary>
 internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution execution, IStateMachine inner)
     : IObjectStateMachine, IWrappedMachine
@@ -38,7 +38,7 @@ internal class ObservedStateMachine(ExecutionLedger ledger, ReplicaExecution exe
         Inner.WriteSnapshot(snapshot);
     }
 
-    /// <summary>What stands before the state machine's own snapshot.</summary>
+    /// <summary>The bytes that precede the wrapped state machine's snapshot.</summary>
     protected ReadOnlyMemory<byte> Header()
     {
         var header = new WireWriter();

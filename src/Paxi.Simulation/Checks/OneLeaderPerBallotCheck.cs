@@ -3,8 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A ballot is led by its owner, and once: a replica that restarts does not lead again with a ballot that it has led
-/// before.
+/// Checks that only its owner leads a ballot, and only once. After a restart, a replica must not lead again with a
+/// ballot that it has led before.
 /// </summary>
 public sealed class OneLeaderPerBallotCheck : Check
 {

@@ -3,7 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// In one ballot, one command at most is voted for in a slot; where the ballot is fast, one at most by each acceptor.
+/// Checks that at most one command is voted for in each slot and ballot. In a fast ballot, each acceptor may vote for
+/// at most one.
 /// </summary>
 public sealed class OneValuePerBallotCheck : Check
 {

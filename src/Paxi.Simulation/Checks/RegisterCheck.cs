@@ -41,7 +41,7 @@ public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
         }
     }
 
-    /// <summary>Without a vote it may forget what it has: nobody counts on that.</summary>
+    /// <summary>A replica without a vote may forget its versions, because no quorum relies on it.</summary>
     public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
         if (_lost.Remove(replica) || !epoch.Members.Contains(replica))
@@ -55,7 +55,7 @@ public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
                 }
             }
 
-            // Others may be in an earlier epoch still, and count on what it has told them there.
+            // Other replicas may still be in an earlier epoch, and rely on what this one reported there.
             if (!_before.TryGetValue(replica, out var all))
             {
                 _before.Add(replica, all = []);
@@ -103,12 +103,14 @@ public sealed class RegisterCheck(EpochBook book, bool isLinearizable) : Check
     }
 
     /// <summary>
-    /// What it had said counts for as long as nobody votes in its place: a quorum that answers without it meets the
-    /// others who have the version.
+    /// The replica's earlier reports count until another replica votes in its place, because a quorum without it
+    /// intersects the others that have the version.
     /// </summary>
     public override void LostDisk(ReplicaId replica) => _lost.Add(replica);
 
-    /// <summary>Whether it has told those in that epoch that it has the version or a later one.</summary>
+    /// <summary>
+    /// Whether the replica has reported, to replicas in that epoch, that it has this version or a later one.
+    /// </summary>
     private bool Has(ReplicaId replica, string register, RegisterVersion version, long epoch)
     {
         if (_before.TryGetValue(replica, out var all)

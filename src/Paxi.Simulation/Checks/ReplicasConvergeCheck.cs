@@ -20,7 +20,7 @@ public sealed class ReplicasConvergeCheck(EpochBook book) : Check
 
     public override string Source => "Vogels, Eventually Consistent (2009)";
 
-    /// <summary>It tells what its disk has.</summary>
+    /// <summary>Forgets what the replica held, because it now reports what its disk has.</summary>
     public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
         foreach (var replicas in _held.Values)

@@ -9,7 +9,7 @@ namespace Paxi.TestKit.Checks;
 /// write, or after a read, a client must not read a version that any client's observations show to be earlier. Reads in
 /// the mode <see cref="ReadMode.Any"/> are not checked.
 /// </summary>
-/// <param name="guarantee">One of them.</param>
+/// <param name="guarantee">The guarantee to check.</param>
 /// <param name="order">Shared by the checks of a run: one client's reads tell what another one's mean.</param>
 /// <param name="model">Knows what the clients issued.</param>
 public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order, StoreModel model) : Check
@@ -53,7 +53,7 @@ public sealed class SessionCheck(SessionGuarantees guarantee, VersionOrder order
     {
         if (read.Result is null)
         {
-            // Which deletion left it absent nothing tells.
+            // There is no way to know which deletion left the key absent.
             if (!model.WasDeleted(read.Key))
             {
                 Violate(

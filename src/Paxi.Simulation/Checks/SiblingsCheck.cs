@@ -173,7 +173,7 @@ public sealed class SiblingsCheck(EpochBook book, ReplicasConvergeCheck placed) 
 
     private sealed class Register
     {
-        /// <summary>Of each version: itself and what it replaces.</summary>
+        /// <summary>Maps each version to itself and the versions that it replaces.</summary>
         public Dictionary<RegisterVersion, Past> Pasts { get; } = [];
 
         /// <summary>

@@ -3,8 +3,8 @@ using Paxi.Actors;
 namespace Paxi.TestKit.Checks;
 
 /// <summary>
-/// A snapshot restores exactly what it claims to cover: every command up to its slot has taken effect, none after it,
-/// and nothing else.
+/// Checks that a snapshot restores exactly what it claims to cover: the effects of all commands up to its slot, and
+/// nothing else.
 /// </summary>
 public sealed class SnapshotCheck : Check
 {

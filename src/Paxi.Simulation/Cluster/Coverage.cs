@@ -28,14 +28,18 @@ public sealed class Coverage
     public long NoOps { get; set; }
 
     /// <summary>
-    /// Executions of a slot long after the first replica had executed it: a replica catches up by the log.
+    /// The number of times that a slot was executed long after its first execution, which means that a replica caught
+    /// up from the log.
     /// </summary>
     public long CaughtUp { get; set; }
 
     /// <summary>State machines restored from a snapshot, after a restart or from a peer.</summary>
     public long SnapshotsRestored { get; set; }
 
-    /// <summary>Of them those of replicas that had executed something since their start: it came from a peer.</summary>
+    /// <summary>
+    /// The number of those restores in which the replica had already executed something since its start, so the
+    /// snapshot came from a peer.
+    /// </summary>
     public long SnapshotsFromPeers { get; set; }
 
     /// <summary>The counters by name; one that was never touched may be absent.</summary>

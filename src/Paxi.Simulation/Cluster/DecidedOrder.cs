@@ -181,7 +181,7 @@ internal sealed class ReadPlacement
 
     public void Add(int read) => _reads.Add(read);
 
-    /// <summary>The writes with the reads in between; false when a read finds no place.</summary>
+    /// <summary>Orders the writes and places the reads between them. Returns false if a read fits nowhere.</summary>
     public bool TryPlace(out List<int> order)
     {
         order = [];

@@ -4,7 +4,7 @@ using Paxi.TestKit.World;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// Where an answer goes that no actor waits for: told at once, on the world's thread, without a mailbox.
+/// Receives replies that no actor waits for. They are delivered at once, on the world's thread, without a mailbox.
 /// </summary>
 internal sealed class ReplyPort(SimulatedSystem host, Action<object> receive) : MinimalActorRef
 {

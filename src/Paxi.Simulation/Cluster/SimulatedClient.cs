@@ -43,10 +43,10 @@ public sealed class SimulatedClient
             ClientActor.Props(settings, transport, cluster.World.Random.Fork($"client {number}")), Name);
     }
 
-    /// <summary>From 1, in the order of creation.</summary>
+    /// <summary>The client's number, counted from 1 in the order of creation.</summary>
     public int Number { get; }
 
-    /// <summary>Its name on the network: <c>c1</c>.</summary>
+    /// <summary>The client's name on the network, such as <c>c1</c>.</summary>
     public string Name { get; }
 
     /// <summary>The client actor; what is sent to it directly is not recorded.</summary>
@@ -171,7 +171,10 @@ public sealed class SimulatedClient
 /// <summary>Commands as a history shows them, and back.</summary>
 internal static class HistoryCommands
 {
-    /// <summary>Without client, times and results; null for a command that histories do not know.</summary>
+    /// <summary>
+    /// Converts a command to an operation without client, times or results. Returns null if histories cannot represent
+    /// the command.
+    /// </summary>
     public static Operation? ToOperation(Command command) => command switch
     {
         SiblingCommand wrapped => ToOperation(SiblingsCodec.Plain(wrapped)),
@@ -217,7 +220,7 @@ internal static class HistoryCommands
         }
     }
 
-    /// <summary>With the results of the reply.</summary>
+    /// <summary>Returns the operation with the reply's outcome and results.</summary>
     public static Operation Complete(Operation operation, Reply reply) => reply.Outcome switch
     {
         Outcome.Unknown => operation,

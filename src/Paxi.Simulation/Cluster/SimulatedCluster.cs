@@ -115,7 +115,8 @@ public sealed class SimulatedCluster : IDisposable
     public ImmutableArray<ReplicaId> Replicas { get; }
 
     /// <summary>
-    /// Replicas that are no voters at first, in the order of their ids; down until <see cref="StartSpares"/>.
+    /// The replicas that are not voters at first, sorted by ID. They are down until <see cref="StartSpares"/> is
+    /// called.
     /// </summary>
     public ImmutableArray<ReplicaId> Spares { get; }
 
@@ -136,13 +137,13 @@ public sealed class SimulatedCluster : IDisposable
 
     public CheckSuite Checks { get; }
 
-    /// <summary>What took effect where.</summary>
+    /// <summary>The record of which commands took effect on which replicas.</summary>
     public ExecutionLedger Ledger { get; }
 
     /// <summary>The model of the key-value store, which follows the commands as they take effect.</summary>
     public StoreModel Model { get; } = new();
 
-    /// <summary>What the clients did and saw, reads of mode <see cref="ReadMode.Any"/> left out.</summary>
+    /// <summary>The history of client operations, without reads in the mode <see cref="ReadMode.Any"/>.</summary>
     public HistoryRecorder History { get; }
 
     /// <summary>The order in which the commands of the history took effect.</summary>
@@ -162,18 +163,18 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>If it is set, it checks what clients see, and <see cref="History"/> stays empty.</summary>
     internal StoreCheck? StoreCheck { get; set; }
 
-    /// <summary>What happened so far.</summary>
+    /// <summary>Counters of the events that the run has exercised so far.</summary>
     public Coverage Coverage { get; } = new();
 
     /// <summary>
-    /// The replica that last won phase 1 with the highest ballot of its log, whether it still lives or not; null before
-    /// the first election. Where each object has a log, it is one leader of many: see <see cref="LeaderOf"/>.
+    /// The replica that last won phase 1 with the highest ballot of its log, even if it is down now. Null before the
+    /// first election. If each object has its own log, this is one of many leaders; see <see cref="LeaderOf"/>.
     /// </summary>
     public ReplicaId? Leader { get; private set; }
 
     /// <summary>
-    /// The replica that led that log before <see cref="Leader"/>, and may not know that it leads no more; null before
-    /// the log's second election.
+    /// The replica that led that log before <see cref="Leader"/>, and may still believe that it leads. Null before the
+    /// second election in the log.
     /// </summary>
     public ReplicaId? Deposed { get; private set; }
 
@@ -181,8 +182,8 @@ public sealed class SimulatedCluster : IDisposable
     public IReadOnlyList<string> LedLogs => _ledLogs;
 
     /// <summary>
-    /// The replica that last won phase 1 in that log with its highest ballot, whether it still lives or not; null when
-    /// none has.
+    /// The replica that last won phase 1 with the highest ballot of that log, even if it is down now. Null if none has
+    /// won.
     /// </summary>
     public ReplicaId? LeaderOf(string log) => _leaders.TryGetValue(log, out var leader) ? leader.Replica : null;
 
@@ -192,7 +193,9 @@ public sealed class SimulatedCluster : IDisposable
     /// <summary>Called at each step that a replica reports, before it goes on.</summary>
     public event Action<Moment, ReplicaId>? Stepped;
 
-    /// <summary>Called after <see cref="Stepped"/> when a replica has won phase 1; of all steps few are that.</summary>
+    /// <summary>
+    /// Raised after <see cref="Stepped"/> when a replica has won phase 1, which is far rarer than other steps.
+    /// </summary>
     public event Action? Elected;
 
     /// <summary>Called when the roles of a replica start in an epoch.</summary>
@@ -317,7 +320,7 @@ public sealed class SimulatedCluster : IDisposable
     public ReplicaStatus? StatusOf(ReplicaId id) => Ask<ReplicaStatus>(id, StatusRequest.Instance);
 
     /// <summary>
-    /// Who proposes for that object, as far as the replica knows. Null as for <see cref="StatusOf"/>.
+    /// The owner of the object, as far as the replica knows. Null in the same cases as <see cref="StatusOf"/>.
     /// </summary>
     public OwnerAnswer? OwnerOf(ReplicaId id, ObjectKey key) => Ask<OwnerAnswer>(id, new OwnerQuery(key));
 

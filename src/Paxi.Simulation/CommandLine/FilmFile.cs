@@ -9,11 +9,11 @@ namespace Paxi.TestKit.Film;
 internal static class FilmFile
 {
     /// <param name="options">With a <see cref="SimulateOptions.FilmFile"/>.</param>
-    /// <param name="protocol">Theirs.</param>
+    /// <param name="protocol">The protocol of those options.</param>
     /// <param name="shortened">The first failure as the report has shown it; null when no seed failed.</param>
-    /// <param name="output">Is told which run it is.</param>
-    /// <param name="error">Is told when the file cannot be written.</param>
-    /// <returns>Whether it is written.</returns>
+    /// <param name="output">Receives a line that names the recorded run.</param>
+    /// <param name="error">Receives the error if the file cannot be written.</param>
+    /// <returns>Whether the file was written.</returns>
     public static bool Write(
         SimulateOptions options, IProtocol protocol, RunReport? shortened, TextWriter output, TextWriter error)
     {

@@ -36,18 +36,21 @@ public sealed record SimulateOptions
     /// <summary>Prints one JSON object as the last line.</summary>
     public bool Json { get; init; }
 
-    /// <summary>Gets a file with the <see cref="RunOptions.Steps"/> of each seed; null writes none.</summary>
+    /// <summary>
+    /// The directory that receives a file with the <see cref="RunOptions.Steps"/> of each seed, or null for no files.
+    /// </summary>
     public string? StepsDirectory { get; init; }
 
     /// <summary>
-    /// Gets the film of the first seed that fails, shortened, or else of the first seed; null writes none.
+    /// The file that receives the film of the first failing seed after shrinking, or of the first seed if none fails.
+    /// Null for no film.
     /// </summary>
     public string? FilmFile { get; init; }
 
     /// <summary>Messages go through the real serializers.</summary>
     public bool Serializes { get; init; } = true;
 
-    /// <summary>Threads, with a world each; 0 takes the number of cores.</summary>
+    /// <summary>The number of threads, each of which runs its own world. With 0, there is one for each core.</summary>
     public int Parallelism { get; init; }
 
     /// <summary>The wall-clock time for shrinking one failure. Only the first few failures are shrunk.</summary>

@@ -25,7 +25,9 @@ internal sealed class SimulateTally(ulong first, int count)
     /// <inheritdoc cref="RunReport.Weaker"/>
     public string? Weaker { get; private set; }
 
-    /// <summary>Of the first seeds, where they passed without a promise of linearizability.</summary>
+    /// <summary>
+    /// The histories of the first seeds that passed, if the protocol does not promise linearizability.
+    /// </summary>
     public SortedDictionary<ulong, History> Unchecked { get; } = [];
 
     public long Operations { get; private set; }

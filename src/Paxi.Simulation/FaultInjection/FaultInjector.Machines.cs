@@ -203,7 +203,7 @@ public sealed partial class FaultInjector
         }
     }
 
-    /// <summary>Whether whoever lost its disk last votes again.</summary>
+    /// <summary>Whether the replica that most recently lost its disk is a voter again.</summary>
     private bool IsReplaced(Epoch epoch) =>
         _lost is not { } lost
         || (epoch.Number > lost.Epoch && epoch.Voters.Contains(lost.Replica)

@@ -58,7 +58,7 @@ public sealed partial class FaultInjector
     /// <summary>How many faults waited for a moment that came.</summary>
     public long MomentsMet { get; private set; }
 
-    /// <summary>Is told of each fault of the plan when it begins.</summary>
+    /// <summary>Called when a fault of the plan begins.</summary>
     internal Action<FaultEvent>? Began { get; set; }
 
     /// <summary>Replicas that have exited after their removal, and stay down.</summary>

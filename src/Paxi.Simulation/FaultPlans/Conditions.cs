@@ -15,7 +15,7 @@ public sealed record Conditions
     /// <summary>Probability that a message arrives twice.</summary>
     public double Duplication { get; init; }
 
-    /// <summary>What the second copy takes on top.</summary>
+    /// <summary>The additional delay of the duplicate.</summary>
     public DelayDistribution DuplicationDelay { get; init; } = DelayDistribution.Constant(TimeSpan.Zero);
 
     /// <summary>Probability that a message takes an extra delay, and so is overtaken.</summary>

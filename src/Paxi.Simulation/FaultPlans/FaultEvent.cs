@@ -273,9 +273,7 @@ public sealed record DiskCopyEvent(TimeSpan At, TimeSpan For, FaultTarget Target
         : $"the disk of {Target} is copied, and the copy is put back later";
 }
 
-/// <summary>
-/// The replica's clock jumps and runs at another rate; the rate goes back to true when the fault ends.
-/// </summary>
+/// <summary>The replica's clock jumps and drifts. The drift ends when the fault ends.</summary>
 public sealed record ClockEvent(TimeSpan At, TimeSpan For, FaultTarget Target, long DriftPartsPerMillion, TimeSpan Step)
     : FaultEvent(At, For)
 {

@@ -33,14 +33,17 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The family in which replicas join and leave.</summary>
     public const string Members = "members";
 
-    /// <summary>The family in which a machine stands still with its clock; a run that has it has no leases.</summary>
+    /// <summary>
+    /// The fault family that suspends a machine together with its clock. A run with this family does not use leader
+    /// leases.
+    /// </summary>
     public const string Suspensions = "suspend";
 
     /// <summary>The family in which a disk is lost with all that it held.</summary>
     public const string LostDisks = "lostdisk";
 
     /// <summary>
-    /// The family of faults that stay to the end; in the swarm where each object has a log, and else when it is named:
+    /// The family of faults that never heal. The swarm includes it if each object has its own log, or if it is named:
     /// <c>--faults swarm,lasting</c>.
     /// </summary>
     public const string LastingFaults = "lasting";
@@ -83,7 +86,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>What the run emphasizes.</summary>
     public RunFocus Focus { get; init; }
 
-    /// <summary>The replicas of each zone; empty when they are as the options of the run say.</summary>
+    /// <summary>The number of replicas in each zone. Empty if the run's options determine them.</summary>
     public ImmutableArray<int> ZoneSizes { get; init; } = [];
 
     /// <summary>Whether replicas join that are no voters at first.</summary>

@@ -17,8 +17,8 @@ public readonly record struct FaultTarget(ReplicaId? Replica)
 }
 
 /// <summary>
-/// The step at which a fault begins: at once, or when its target next does this, after its time. The fault comes
-/// between the step and its announcement.
+/// When a fault begins: at its scheduled time, or when its target next takes this step after that time. The fault
+/// strikes after the step and before the step is announced.
 /// </summary>
 public enum Moment : byte
 {

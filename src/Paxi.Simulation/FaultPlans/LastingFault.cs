@@ -41,13 +41,14 @@ public enum LastingKind : byte
 public sealed record LastingFault(LastingKind Kind, ImmutableArray<ReplicaId> Candidates)
 {
     /// <summary>
-    /// Who is to be removed from the members then, or null. Whether that is done or refused, the others must serve
-    /// afterwards.
+    /// The replica whose removal is requested then, or null. The others must serve afterwards, whether the removal
+    /// succeeds or is rejected.
     /// </summary>
     public ReplicaId? Removed { get; init; }
 
     /// <summary>
-    /// Whether the first candidate is whoever leads a log when it begins; of a link, the end that does not hear.
+    /// Whether the first candidate is the replica that leads a log when the fault begins. For a link fault, that is the
+    /// end that receives nothing.
     /// </summary>
     public bool MeetsLeader { get; init; }
 

@@ -33,7 +33,7 @@ public sealed class FilmPage
     /// <summary>The whole page.</summary>
     public string Html { get; }
 
-    /// <summary>The property that the run broke, in one line; null when it broke none.</summary>
+    /// <summary>A one-line description of the violated property, or null if the run violated none.</summary>
     public string? Failure { get; }
 
     /// <summary>

@@ -1,9 +1,9 @@
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// What a set of clients did and saw, in no particular order, and known to be well formed: every operation has the
-/// fields its kind needs, ends no sooner than it starts, and no client has two operations in progress.
-/// An operation of unknown outcome never ends, and its client may go on after it.
+/// The operations of a set of clients, in no particular order. A history is always well formed: every operation has the
+/// fields that its kind needs and does not end before it starts, and no client has two operations in progress. An
+/// operation with an unknown outcome never ends, and its client may continue after it.
 /// </summary>
 public sealed class History
 {

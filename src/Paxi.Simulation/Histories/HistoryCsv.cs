@@ -25,14 +25,14 @@ internal sealed partial class HistoryCsv
 
     private readonly SeparatedValues _rows = new(HistoryFile.LongestLine);
 
-    /// <summary>Where each of <see cref="Names"/> stands in a row.</summary>
+    /// <summary>The column index of each of <see cref="Names"/>.</summary>
     private int[] _columns = [0, 1, 2, 3, 4];
     private int _width = Names.Length;
     private bool _isFirst = true;
 
     public bool HasKeys => _columns[0] >= 0;
 
-    /// <summary>A key may begin as a comment does; this tells the two apart.</summary>
+    /// <summary>Distinguishes a record from a comment, since a key may start with the comment character.</summary>
     public static bool EndsWithTimes(string line) => Times().IsMatch(line);
 
     /// <summary>The operation that ends with this line, without its client; null when there is none.</summary>

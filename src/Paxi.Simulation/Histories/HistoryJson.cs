@@ -67,7 +67,7 @@ internal sealed class HistoryJson
         }
     }
 
-    /// <summary>Writes all fields that the kind has, so that a line tells what it leaves empty.</summary>
+    /// <summary>Writes every field that this kind of operation has, including the empty ones.</summary>
     public static void Write(Utf8JsonWriter json, Operation operation)
     {
         json.WriteStartObject();
@@ -293,7 +293,7 @@ internal sealed class HistoryJson
     };
 
     /// <summary>
-    /// A text; a number stands for its digits, since keys and values of benchmarks often are numbers.
+    /// Reads a string. A number is accepted as its digits, since benchmarks often use numeric keys and values.
     /// </summary>
     private string? String(ref Utf8JsonReader reader, Fields field, int number) => reader.TokenType switch
     {

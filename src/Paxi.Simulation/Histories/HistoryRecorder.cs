@@ -3,9 +3,9 @@ using System.Diagnostics;
 namespace Paxi.TestKit.Histories;
 
 /// <summary>
-/// Collects a history while clients run; any thread may call it. Every event gets a time of its own, later than that
-/// of the event before it, so that the order in which events were reported is never lost to a coarse clock: an answer
-/// that was reported before an operation was sent is before it in the history, too.
+/// Records a history while clients run. It is thread-safe. Each event gets a later timestamp than the event before it,
+/// so a coarse clock cannot lose their order: a reply that was reported before an operation was sent also precedes it
+/// in the history.
 /// </summary>
 public sealed class HistoryRecorder
 {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Paxi.TestKit.Histories;
 
-/// <summary>What an operation of a history did.</summary>
+/// <summary>The kind of an operation in a history.</summary>
 public enum OperationKind : byte
 {
     /// <summary>
@@ -33,7 +33,7 @@ public sealed record Operation
     /// <summary>The client; it has at most one operation in progress, not counting those of unknown outcome.</summary>
     public long Client { get; init; }
 
-    /// <summary>What was done.</summary>
+    /// <summary>The kind of the operation.</summary>
     public required OperationKind Kind { get; init; }
 
     /// <summary>The key; empty for a transaction, whose parts have the keys.</summary>
@@ -46,8 +46,8 @@ public sealed record Operation
     public string? Expected { get; init; }
 
     /// <summary>
-    /// What a get returned; null means that the key was absent. On a set, delete or compare-and-set a result other
-    /// than null is the value that the operation found, and it is checked; null says nothing.
+    /// The value that a get returned, or null if the key was absent. For a set, delete or compare-and-set it is the
+    /// previous value, which is checked unless it is null.
     /// </summary>
     public string? Result { get; init; }
 
@@ -55,7 +55,8 @@ public sealed record Operation
     public bool? Swapped { get; init; }
 
     /// <summary>
-    /// True: completed. False: certainly without effect. Null: unknown, it may take effect at any later time or never.
+    /// True if the operation completed, false if it certainly had no effect, and null if its outcome is unknown. An
+    /// unknown operation may take effect at any later time, or never.
     /// </summary>
     public bool? Ok { get; init; }
 

@@ -2,7 +2,7 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>What the checker found.</summary>
+/// <summary>The result of a linearizability check.</summary>
 public enum Verdict
 {
     /// <summary>Linearizable: an order of the operations exists that explains every answer.</summary>
@@ -31,12 +31,12 @@ public sealed record CheckLimits
     public long MemoryBytes { get; init; } = 1L << 30;
 
     /// <summary>
-    /// Configurations that the search of a partition may visit. Each partition has so many to itself; all together are
-    /// bounded by time.
+    /// How many configurations the search may visit in each partition. The total over all partitions is limited only by
+    /// time.
     /// </summary>
     public long Configurations { get; init; } = long.MaxValue;
 
-    /// <summary>How many partitions are checked at the same time; 0 stands for the number of cores.</summary>
+    /// <summary>How many partitions are checked in parallel. With 0, one is checked on each core.</summary>
     public int Parallelism { get; init; }
 
     /// <summary>Wall-clock time for making a violation's fragment short.</summary>
@@ -64,31 +64,34 @@ public sealed record CheckReport
     /// <summary>How many operations the history has.</summary>
     public required int Operations { get; init; }
 
-    /// <summary>How many independent parts it was split into: a key each, or the keys that transactions join.</summary>
+    /// <summary>
+    /// The number of independent partitions of the history. A partition is one key, or a set of keys that transactions
+    /// connect.
+    /// </summary>
     public required int Partitions { get; init; }
 
     /// <summary>
-    /// For a no, the key or keys (joined by a comma) of the fragment; for an unknown, of the partition that was not
-    /// decided; null for a yes.
+    /// For a violation, the fragment's keys, separated by commas. For an undecided check, the keys of the undecided
+    /// partition. Null if the history is linearizable.
     /// </summary>
     public string? Key { get; init; }
 
-    /// <summary>Why, in one line; null for a yes.</summary>
+    /// <summary>A one-line reason for the verdict, or null if the history is linearizable.</summary>
     public string? Reason { get; init; }
 
     /// <summary>
-    /// For a no: operations that are impossible together, by start. Each answer in them depends on nothing outside of
-    /// them, so that their impossibility is the history's.
+    /// For a violation, operations that contradict each other, sorted by start time. Their results depend on no other
+    /// operation, so they prove that the history is not linearizable.
     /// </summary>
     public IReadOnlyList<FragmentOperation> Fragment { get; init; } = [];
 
     /// <summary>
-    /// Whether the fragment is impossible whatever its key held when it begins: what happened before it is not needed
-    /// for the contradiction.
+    /// Whether the fragment is contradictory for every initial value of its key, so that earlier operations do not
+    /// matter.
     /// </summary>
     public bool FromAnyState { get; init; }
 
-    /// <summary>For a no: all operations on the fragment's keys, by start.</summary>
+    /// <summary>For a violation, all operations on the fragment's keys, sorted by start time.</summary>
     public IReadOnlyList<Operation> Neighbours { get; init; } = [];
 
     /// <summary>Wall-clock time of the check.</summary>

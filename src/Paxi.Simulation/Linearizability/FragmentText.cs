@@ -6,7 +6,10 @@ namespace Paxi.TestKit.Linearizability;
 /// <summary>An impossible fragment in words.</summary>
 public static class FragmentText
 {
-    /// <summary>Writes the fragment, an operation a line, by start; times count from the first start.</summary>
+    /// <summary>
+    /// Writes the fragment with one operation on each line, sorted by start time. Times are relative to the first
+    /// start.
+    /// </summary>
     public static void Write(TextWriter writer, CheckReport report)
     {
         if (report.Fragment.Count == 0)

@@ -11,9 +11,9 @@ namespace Paxi.TestKit.Linearizability;
 public sealed record FaultInterval(string Label, long Start, long? End);
 
 /// <summary>
-/// Draws a violation as one HTML file that needs nothing else: a bar for each operation in the row of its client, the
-/// faults above them, the impossible fragment in colour, the operation that cannot be explained in red. Light or dark,
-/// as the reader's system is.
+/// Draws a violation as a self-contained HTML file. Each operation is a bar in its client's row, and the faults are
+/// above them. The contradictory fragment is in colour, and the operation that cannot be explained is red. The page
+/// follows the reader's light or dark theme.
 /// </summary>
 public static class HtmlPicture
 {

@@ -21,8 +21,8 @@ internal enum PictureRole
 /// <param name="Left">In pixels.</param>
 /// <param name="Right">In pixels; where the bar ends or fades.</param>
 /// <param name="Room">Up to where a label may go past the bar.</param>
-/// <param name="Label">What stands on or beside it, cut to fit; maybe empty.</param>
-/// <param name="IsOutside">Whether the label stands beside the bar.</param>
+/// <param name="Label">The text on or beside the bar, cut to fit. It may be empty.</param>
+/// <param name="IsOutside">Whether the label is beside the bar.</param>
 internal sealed record PictureBar(
     int Row, double Left, double Right, double Room, string Label, bool IsOutside, string Tip, PictureRole Role,
     OperationKind? Kind, bool IsOpen);
@@ -125,7 +125,7 @@ internal sealed class PictureLayout
         : operation.End is { } end && end < moment ? (ulong)(moment - end)
         : 0;
 
-    /// <summary>What the reader must be able to tell apart; the others fall in between.</summary>
+    /// <summary>The moments that must be visibly apart in the picture. Other moments are placed between them.</summary>
     private IEnumerable<long> Events(IReadOnlyList<FragmentOperation> fragment, IReadOnlyList<FaultInterval> faults) =>
         fragment.Select(static item => item.Operation)
             .SelectMany(static operation => new[] { operation.Start, operation.End ?? operation.Start })
@@ -134,7 +134,7 @@ internal sealed class PictureLayout
             .Append(_from)
             .Append(_to);
 
-    /// <summary>The operations of the fragment are wide enough for what stands on them.</summary>
+    /// <summary>The width that each of the fragment's operations needs for its label.</summary>
     private IEnumerable<(long From, long To, double Pixels)> Rooms(IReadOnlyList<FragmentOperation> fragment) =>
         fragment.Select(item => (
             item.Operation.Start,

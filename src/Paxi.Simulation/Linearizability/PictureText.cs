@@ -4,13 +4,13 @@ using Paxi.TestKit.Histories;
 
 namespace Paxi.TestKit.Linearizability;
 
-/// <summary>Text from outside for HTML and SVG, of any page of the project: safe, and about how wide it is.</summary>
+/// <summary>Escapes untrusted text for HTML and SVG, and estimates its width.</summary>
 public static class PictureText
 {
     private const double NarrowPixels = 6.3;
     private const double WidePixels = 12.5;
 
-    /// <summary>Escapes markup; what cannot be seen is written as its number, but for line ends.</summary>
+    /// <summary>Escapes markup, and writes invisible characters other than line breaks as their numbers.</summary>
     public static string Escape(string text)
     {
         var escaped = new StringBuilder(text.Length);
@@ -29,7 +29,7 @@ public static class PictureText
         return escaped.ToString();
     }
 
-    /// <summary>Writes what cannot be seen, and halves of letters, as their numbers; line ends are kept.</summary>
+    /// <summary>Writes invisible characters and unpaired surrogates as their numbers. Line breaks are kept.</summary>
     public static string Visible(string text)
     {
         var visible = new StringBuilder(text.Length);
@@ -73,7 +73,9 @@ public static class PictureText
     private static double WidthOf(Rune rune) =>
         rune.Value is < 0x1100 or (>= 0x2000 and < 0x2B00) ? NarrowPixels : WidePixels;
 
-    /// <summary>The text, cut with an ellipsis to fit; empty when not even three characters would.</summary>
+    /// <summary>
+    /// Truncates the text with an ellipsis so that it fits. The result is empty if not even three characters fit.
+    /// </summary>
     public static string Fit(string text, double pixels)
     {
         if (Width(text) <= pixels)

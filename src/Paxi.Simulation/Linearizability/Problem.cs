@@ -178,7 +178,7 @@ internal sealed class Problem
     }
 
     /// <summary>
-    /// Values of a key that no step mentions but to write them cannot be told apart: they become one.
+    /// Merges the values of a key that are only written and never observed, since they are indistinguishable.
     /// </summary>
     private void MergeUnobserved(StepCompiler compiler)
     {

@@ -244,9 +244,9 @@ internal sealed class Search
     }
 
     /// <summary>
-    /// A blind write hides whatever stands just before it. So an open blind write of a value that nobody can use any
-    /// more, and whose absence nobody can notice, goes there: in any linearization it can be moved there from later,
-    /// since nobody saw it where it was.
+    /// A blind write hides the write just before it. So an open blind write is placed there if no step can still use
+    /// its value or notice its absence. This is safe: any linearization can move it there from a later position,
+    /// because no step observed it.
     /// </summary>
     private void HideUnused(int writer)
     {

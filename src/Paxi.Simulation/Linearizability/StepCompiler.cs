@@ -21,7 +21,7 @@ internal sealed class StepCompiler
     /// <summary>How many values were met, absence of each key included.</summary>
     public int ValueCount => _count;
 
-    /// <summary>The value that stands for a key's absence.</summary>
+    /// <summary>The value that represents an absent key.</summary>
     public int Absent(int key) => _absent[key];
 
     /// <summary>Appends the steps of an operation.</summary>

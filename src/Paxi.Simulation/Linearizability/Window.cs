@@ -21,7 +21,7 @@ internal static class Window
     public static bool Applies(IEnumerable<Operation> operations) => Partition.Keys(operations).Take(2).Count() == 1;
 
     /// <summary>
-    /// The operation as it stands in a stretch that begins at a moment; null when it says nothing there.
+    /// The operation as seen by a window that starts at the given time, or null if it constrains nothing there.
     /// </summary>
     public static Operation? Seen(Operation operation, long from)
     {

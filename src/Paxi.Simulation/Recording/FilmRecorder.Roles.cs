@@ -14,7 +14,7 @@ namespace Paxi.TestKit.Film;
 /// step's.</content>
 internal sealed partial class FilmRecorder
 {
-    /// <summary>Of the slot that was executed last, whose batch <see cref="TookEffect"/> tells.</summary>
+    /// <summary>The subject of the last executed slot. <see cref="TookEffect"/> supplies its batch.</summary>
     private Subject? _executed;
 
     public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)

@@ -66,9 +66,7 @@ internal sealed partial class FilmRecorder : Check
         _reel.Add(step, Now);
     }
 
-    /// <summary>
-    /// Notes what the recorder is not told of by itself: which links are cut now, and that a check has failed.
-    /// </summary>
+    /// <summary>Records what no callback reports: which links are cut now, and whether a check has failed.</summary>
     private void CatchUp(int lane)
     {
         NoteCuts();

@@ -85,6 +85,8 @@ internal sealed class FilmStep(StepKind kind, int lane = -1)
     /// <summary>The slot, instance or version that a replica's step is about.</summary>
     public string Slot { get; init; } = "";
 
-    /// <summary>That of a batch may be learnt after the step: a vote is told by the batch's digest alone.</summary>
+    /// <summary>
+    /// The subject of a batch may become known after the step, because a vote carries only the batch's digest.
+    /// </summary>
     public Subject? Subject { get; init; }
 }

@@ -13,7 +13,7 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 /// <param name="random">A generator that nothing else uses.</param>
 /// <param name="options">The run.</param>
-/// <param name="promises">Of the protocol.</param>
+/// <param name="promises">The protocol's promises.</param>
 internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options, ProtocolPromises promises)
 {
     private const int MaxRestarts = 45;
@@ -43,9 +43,9 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
         return [.. sizes];
     }
 
-    /// <param name="plan">As for any protocol.</param>
+    /// <param name="plan">The plan that any protocol would get.</param>
     /// <param name="sizes">The replicas of each zone.</param>
-    /// <param name="electionTimeout">Of the plan.</param>
+    /// <param name="electionTimeout">The plan's election timeout.</param>
     public FaultPlan Extend(FaultPlan plan, ImmutableArray<int> sizes, TimeSpan electionTimeout)
     {
         plan = WithPartition(WithGrid(WithCheckpoints(plan), sizes), sizes.Length);
@@ -121,8 +121,8 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
     }
 
     /// <summary>
-    /// Who does a transaction dies between two of its steps, or stands still there and goes on when others have ended
-    /// it.
+    /// The replica that runs a transaction crashes between two of its steps, or pauses there and resumes after others
+    /// have finished the transaction.
     /// </summary>
     private static FaultPlan WithTransactions(FaultPlan plan, SeededRandom own, TimeSpan electionTimeout)
     {
@@ -157,7 +157,8 @@ internal sealed class ObjectLogGenerator(SeededRandom random, RunOptions options
     }
 
     /// <summary>
-    /// Mostly the votes stay, and phase 1 has to tell them: each checkpoint would write those values again.
+    /// Uses large values and rare checkpoints, since each checkpoint would write the values again. So the votes mostly
+    /// stay, and phase 1 has to report them.
     /// </summary>
     private static FaultPlan WithLargeValues(FaultPlan plan, SeededRandom own) =>
         With(With(plan, "snapshot.every-slots", "1000"), "snapshot.every-bytes", Pick(own, "64M", "64M", "2M")) with

@@ -52,7 +52,7 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         : Families.IsEmpty ? "none" : string.Join(',', Families);
 }
 
-/// <summary>What the clients of a run send.</summary>
+/// <summary>The kinds of commands that the clients of a run send.</summary>
 public enum WorkloadKind
 {
     /// <summary>Gets, sets, deletes, compare-and-sets and transactions.</summary>
@@ -159,7 +159,7 @@ public sealed record RunOptions
     /// </summary>
     public TextWriter? Steps { get; init; }
 
-    /// <summary>A plan instead of the one that the seed gives: to repeat a run with fewer faults.</summary>
+    /// <summary>A plan to use in place of the seed's own, for example to repeat a run with fewer faults.</summary>
     public FaultPlan? Plan { get; init; }
 
     /// <summary>Begin no more than this many operations, of those that the seed gives.</summary>

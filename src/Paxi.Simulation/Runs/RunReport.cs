@@ -15,7 +15,7 @@ public sealed record RunReport
 
     public required Workload Workload { get; init; }
 
-    /// <summary>The first property that the run broke; null when it broke none.</summary>
+    /// <summary>The first property that the run violated, or null if it violated none.</summary>
     public Violation? Violation { get; init; }
 
     /// <summary>Why the run is inconclusive although it violated no property, or null if it is conclusive.</summary>
@@ -46,11 +46,12 @@ public sealed record RunReport
 
     public required Coverage Coverage { get; init; }
 
-    /// <summary>What clients did and saw; it may be cut short by a violation.</summary>
+    /// <summary>The history of client operations. It may end early because of a violation.</summary>
     public required History History { get; init; }
 
     /// <summary>
-    /// Of a failed run with revisions, whose <see cref="History"/> is empty: what clients did and saw, a line each.
+    /// The client calls of a failed run with revisions, one on each line. The <see cref="History"/> of such a run is
+    /// empty.
     /// </summary>
     public IReadOnlyList<string> Calls { get; init; } = [];
 

@@ -46,7 +46,9 @@ public static class RunShrinker
 
         private bool IsOver => Stopwatch.GetElapsedTime(_started) > _limit;
 
-        /// <summary>As few operations as break it: halves, then quarters less, and so on.</summary>
+        /// <summary>
+        /// Finds the fewest operations that still fail, by trying to cut half of them, then a quarter, and so on.
+        /// </summary>
         public void CutOperations()
         {
             for (var cut = Best.Operations / 2; cut > 0 && !IsOver;)

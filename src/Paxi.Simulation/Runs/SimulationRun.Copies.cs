@@ -4,7 +4,9 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>Where objects move, state machines cannot be compared at the end; what they answer can.</summary>
+/// <summary>
+/// If objects move between logs, the replicas' final states cannot be compared, so their answers are compared.
+/// </summary>
 public sealed partial class SimulationRun
 {
     /// <summary>For each key all replicas come to give the same answer to a read of their own copy.</summary>

@@ -6,7 +6,7 @@ using Paxi.Actors.Commands;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// The liveness phase: everything has healed, or all that the plan heals, so what the clients ask for must come.
+/// The liveness phase. All faults that the plan heals have healed, so the clients' requests must complete.
 /// </summary>
 public sealed partial class SimulationRun
 {

@@ -7,7 +7,7 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <summary>What the liveness phase asks besides where each object has a log and an owner.</summary>
+/// <summary>The additional liveness checks for protocols in which each object has its own log and owner.</summary>
 public sealed partial class SimulationRun
 {
     /// <inheritdoc cref="Liveness"/>

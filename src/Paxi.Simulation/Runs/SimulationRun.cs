@@ -230,8 +230,8 @@ public sealed partial class SimulationRun : IDisposable
     }
 
     /// <summary>
-    /// Runs until the goal, a violation, or the deadline; roles that keep each other busy while time stands still are a
-    /// violation.
+    /// Runs until the goal is reached, a check fails or the deadline passes. A livelock, in which roles keep each other
+    /// busy without time passing, is a violation.
     /// </summary>
     private void Advance(Func<bool> goal, TimeSpan within)
     {

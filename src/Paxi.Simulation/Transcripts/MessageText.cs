@@ -115,8 +115,8 @@ internal static class MessageText
     private static string Name(PropertyInfo field) => char.ToLowerInvariant(field.Name[0]) + field.Name[1..];
 
     /// <summary>
-    /// The positional fields of a record; who sends stands on the line already; sizes, and the numbers of sessions and
-    /// starts, mean nothing to a reader.
+    /// The positional fields of a record that are worth printing. The sender is already on the line, and sizes, session
+    /// IDs and start numbers mean nothing to a reader.
     /// </summary>
     private static PropertyInfo[] FieldsOf(Type type) => Fields.GetOrAdd(type, static of =>
         of.Namespace?.StartsWith("Paxi", StringComparison.Ordinal) != true || of == typeof(ReplicaId)

@@ -19,7 +19,9 @@ internal sealed class Narrator : Check
 
     public override string Source => "the transcript";
 
-    /// <summary>A slot is told once, when it is first executed, and not how it came to be decided.</summary>
+    /// <summary>
+    /// Whether a slot is reported only once, at its first execution, without the steps that decided it.
+    /// </summary>
     public bool IsBrief { get; set; }
 
     public override void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)

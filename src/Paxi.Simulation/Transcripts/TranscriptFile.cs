@@ -2,11 +2,11 @@ using System.Text;
 
 namespace Paxi.TestKit.Transcripts;
 
-/// <summary>One command of a transcript with what must come of it.</summary>
-/// <param name="Prose">The lines before the command, as they are: what the reader is told.</param>
+/// <summary>One command of a transcript and its expected output.</summary>
+/// <param name="Prose">The explanatory lines before the command, unchanged.</param>
 /// <param name="Command">One line.</param>
 /// <param name="Output">The exact output, each line ended by a newline; empty when nothing may come.</param>
-/// <param name="Line">Of the command in the file, from 1.</param>
+/// <param name="Line">The line number of the command, counted from 1.</param>
 public sealed record TranscriptStep(string Prose, string Command, string Output, int Line);
 
 /// <summary>

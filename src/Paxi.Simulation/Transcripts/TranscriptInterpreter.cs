@@ -34,7 +34,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
     private SimulatedCluster? _cluster;
     private int _commands;
 
-    /// <summary>Is told of the cluster before it starts.</summary>
+    /// <summary>Called with the cluster before it starts.</summary>
     public Action<SimulatedCluster>? Starting { get; init; }
 
     /// <summary>What <c>hide</c> has named so far.</summary>

@@ -111,7 +111,7 @@ public abstract record DelayDistribution
             return (long)(delay * (1.0 + (Jitter * random.NextDouble())) * TimeSpan.TicksPerMillisecond);
         }
 
-        /// <summary>By what stands in the matrix.</summary>
+        /// <summary>Compares the jitter and the contents of the matrix.</summary>
         public bool Equals(ZoneDelay? other) => other is not null && Jitter.Equals(other.Jitter)
             && Milliseconds.GetLength(0) == other.Milliseconds.GetLength(0)
             && Milliseconds.Cast<double>().SequenceEqual(other.Milliseconds.Cast<double>());

@@ -7,7 +7,9 @@ public sealed record DiskOptions
     public DelayDistribution WriteDelay { get; init; } =
         DelayDistribution.Uniform(TimeSpan.FromMicroseconds(100), TimeSpan.FromMicroseconds(800));
 
-    /// <summary>The probability that a commit fails; the store that it failed on fails from then on.</summary>
+    /// <summary>
+    /// The probability that a commit fails. After one failure, all later commits to that open store fail too.
+    /// </summary>
     public double WriteFailure { get; init; }
 
     /// <summary>
@@ -32,7 +34,7 @@ public sealed record DiskOptions
     }
 }
 
-/// <summary>What a disk did so far; a run whose fault never happened proves nothing about it.</summary>
+/// <summary>Counters of a disk's activity. They show whether a run actually exercised its faults.</summary>
 public sealed record DiskCounters
 {
     /// <summary>Commits that were synced.</summary>
@@ -44,12 +46,12 @@ public sealed record DiskCounters
     /// <summary>Commits that a crash took because they were not synced.</summary>
     public long Lost { get; internal set; }
 
-    /// <summary>Commits that outlived a crash although they were not synced, so that nobody was told.</summary>
+    /// <summary>The number of commits that survived a crash although they were never synced or acknowledged.</summary>
     public long Survived { get; internal set; }
 
     /// <summary>Torn records that a recovery found and cut off.</summary>
     public long TornTails { get; internal set; }
 
-    /// <summary>Times that a store was opened: recoveries, the first start included.</summary>
+    /// <summary>How often a store was opened, which is once for the first start and once for each recovery.</summary>
     public long Opened { get; internal set; }
 }

@@ -1,8 +1,8 @@
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// Work of the simulation came in from a thread that does not run it: an Ask timeout, PipeTo, Task.Run, Task.Delay, or
-/// real input and output. Such work comes at a time that no seed can repeat, so the run fails.
+/// Thrown when work enters the simulation from another thread, for example through an Ask timeout, PipeTo, Task.Run,
+/// Task.Delay or real I/O. No seed can reproduce the timing of such work, so the run fails.
 /// </summary>
 public sealed class EscapedWorkException : Exception
 {

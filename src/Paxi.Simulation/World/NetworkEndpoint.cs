@@ -26,7 +26,9 @@ public sealed class NetworkEndpoint
 
     public int Zone { get; }
 
-    /// <summary>Where it runs now; a dead system while it is down.</summary>
+    /// <summary>
+    /// The system in which the endpoint currently runs. While the endpoint is down, this is a dead system.
+    /// </summary>
     public SimulatedSystem System { get; private set; }
 
     /// <summary>What messages cost it; null when they cost nothing.</summary>

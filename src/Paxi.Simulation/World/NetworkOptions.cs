@@ -13,7 +13,9 @@ public sealed record NetworkOptions
     /// <summary>The probability that a message arrives twice, each copy with a delay of its own.</summary>
     public double Duplication { get; init; }
 
-    /// <summary>What the second copy takes on top: a long one brings messages of ballots that are long over.</summary>
+    /// <summary>
+    /// The additional delay of the duplicate. A long delay delivers messages of ballots that ended long ago.
+    /// </summary>
     public DelayDistribution DuplicationDelay { get; init; } = DelayDistribution.Constant(TimeSpan.Zero);
 
     /// <summary>
@@ -58,7 +60,7 @@ public sealed record NetworkOptions
     }
 }
 
-/// <summary>What a network did so far; a run whose fault never happened proves nothing about it.</summary>
+/// <summary>Counters of a network's activity. They show whether a run actually exercised its faults.</summary>
 public sealed record NetworkCounters
 {
     /// <summary>Messages (envelopes, requests, replies) that a replica or a client sent.</summary>

@@ -7,7 +7,9 @@ namespace Paxi.TestKit.World;
 /// </summary>
 public sealed class SimulatedClock
 {
-    /// <summary>The largest drift, either way: half the true speed, or one and a half times it.</summary>
+    /// <summary>
+    /// The largest drift in either direction, in parts per million. It gives half or 1.5 times the true speed.
+    /// </summary>
     public const long LargestDrift = 500_000;
 
     private const long Million = 1_000_000;
@@ -21,7 +23,7 @@ public sealed class SimulatedClock
     /// <summary>Parts per million by which the clock is fast (positive) or slow (negative).</summary>
     public long DriftPartsPerMillion { get; private set; }
 
-    /// <summary>How far the wall time stands from the monotonic time, by steps.</summary>
+    /// <summary>The offset between the wall clock and the monotonic clock that clock steps have caused.</summary>
     public TimeSpan StepOffset => TimeSpan.FromTicks(_step);
 
     /// <summary>The replica's monotonic time at a true time of the world.</summary>

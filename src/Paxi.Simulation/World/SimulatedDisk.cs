@@ -48,7 +48,7 @@ public sealed class SimulatedDisk
     public DiskCounters Counters { get; } = new();
 
     /// <summary>
-    /// Every commit fails from now on, until set back and the store opened again: a dead disk, or a full one.
+    /// Makes every commit fail, like a dead or full disk, until this is reset and the store is opened again.
     /// </summary>
     public bool IsFailing { get; set; }
 
@@ -94,14 +94,14 @@ public sealed class SimulatedDisk
         return store;
     }
 
-    /// <summary>Nothing is synced within <paramref name="span"/>: what was asked waits until it has passed.</summary>
+    /// <summary>Delays all syncs until <paramref name="span"/> has passed.</summary>
     public void Stall(TimeSpan span)
     {
         World.Record("stall-disk", Name, span.Ticks);
         _busyUntil = Math.Max(_busyUntil, World.NowTicks) + span.Ticks;
     }
 
-    /// <summary>Damages what is stored, as a decaying medium does: every read from now on says so.</summary>
+    /// <summary>Corrupts the stored data, like a decaying medium. Every later read reports the damage.</summary>
     public void Corrupt(byte table)
     {
         World.Record("corrupt-disk", Name, table);
@@ -122,7 +122,7 @@ public sealed class SimulatedDisk
         _corrupted.Add(record.Value);
     }
 
-    /// <summary>Loses everything that was ever stored: a new, empty disk.</summary>
+    /// <summary>Erases all stored data, as if the disk were replaced by an empty one.</summary>
     public void Wipe()
     {
         World.Record("wipe-disk", Name);
@@ -358,7 +358,9 @@ internal sealed class SimulatedStore(SimulatedDisk disk, SimulatedSystem host) :
         disk.Close(this);
     }
 
-    /// <summary>Tells the replica, if it lives; one that is paused hears of it when it goes on.</summary>
+    /// <summary>
+    /// Reports the result to the replica if it is alive. A paused replica receives it when it resumes.
+    /// </summary>
     public void Answer(Action<JournalException?> done, JournalException? fault)
     {
         if (Host.IsPaused || _isClosed)

@@ -1,7 +1,8 @@
 namespace Paxi.TestKit.World;
 
 /// <summary>
-/// One direction between two endpoints. What is null here follows the network's <see cref="NetworkOptions"/>.
+/// One direction of the connection between two endpoints. A property that is null takes its value from the network's
+/// <see cref="NetworkOptions"/>.
 /// </summary>
 public sealed class SimulatedLink
 {
@@ -61,7 +62,8 @@ public sealed class SimulatedLink
     }
 
     /// <summary>
-    /// Messages wait for <see cref="Deliver"/> or <see cref="Drop"/>, one by one; envelopes are taken apart.
+    /// Whether messages are held until <see cref="Deliver"/> or <see cref="Drop"/> releases them one by one. Envelopes
+    /// are split into their messages.
     /// </summary>
     public bool IsHeld { get; set; }
 

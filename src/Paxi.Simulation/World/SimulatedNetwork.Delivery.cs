@@ -12,12 +12,12 @@ public sealed partial class SimulatedNetwork
     private const ulong ArriveKind = 0x61727276;
 
     /// <summary>
-    /// Is told what becomes of each message: <c>send</c>, then <c>deliver</c>, <c>lose</c>, <c>cut</c> or
+    /// Called for each event of a message: <c>send</c>, then <c>deliver</c>, <c>lose</c>, <c>cut</c> or
     /// <c>unreachable</c>.
     /// </summary>
     internal Action<string, NetworkDelivery>? Moved { get; set; }
 
-    /// <summary>Is told when a link is cut or opened.</summary>
+    /// <summary>Called when a link is cut or restored.</summary>
     internal Action? CutChanged { get; set; }
 
     internal void Send(NetworkEndpoint from, NetworkEndpoint to, object message, IActorRef? receiver, IActorRef? sender)

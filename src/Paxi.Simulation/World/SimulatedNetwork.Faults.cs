@@ -91,8 +91,8 @@ public sealed partial class SimulatedNetwork
     }
 
     /// <summary>
-    /// Splits the endpoints that are named into groups that do not hear each other; endpoints that are not named,
-    /// clients for instance, hear everyone.
+    /// Partitions the named endpoints into groups that cannot reach each other. Endpoints that are not named, such as
+    /// clients, still reach everyone.
     /// </summary>
     public void Split(params IReadOnlyList<IReadOnlyCollection<string>> groups)
     {
@@ -129,7 +129,7 @@ public sealed partial class SimulatedNetwork
     }
 
     /// <summary>
-    /// Opens every cut and clogged link and drops what links say on their own; the network's options stay.
+    /// Restores every cut or clogged link, and clears all per-link settings. The network's options do not change.
     /// </summary>
     public void Heal()
     {

@@ -36,7 +36,9 @@ public sealed partial class SimulatedNetwork
 
     public SimulatedWorld World { get; }
 
-    /// <summary>May be replaced at any time; links that say something else keep it.</summary>
+    /// <summary>
+    /// The default behaviour of all links. It can be replaced at any time, and per-link settings take precedence.
+    /// </summary>
     public NetworkOptions Options
     {
         get => _options;
@@ -46,8 +48,8 @@ public sealed partial class SimulatedNetwork
     public NetworkCounters Counters { get; } = new();
 
     /// <summary>
-    /// Says how to tell a client from its reference when it did not send over this network; the default finds none, and
-    /// the reply goes straight to the client.
+    /// Finds the endpoint of a client that did not send over this network. By default none is found, and the reply goes
+    /// straight to the client.
     /// </summary>
     public Func<IActorRef, NetworkEndpoint?>? FindClient { get; set; }
 

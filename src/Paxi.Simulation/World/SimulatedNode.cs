@@ -32,7 +32,7 @@ public sealed class SimulatedNode(
     public ReplicaId Id { get; } = id;
 
     /// <summary>
-    /// The replica's id as text; the actor system has the same with a dash, since Akka allows no dot.
+    /// The replica ID as text. The name of the actor system has a dash in place of the dot, which Akka does not allow.
     /// </summary>
     public string Name { get; } = id.ToString();
 
@@ -75,8 +75,8 @@ public sealed class SimulatedNode(
     }
 
     /// <summary>
-    /// Cuts the power: the actor system ends at once, what was not synced is lost or torn. Nothing happens when it is
-    /// down.
+    /// Simulates a power failure: the actor system ends at once, and unsynced writes are lost or torn. Does nothing if
+    /// the node is down.
     /// </summary>
     public void Crash()
     {
@@ -94,10 +94,10 @@ public sealed class SimulatedNode(
         Start();
     }
 
-    /// <summary>Holds everything of it; see <see cref="SimulatedSystem.Pause"/>.</summary>
+    /// <summary>Pauses the node; see <see cref="SimulatedSystem.Pause"/>.</summary>
     public void Pause() => System.Pause();
 
-    /// <summary>The machine stands still, its clock too; see <see cref="SimulatedSystem.Suspend"/>.</summary>
+    /// <summary>Suspends the machine and its clock; see <see cref="SimulatedSystem.Suspend"/>.</summary>
     public void Suspend() => System.Suspend();
 
     public void Resume() => System.Resume();

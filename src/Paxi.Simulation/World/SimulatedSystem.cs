@@ -24,7 +24,7 @@ public sealed class SimulatedSystem
 
     public string Name { get; }
 
-    /// <summary>The position in the order of creation; it stands for the system in the trace hash.</summary>
+    /// <summary>The position in the order of creation. It identifies the system in the trace hash.</summary>
     public int Index { get; }
 
     public ActorSystem ActorSystem =>
@@ -33,10 +33,12 @@ public sealed class SimulatedSystem
     /// <summary>May be shared by the systems that ran on one machine, one after another.</summary>
     public SimulatedClock Clock { get; }
 
-    /// <summary>Paused: nothing of it runs, and nothing is lost; see <see cref="Pause"/>.</summary>
+    /// <summary>
+    /// Whether the system is paused. Nothing in it runs, and nothing is lost; see <see cref="Pause"/>.
+    /// </summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>Killed: nothing of it runs ever again.</summary>
+    /// <summary>Whether the system was killed. Nothing in it will ever run again.</summary>
     public bool IsDead { get; private set; }
 
     /// <summary>
@@ -71,9 +73,9 @@ public sealed class SimulatedSystem
     }
 
     /// <summary>
-    /// Holds back everything as <see cref="Pause"/> does, and its clock stands still until it goes on, as in a virtual
-    /// machine that its hypervisor stops or moves: it does not know that time has passed, and its timers wait for what
-    /// was left of them.
+    /// Pauses the system like <see cref="Pause"/>, and also stops its clock until it resumes. This models a virtual
+    /// machine that is suspended or migrated: it does not notice that time has passed, and its timers keep their
+    /// remaining time.
     /// </summary>
     public void Suspend()
     {
@@ -83,7 +85,7 @@ public sealed class SimulatedSystem
     }
 
     /// <summary>
-    /// Lets the system run again, after either: first what was ready, then the timers that fell due, in their order.
+    /// Resumes a paused or suspended system. Work that was ready runs first, then the timers that became due, in order.
     /// </summary>
     public void Resume()
     {

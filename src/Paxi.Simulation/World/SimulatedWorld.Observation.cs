@@ -32,7 +32,7 @@ public sealed partial class SimulatedWorld
     /// </summary>
     public Func<WorldFailure, bool>? IsExpected { get; set; }
 
-    /// <summary>Is told the kind and the endpoint of each record that has them.</summary>
+    /// <summary>Called with the kind and the endpoint of each trace record that has them.</summary>
     internal Action<string, string>? Recorded { get; set; }
 
     /// <summary>Throws when an error was logged or work escaped to another thread.</summary>

@@ -36,7 +36,7 @@ public sealed partial class SimulatedWorld
     }
 
     /// <summary>
-    /// Runs everything that happens within the next <paramref name="span"/>; time then stands there exactly.
+    /// Runs everything that is due within <paramref name="span"/>, and advances the time by exactly that much.
     /// </summary>
     public RunOutcome Advance(TimeSpan span) => Run(within: span);
 

@@ -12,7 +12,7 @@ public sealed record WorldOptions
     /// </summary>
     public bool ShuffleReadyWork { get; init; }
 
-    /// <summary>The bound of the run queue and of the timers, each; a power of two.</summary>
+    /// <summary>The capacity of the run queue, and separately of the timer queue. It must be a power of two.</summary>
     public int LargestQueue { get; init; } = 1 << 22;
 
     /// <summary>How many failures are kept; later ones are only counted.</summary>
