@@ -27,6 +27,38 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
         await RenewAsync(client);
     }
 
+    [MeasurementFact]
+    public async Task An_idle_watcher_hears_of_a_write()
+    {
+        await using var cluster = new ProcessCluster(3, "store.revisions = on");
+        await cluster.StartAllAsync();
+        var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
+        var leader = await cluster.UntilLeaderAsync();
+        await using var writer = PaxiClient.Connect(settings, settings.Ids[leader]);
+        foreach (var (name, replica) in new[] { ("leader", leader), ("follower", (leader + 1) % 3) })
+        {
+            await using var client = PaxiClient.Connect(settings, settings.Ids[replica]);
+            await using var watch = client.WatchBatchesAsync(KeyRange.Of("k"), new()).GetAsyncEnumerator();
+            await watch.MoveNextAsync();
+            var (writes, delays) = (new List<double>(), new List<double>());
+            for (; delays.Count < 60; await Task.Delay(170))
+            {
+                var sent = Stopwatch.StartNew();
+                var writing = Task.Run(async () =>
+                {
+                    await writer.SetAsync("k", "v");
+                    writes.Add(sent.Elapsed.TotalMilliseconds);
+                });
+                await watch.MoveNextAsync();
+                delays.Add(sent.Elapsed.TotalMilliseconds);
+                await writing;
+            }
+
+            output.WriteLine($"at the {name}: median {delays.Order().ElementAt(30):0.0} ms from sending to hearing, "
+                + $"{writes.Order().ElementAt(30):0.0} ms to the writer's answer");
+        }
+    }
+
     private async Task WatchAsync(PaxiClient client, PaxiClient writer)
     {
         const int changes = 1000;

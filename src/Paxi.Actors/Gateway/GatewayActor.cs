@@ -38,6 +38,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Null where there is no quota.</summary>
     private readonly QuotaGate? _quota;
+
+    /// <summary>Null where the protocol or the state machine has no watches.</summary>
+    private readonly HeldWatches? _watches;
     private ReplicaId? _leader;
     private Ballot _ballot;
     private long _taken;
@@ -64,6 +67,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             Answered = _quota is null ? null : _quota.Take,
         };
         _forwarder = new Forwarder(context, _served, _replies, Context.System.Scheduler);
+        _watches = protocol.Promises.OneLog && context.StoreWatch is { } store
+            ? new HeldWatches(context, store, this, Context, _gate.Take, _replies)
+            : null;
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -87,7 +93,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _quota?.Start();
     }
 
-    protected override void PostStop() => _served.Interrupt();
+    protected override void PostStop()
+    {
+        _served.Interrupt();
+        _watches?.Close();
+    }
 
     protected override void OnReceive(object message)
     {
@@ -108,6 +118,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
                 break;
             case CommandTraces traces:
                 _served.Expect(traces);
+                break;
+            case WatchSignal signal:
+                _watches?.Take(signal);
+                break;
+            case ForwardReplies replies when _watches?.TryTake(replies.Replies) == true:
                 break;
             case ForwardReplies replies:
                 Hand(replies.Replies);
@@ -189,6 +204,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         {
             _log.Debug("refused a request of session {0}: {1}", batch.Session, error ?? $"no {batch.Mode} reads");
             Refuse(batch, RefusalReason.Unsupported, _leader);
+            return;
+        }
+
+        if (_watches?.TryTake(batch) == true)
+        {
             return;
         }
 
@@ -391,6 +411,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private void Interrupt()
     {
         _gate.Interrupt();
+        _watches?.Interrupt();
         _replies.Interrupt();
         Context.Stop(Self);
     }
@@ -405,6 +426,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         new("dropped", _dropped.ToString(CultureInfo.InvariantCulture)),
         new("held", _held.Commands.ToString(CultureInfo.InvariantCulture)),
         .. _gate.Status,
+        .. _watches?.Status ?? [],
         .. _quota?.Status ?? [],
     ]);
 

@@ -390,7 +390,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         var links = new ReplicaLinks(_start.Self, _links, _start.Registry, _starts);
         var context = MakeContext(_random.Fork($"start-{_starts}"), links, isNext);
         context = _start.OwnMachine is { } own ? context.WatchedBy((isNext ? _context?.Watch : null) ?? NewWatch(own))
-            : context.WatchedBy((isNext ? _context?.StoreWatch : null) ?? new StoreWatch(LocalStore.Of(Context.System)));
+            : context.WatchedBy((isNext ? _context?.StoreWatch : null) ?? new StoreWatch());
         _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);
         _links.Tell(new LinksActor.StartRoles(

@@ -20,7 +20,7 @@ internal sealed record StoreSignal(string Name) : IGateMessage, INoSerialization
 /// What a replica knows of its key-value store. The role that executes writes it and the gateway reads it; it lasts through
 /// epochs, and begins anew when the roles start from the journal.
 /// </summary>
-internal sealed class StoreWatch(LocalStore local)
+internal sealed class StoreWatch
 {
     private readonly Lock _gate = new();
     private IActorRef? _gateway;
@@ -34,6 +34,8 @@ internal sealed class StoreWatch(LocalStore local)
 
     /// <summary>Whether the state machine is the key-value store; null until one was made.</summary>
     public bool? IsStore { get; private set; }
+
+    public ChangeFeed Feed { get; } = new();
 
     /// <summary>0 until revisions begin.</summary>
     public long Revision => Volatile.Read(ref _revision);
@@ -69,7 +71,7 @@ internal sealed class StoreWatch(LocalStore local)
     public IStateMachine Attach(IStateMachine machine)
     {
         var store = IWrappedMachine.StoreWithin(machine);
-        store?.StateChanged = OnStateChanged;
+        store?.StateChanged = notification => OnStateChanged(store, notification);
         store?.Retained = OnRetained;
         IsStore = store is not null;
         return machine;
@@ -105,12 +107,15 @@ internal sealed class StoreWatch(LocalStore local)
         gateway?.Tell(StoreSignal.TrimBegan, ActorRefs.NoSender);
     }
 
-    private void OnStateChanged(StoreNotification notification)
+    private void OnStateChanged(KeyValueStore store, StoreNotification notification)
     {
         if (notification.Revision != _revision)
         {
             Volatile.Write(ref _revision, notification.Revision);
-            local.Advance();
+            if (Feed.IsOpen)
+            {
+                Feed.Follow(store, notification.Revision);
+            }
         }
 
         if (notification.LastTick == _ticked.LastTick && notification.Leases > 0 == _ticked.Leases > 0)

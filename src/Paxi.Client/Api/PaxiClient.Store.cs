@@ -1,4 +1,3 @@
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
@@ -105,19 +104,6 @@ public sealed partial class PaxiClient
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
         new LockKeys(Store, name).ObserveAsync(cancellation);
-
-    /// <summary>
-    /// A key may have changed, so the watches read now and not at their next poll. Cheap, and for any thread.
-    /// </summary>
-    internal void WakeWatches() => _store?.Watches.Wake();
-
-    private static void WakeAfter(Command command, Task<Reply> reply, WatchPoller watches)
-    {
-        if (command is not (RenewLeases or GrantLease) && !KeyValueCodec.IsReadOnly(command))
-        {
-            reply.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(watches.Wake);
-        }
-    }
 
     /// <summary>A client whose actor lives on can be used again, and begins anew then.</summary>
     private void CloseStore() => Interlocked.Exchange(ref _store, null)?.Close();

@@ -10,7 +10,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
@@ -66,7 +65,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         Actor = client;
         _intake = new ClientIntake(client, yields: isLive);
         _ownSystem = ownSystem;
-        _ = CloseWithActorAsync(isLive);
+        _ = CloseWithActorAsync();
     }
 
     /// <summary>The client actor, for the Ask pattern: <c>Ask&lt;Reply&gt;(new Get("k"))</c>.</summary>
@@ -227,11 +226,6 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         }
 
         _intake.Add(pending);
-        if (_store is { Watches: { IsRunning: true } watches })
-        {
-            WakeAfter(command, completion.Task, watches);
-        }
-
         if (BlockingCall.IsActive)
         {
             using var registration = cancellation.UnsafeRegister(Cancel, (Actor, pending));
@@ -262,13 +256,9 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     }
 
     /// <summary>Closes the intake when the actor stops. Otherwise the commands in it would wait forever.</summary>
-    private async Task CloseWithActorAsync(bool isLive)
+    private async Task CloseWithActorAsync()
     {
-        // If this actor system hosts a replica, watches learn of a change as soon as that replica has executed it.
-        var local = isLive && Actor is ActorRefWithCell cell ? LocalStore.Of(cell.Underlying.System) : null;
-        local?.Advanced += WakeWatches;
         await Actor.WatchAsync().ConfigureAwait(false);
-        local?.Advanced -= WakeWatches;
         _intake.Close();
         CloseStore();
     }

@@ -56,7 +56,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly ClientSettings _settings;
     private readonly IClientTransport _transport;
     private readonly Random _random;
-    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[4, 4];
+    private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[5, 4];
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Sink _sink;
@@ -201,7 +201,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
 
         // A session takes room at the replicas and a write to open, so a lane gets one only when it needs it.
-        if (command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog))
+        if (command.Lane == ClientLane.Held
+            || (command.Lane != ClientLane.Ordinary && (isOverloaded || session.HasBacklog)))
         {
             session = SessionOf(command.Lane, command.Mode, session.Target);
             isOverloaded = session.Waiting + session.Parked >= _settings.MaxWaiting

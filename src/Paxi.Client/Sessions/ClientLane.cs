@@ -18,4 +18,7 @@ internal enum ClientLane : byte
 
     /// <summary>Other commands with <see cref="StoreCommand.HasPriority"/>.</summary>
     Priority,
+
+    /// <summary>Reads that a replica may hold (<see cref="WatchHold"/>). They always have their own session.</summary>
+    Held,
 }

@@ -72,7 +72,16 @@ internal sealed partial class ClientSession
             return;
         }
 
-        Pause(refusal, now);
+        // Held reads are refused one by one, and only the first of them is a reason to ask another replica.
+        if (!refused[0].IsHeld || refused[0].Target == _target)
+        {
+            Pause(refusal, now);
+        }
+        else
+        {
+            WakeAt(now);
+        }
+
         foreach (var command in refused)
         {
             (command.WasRefused, command.RetryAt) = (true, _pausedUntil);
@@ -206,7 +215,8 @@ internal sealed partial class ClientSession
     private bool Holds(long now)
     {
         _usual = Math.Max(_usual, Waiting + Outstanding);
-        if (Outstanding == 0 || Waiting >= Math.Min(EnoughCommands, (_usual - FewCommands) / 2))
+        if (Outstanding == 0 || _waiting.Peek().IsHeld
+            || Waiting >= Math.Min(EnoughCommands, (_usual - FewCommands) / 2))
         {
             return false;
         }
@@ -272,6 +282,7 @@ internal sealed partial class ClientSession
         _request++;
         var lowest = _window.Lowest;
         var retryAt = now + (_request == _probe ? _interval : Math.Max(_interval, _answers.Late));
+        retryAt += _block[0].IsHeld ? Store.WatchHold.Longest.Ticks : 0;
         List<CommandTrace>? traces = null;
         foreach (var command in _block)
         {
@@ -287,6 +298,7 @@ internal sealed partial class ClientSession
 
             command.WasSentUnlike |= command.FirstLowest != lowest;
             (command.Request, command.RetryAt, command.WasRefused) = (_request, retryAt, false);
+            command.Target = target;
             _bodies.Add((command.Sequence, command.Body));
         }
 

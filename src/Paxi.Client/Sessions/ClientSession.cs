@@ -155,7 +155,7 @@ internal sealed partial class ClientSession
             }
             else if (_window.Find(reader.Sequence) is { } command)
             {
-                longest = Math.Max(longest, now - command.SentAt);
+                longest = command.IsHeld ? longest : Math.Max(longest, now - command.SentAt);
                 if (Denials.IsOne(replies, reader.Status))
                 {
                     Deny(command, Encoding.UTF8.GetString(reader.Body.Span));

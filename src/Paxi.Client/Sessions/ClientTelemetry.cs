@@ -60,6 +60,7 @@ public static class ClientTelemetry
         Put => "put",
         DeleteRange => "delete_range",
         Compact => "compact",
+        ReadChanges read when WatchHold.ChannelOf(read) is not null => "watch",
         ReadChanges => "changes",
         GrantLease => "lease_grant",
         RenewLeases => "lease_renew",

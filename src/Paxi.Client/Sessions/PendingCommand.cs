@@ -50,9 +50,16 @@ internal sealed class PendingCommand
     /// <summary>The read mode. It is <see cref="ReadMode.Log"/> for every write.</summary>
     public ReadMode Mode { get; private set; }
 
+    /// <summary>Whether a replica may take <see cref="WatchHold.Longest"/> longer to answer it.</summary>
+    public bool IsHeld { get; private set; }
+
+    /// <summary>The position of the replica to which it was last sent.</summary>
+    public int Target { get; set; }
+
     public ClientLane Lane => Command switch
     {
         RenewLeases => ClientLane.Renewals,
+        ReadChanges when IsHeld => ClientLane.Held,
         ReadChanges => ClientLane.Watches,
         StoreCommand { HasPriority: true } => ClientLane.Priority,
         _ => ClientLane.Ordinary,
@@ -124,7 +131,8 @@ internal sealed class PendingCommand
         var isReadOnly = KeyValueCodec.IsReadOnly(Command!);
         Mode = isReadOnly ? Command!.Mode ?? settings.ReadMode : ReadMode.Log;
         IsRead = isReadOnly && (Mode != ReadMode.Log || Command is not Invoke);
-        Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks;
+        IsHeld = Mode == ReadMode.Any && Command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
+        Deadline = now + (Command!.Timeout ?? settings.Timeout).Ticks + (IsHeld ? WatchHold.Longest.Ticks : 0);
     }
 
     /// <summary>Prefixes the body with the replica's continuation. Earlier attempts had no effect.</summary>

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Store;
 
 /// <summary>
 /// Orders the waiters of one client for each lock as the store orders their keys. A waiter cannot get the lock while
-/// an earlier one still waits, so only the earliest reads and watches the store. Otherwise each poll for changes would
+/// an earlier one still waits, so only the earliest reads and watches the store. Otherwise each read of changes would
 /// carry a range for every waiter.
 /// </summary>
 internal sealed class LocalWaiters(TimeProvider time)

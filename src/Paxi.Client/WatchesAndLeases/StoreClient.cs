@@ -24,7 +24,7 @@ internal sealed class StoreClient
     public StoreClient(Func<Command, CancellationToken, Task<Reply>> send, TimeProvider time)
     {
         (_send, Time, _origin) = (send, time, time.GetTimestamp());
-        Watches = new WatchPoller(this);
+        Watches = new WatchChannels(this);
         Leases = new LeaseRenewer(this);
         Waiters = new LocalWaiters(time);
         _ranges = new RangeReader(this);
@@ -32,7 +32,7 @@ internal sealed class StoreClient
 
     public TimeProvider Time { get; }
 
-    public WatchPoller Watches { get; }
+    public WatchChannels Watches { get; }
 
     public LeaseRenewer Leases { get; }
 
@@ -101,10 +101,6 @@ internal sealed class StoreClient
         if (reply.Error?.StartsWith(Replies.Stopped, StringComparison.Ordinal) == true)
         {
             Close();
-        }
-        else if (ChangesKeys(command))
-        {
-            Watches.Wake();
         }
 
         return reply;

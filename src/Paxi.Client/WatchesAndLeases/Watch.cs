@@ -4,8 +4,8 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// One listener's cursor and buffer. While it is up to date the <see cref="WatchPoller"/> fills the buffer. When that
-/// is full, or the watch begins in the past, it reads for itself, a page whenever the listener asks, until it is up to
+/// One listener's cursor and buffer. While it is up to date a <see cref="WatchChannel"/> fills the buffer. When that is
+/// full, or the watch begins in the past, it reads for itself, a page whenever the listener asks, until it is up to
 /// date.
 /// </summary>
 internal sealed class Watch
@@ -22,8 +22,11 @@ internal sealed class Watch
     private readonly Queue<(WatchBatch Batch, long Bytes)> _buffer = new();
     private long _bytes;
     private WatchCursor _cursor;
-    private bool _isPolled;
+    private bool _isShared;
     private long _seen;
+
+    /// <summary>The revision of the last batch that the listener got.</summary>
+    private long _told;
 
     /// <summary>Ends the watch when its buffer is empty.</summary>
     private StoreRefusedException? _reset;
@@ -49,13 +52,13 @@ internal sealed class Watch
     public bool WantsPrevious => _options.WantsPrevious;
 
     /// <summary>Null while it reads for itself.</summary>
-    public WatchCursor? PolledCursor
+    public WatchCursor? SharedCursor
     {
         get
         {
             lock (_gate)
             {
-                return _isPolled ? _cursor : null;
+                return _isShared ? _cursor : null;
             }
         }
     }
@@ -64,6 +67,9 @@ internal sealed class Watch
     public long Seen => Volatile.Read(ref _seen);
 
     private WatchBounds Bounds => _store.Watches.Bounds;
+
+    private bool IsProgressDue =>
+        _options.Progress?.Wanted is { } wanted && _told < wanted && wanted < _cursor.Revision;
 
     public static IAsyncEnumerable<WatchBatch> BatchesAsync(
         StoreClient store, KeyRange range, WatchOptions options, CancellationToken cancellation)
@@ -107,7 +113,7 @@ internal sealed class Watch
     }
 
     /// <summary>
-    /// From the poller: all changes of its range from <paramref name="start"/> up to <paramref name="end"/>.
+    /// From its channel: all changes of its range from <paramref name="start"/> up to <paramref name="end"/>.
     /// </summary>
     /// <param name="revision">The store's, when it answered.</param>
     public void Offer(IReadOnlyList<KeyChange> changes, long bytes, WatchCursor start, WatchCursor end, long revision)
@@ -118,7 +124,8 @@ internal sealed class Watch
 
             // Changes do not tell their index, so a watch in the middle of a revision needs a page that begins just
             // there.
-            if (!_isPolled || !_cursor.IsBefore(end) || (_cursor.Index > 0 && _cursor != start))
+            if (!_isShared || _cursor.IsBefore(start) || !_cursor.IsBefore(end)
+                || (_cursor.Index > 0 && _cursor != start))
             {
                 return;
             }
@@ -146,12 +153,23 @@ internal sealed class Watch
         }
     }
 
+    /// <summary>Its listener wants to hear of <see cref="WatchProgress.Wanted"/>.</summary>
+    public void CatchUp()
+    {
+        if (SharedCursor?.Revision <= _options.Progress?.Wanted)
+        {
+            _store.Watches.CatchUp(this);
+        }
+
+        _changed.Set();
+    }
+
     /// <summary>It reads for itself from now on.</summary>
     public void Release()
     {
         lock (_gate)
         {
-            _isPolled = false;
+            _isShared = false;
             _store.Watches.Remove(this);
         }
 
@@ -163,14 +181,17 @@ internal sealed class Watch
         [EnumeratorCancellation] CancellationToken cancellation)
     {
         var watch = new Watch(store, range, options);
+        options.Progress?.Attach(watch);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, store.Closed);
         using var waking = ended.Token.UnsafeRegister(static changed => ((Signal)changed!).Set(), watch._changed);
         try
         {
-            yield return await watch.BeginAsync(cancellation).ConfigureAwait(false);
+            var batch = await watch.BeginAsync(cancellation).ConfigureAwait(false);
             while (true)
             {
-                yield return await watch.NextAsync(cancellation).ConfigureAwait(false);
+                watch._told = batch.Revision;
+                yield return batch;
+                batch = await watch.NextAsync(cancellation).ConfigureAwait(false);
             }
         }
         finally
@@ -213,13 +234,13 @@ internal sealed class Watch
                     throw reset;
                 }
 
-                _isAsked = !(wait < TimeSpan.FromMilliseconds(1) / 2);
+                _isAsked = !(wait < TimeSpan.FromMilliseconds(1) / 2) && !IsProgressDue;
                 if (!_isAsked)
                 {
                     return new WatchBatch([], _cursor.Revision - 1);
                 }
 
-                own = _isPolled ? null : _cursor;
+                own = _isShared ? null : _cursor;
             }
 
             if (own is { } cursor)
@@ -238,11 +259,12 @@ internal sealed class Watch
         }
     }
 
-    /// <summary>The poller runs on the thread pool. While it makes no progress, the watch reads for itself.</summary>
+    /// <summary>Channels run on the thread pool. While that is starved, the watch reads for itself.</summary>
     private void WaitBlocking()
     {
-        var rounds = _store.Watches.Rounds;
-        if (!_changed.Wait(WatchPoller.IdleInterval * 1.5) && rounds == _store.Watches.Rounds)
+        var probe = Task.Factory.StartNew(
+            static () => { }, CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default);
+        if (!_changed.Wait(WatchChannel.PollInterval * 1.5) && !probe.IsCompleted)
         {
             Release();
         }
@@ -273,7 +295,7 @@ internal sealed class Watch
             Take(page.Changes, SizeOf(page.Changes), WatchCursor.After(page));
             if (page.NextRevision > page.Revision)
             {
-                _isPolled = true;
+                _isShared = true;
                 _store.Watches.Add(this);
             }
         }
@@ -295,6 +317,10 @@ internal sealed class Watch
             _buffer.Enqueue((new WatchBatch(changes, end.Revision - 1), bytes));
             (_bytes, _isAsked) = (_bytes + bytes, false);
             Bounds.Count(bytes);
+            _changed.Set();
+        }
+        else if (IsProgressDue)
+        {
             _changed.Set();
         }
     }

@@ -3,36 +3,10 @@ using System.Text;
 namespace Paxi.Actors.Store;
 
 /// <summary>The watches that one <see cref="ReadChanges"/> serves.</summary>
-internal sealed class WatchGroup(bool wantsPrevious)
+internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, bool wantsPrevious)
 {
-    public const int MaxRanges = 1024;
-    private const int MaxRangeBytes = 256 << 10;
-
-    private readonly List<KeyRange> _ranges = [];
-    private readonly List<Watch[]> _watches = [];
-    private int _bytes;
-
-    public static List<WatchGroup> Of(IEnumerable<Watch> watches)
-    {
-        var groups = new List<WatchGroup>();
-        foreach (var kind in watches.GroupBy(static watch => watch.WantsPrevious))
-        {
-            WatchGroup? group = null;
-            foreach (var sameRange in kind.GroupBy(static watch => watch.Range))
-            {
-                if (group is null || group._ranges.Count == MaxRanges || group._bytes > MaxRangeBytes)
-                {
-                    groups.Add(group = new WatchGroup(kind.Key));
-                }
-
-                group._ranges.Add(sameRange.Key);
-                group._watches.Add([.. sameRange]);
-                group._bytes += sameRange.Key.Start.Length + sameRange.Key.End.Length;
-            }
-        }
-
-        return groups;
-    }
+    private readonly List<KeyRange> _ranges = [.. watches.Keys];
+    private readonly List<Watch[]> _watches = [.. watches.Values.Select(static sameRange => sameRange.ToArray())];
 
     /// <summary>From the watch that is furthest behind; null when none is left.</summary>
     /// <param name="seen">The highest revision of the store that one of them has seen so far.</param>
@@ -44,7 +18,7 @@ internal sealed class WatchGroup(bool wantsPrevious)
         {
             foreach (var watch in sameRange)
             {
-                if (watch.PolledCursor is { } cursor)
+                if (watch.SharedCursor is { } cursor)
                 {
                     least = least is null || cursor.IsBefore(least.Value) ? cursor : least;
                     seen = Math.Max(seen, watch.Seen);

@@ -13,6 +13,8 @@ public sealed record WatchOptions
     /// After this long without a change, the watch reports its progress in an empty batch. Null disables these batches.
     /// </summary>
     public TimeSpan? ProgressInterval { get; init; }
+
+    internal WatchProgress? Progress { get; init; }
 }
 
 /// <summary>

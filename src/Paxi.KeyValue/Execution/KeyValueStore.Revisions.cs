@@ -44,6 +44,28 @@ public sealed partial class KeyValueStore
     /// <returns>Null if revisions are not enabled.</returns>
     internal FrozenRange? Freeze(KeyRange range, long maxBytes) => _mvcc?.Frozen.Open(range, maxBytes);
 
+    /// <summary>Lists the keys that have changed, from a revision on, each with the revision of its change.</summary>
+    /// <returns>False if the history does not have them all, or if <paramref name="take"/> returned false.</returns>
+    internal bool TryListChangedKeys(long from, Func<long, ReadOnlySpan<byte>, bool> take)
+    {
+        if (_mvcc is null || from > _mvcc.Revision + 1 || from < _mvcc.History.Oldest
+            || from < Retention.ResetRevision)
+        {
+            return false;
+        }
+
+        var changes = _mvcc.History.Changes;
+        for (var number = changes.Find(from); number < changes.End; number++)
+        {
+            if (!take(changes.RevisionOf(number), changes[number].Key))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     private void ExecuteMvcc(StoreCode code, ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         var before = Notification;

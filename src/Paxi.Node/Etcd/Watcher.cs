@@ -27,6 +27,7 @@ internal sealed class Watcher(
     private readonly bool _wantsPuts = !request.Filters.Contains(WatchCreateRequest.Types.Filter.NoPut);
     private readonly bool _wantsDeletes = !request.Filters.Contains(WatchCreateRequest.Types.Filter.NoDelete);
     private readonly TaskCompletionSource _cancelled = new();
+    private readonly WatchProgress _progress = new();
     private long _told = from - 1;
     private long _owed = long.MaxValue;
     private int _quiet;
@@ -43,7 +44,12 @@ internal sealed class Watcher(
     public bool IsAt(long revision) => from - 1 <= revision && revision <= Volatile.Read(ref _told);
 
     /// <summary>It tells its revision when it has come to that one.</summary>
-    public void OweProgress(long revision) => Interlocked.CompareExchange(ref _owed, Math.Max(revision, from - 1), long.MaxValue);
+    public void OweProgress(long revision)
+    {
+        revision = Math.Max(revision, from - 1);
+        Interlocked.CompareExchange(ref _owed, revision, long.MaxValue);
+        _progress.Ask(revision);
+    }
 
     public void Cancel() => _cancelled.TrySetResult();
 
@@ -106,7 +112,13 @@ internal sealed class Watcher(
     /// <returns>The bytes of a batch for which there was no room.</returns>
     private async Task<long> FollowAsync(KeyRange range, CancellationToken cancellation)
     {
-        var options = new WatchOptions { FromRevision = _told + 1, WantsPrevious = request.PrevKv, ProgressInterval = Beat };
+        var options = new WatchOptions
+        {
+            FromRevision = _told + 1,
+            WantsPrevious = request.PrevKv,
+            ProgressInterval = Beat,
+            Progress = _progress,
+        };
         var (response, bytes, unfinished) = (new WatchResponse(), 0L, 0L);
         await foreach (var batch in backend.Client.WatchBatchesAsync(range, options, cancellation))
         {

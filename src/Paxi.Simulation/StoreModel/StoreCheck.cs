@@ -110,6 +110,12 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
             _revision = Math.Max(_revision, result.Revision);
         }
 
+        // A watch takes a lower revision in a later linearizable read for a reset, so a pushed revision counts too.
+        if (IsHeld(call.Command) && reply.Store is ChangesResult pushed)
+        {
+            _revision = Math.Max(_revision, pushed.Revision);
+        }
+
         var place = write is not null && reply.Outcome == Outcome.Done ? Claim(call, write, reply) : Find(call, reply);
         _answered = call.Least is null ? _answered : Math.Max(_answered, place);
     }
@@ -159,7 +165,11 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
                 continue;
             }
 
-            expected = StoreText.Of(ModelStep.Do(_states[place], call.Command).Reply);
+            // A held read survives a compaction during its wait. Its changes must still be complete.
+            var state = IsHeld(call.Command) && reply.Outcome == Outcome.Done
+                ? _states[place] with { Oldest = 1 }
+                : _states[place];
+            expected = StoreText.Of(ModelStep.Do(state, call.Command).Reply);
             if (expected == answer)
             {
                 return place;
@@ -181,6 +191,8 @@ internal sealed partial class StoreCheck(StoreChoices choices, StoreBounds bound
                 $"{StoreText.Of(write.Command)} takes effect more often than it was sent and has not failed");
         }
     }
+
+    private static bool IsHeld(Command command) => command is ReadChanges read && WatchHold.ChannelOf(read) is not null;
 
     private static string Cut(string text) => text.Length <= MostShown ? text : $"{text[..MostShown]}…";
 

@@ -27,6 +27,8 @@ internal static class StoreText
             + Option("create from", scan.MinCreateRevision) + Option("create to", scan.MaxCreateRevision),
         Conditional all => $"when {List(all.When, Of)} then {List(all.Then, Of)} else {List(all.Else, Of)}",
         Compact compact => Text($"compact {compact.Revision}"),
+        ReadChanges read when WatchHold.ChannelOf(read) is not null =>
+            Text($"wait for changes of {List(read.Ranges.Skip(1).ToList(), Of)} from {read.FromRevision}"),
         ReadChanges read => Text($"changes of {List(read.Ranges, Of)} from {read.FromRevision}"),
         GrantLease grant => Text($"grant {grant.TimeToLive.TotalMilliseconds} ms{Option("as", grant.Id)}"),
         RenewLeases renew => $"renew {List(renew.Ids, Of)}",

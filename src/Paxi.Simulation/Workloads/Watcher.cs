@@ -36,6 +36,7 @@ internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRa
             ? [range, KeyRange.Of(Pick(first.Entries).Key)]
             : [range];
         var poll = new ReadChanges(ranges, first.Revision + 1) { WantsPrevious = Chance(50) };
+        var isHeld = Chance(60);
         for (var polls = Random.Next(MostPolls); polls >= 0; polls--)
         {
             if (Chance(5))
@@ -43,7 +44,7 @@ internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRa
                 Wait(Scene.Mix.TimeToLive);
             }
 
-            yield return poll with { Mode = Mode() };
+            yield return isHeld ? WatchHold.Of(poll, channel: 1) : poll with { Mode = Mode() };
             if (Reply.Store is StoreRefusal { Fault: StoreFault.Compacted })
             {
                 Count("watches that fell behind");
@@ -52,6 +53,7 @@ internal sealed class Watcher(StoreScene scene, SimulatedClient client, SeededRa
 
             if (Result is ChangesResult page)
             {
+                Scene.Cluster.Coverage["changes pushed"] += isHeld ? page.Changes.Count : 0;
                 Follow(poll, page);
                 poll = poll with { FromRevision = page.NextRevision, FromIndex = page.NextIndex };
             }

@@ -51,7 +51,8 @@ public sealed class WatchTests : IDisposable
                 log.Where(change => change.Revision >= from && range.Contains(KeyRange.Of(change.Key).Start.Span)), await seen);
         }
 
-        Assert.All(_store.Sent, static command => Assert.Equal(ReadMode.Log, command.Mode));
+        Assert.All(_store.Sent.Cast<ReadChanges>(), static read =>
+            Assert.Equal(WatchHold.ChannelOf(read) is null ? ReadMode.Log : ReadMode.Any, read.Mode));
 
         long Write(string[] written, byte[] value)
         {
@@ -77,7 +78,7 @@ public sealed class WatchTests : IDisposable
             Assert.Equal($"k{number}", Assert.Single((await NextAsync(watches[number])).Changes).Key);
         }
 
-        await UnsteadyClient.UntilAsync(() => Sizes().Contains(2500 - 2048));
+        await UnsteadyClient.UntilAsync(() => Sizes().Contains(2500 - (2 * WatchChannels.MaxRanges)));
         Assert.Equal(1024, Sizes().Max());
 
         IEnumerable<int> Sizes() => _store.Sent.OfType<ReadChanges>().Select(static read => read.Ranges.Count);
@@ -229,10 +230,51 @@ public sealed class WatchTests : IDisposable
         poll.SetResult();
         Assert.Equal(changed, Assert.Single((await NextAsync(watch)).Changes).Revision);
         var (due, fire) = await clock.Set.Task;
-        Assert.True(due > 4 * WatchPoller.IdleInterval);
+        Assert.True(due > 4 * WatchChannel.PollInterval);
         fire();
         await compacting;
         Assert.Equal(newest, _store.Do<StoreStatus>(new GetStoreStatus()).OldestRevision);
+    }
+
+    [Fact]
+    public async Task A_replica_that_lags_and_holds_no_read_neither_resets_a_watch_nor_stalls_it()
+    {
+        _store.Put("k");
+        await using var watch = await BeginAsync(KeyRange.All);
+        foreach (var revision in new[] { 1, 3 })
+        {
+            _store.Network = (command, execute) => Task.FromResult(command is ReadChanges { Mode: ReadMode.Any } read
+                ? execute() with { Store = new ChangesResult([], read.FromRevision, 0) { Revision = revision } }
+                : execute());
+            Assert.Equal(_store.Put("k"), Assert.Single((await NextAsync(watch)).Changes).Revision);
+        }
+    }
+
+    [Fact]
+    public async Task A_new_watch_and_a_request_for_progress_do_not_wait_for_the_held_read()
+    {
+        var held = new TaskCompletionSource();
+        _store.Network = async (command, execute) =>
+        {
+            if (command is ReadChanges { Mode: ReadMode.Any, Ranges.Count: 2 })
+            {
+                await held.Task;
+            }
+
+            return execute();
+        };
+        var progress = new WatchProgress();
+        await using var first = await BeginAsync(KeyRange.Of("a"), new WatchOptions { Progress = progress });
+        await UnsteadyClient.UntilAsync(() => _store.Sent.Any(static command => command.Mode == ReadMode.Any));
+        var revision = _store.Put("other");
+        progress.Ask(revision);
+        Assert.Equal(revision, (await NextAsync(first)).Revision);
+
+        // As a replica does when the next read of the channel arrives.
+        var replaced = Interlocked.Exchange(ref held, new TaskCompletionSource());
+        replaced.SetResult();
+        await using var second = await BeginAsync(KeyRange.Of("b"));
+        Assert.Equal(_store.Put("b"), (await NextAsync(second)).Revision);
     }
 
     [Fact]
@@ -247,10 +289,10 @@ public sealed class WatchTests : IDisposable
     }
 
     [Fact]
-    public async Task Polling_ends_with_the_last_watch_and_watches_end_with_the_client()
+    public async Task A_channel_ends_with_the_last_watch_and_watches_end_with_the_client()
     {
         await (await BeginAsync(KeyRange.All)).DisposeAsync();
-        await UnsteadyClient.UntilAsync(() => !StoreClient.Of(_store).Watches.IsRunning);
+        await UnsteadyClient.UntilAsync(() => StoreClient.Of(_store).Watches.Count == 0);
 
         await using var watch = await BeginAsync(KeyRange.All);
         var next = NextAsync(watch);

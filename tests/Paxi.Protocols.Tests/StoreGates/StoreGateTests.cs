@@ -174,22 +174,6 @@ public sealed class StoreGateTests
         }
     }
 
-    [Fact]
-    public void The_process_of_each_replica_hears_that_the_revision_has_advanced()
-    {
-        using var store = new StoreCluster("paxos");
-        store.Do<PutResult>(PutOne);
-        store.Advance(1);
-        var heard = 0;
-        LocalStore.Of(store.Cluster.Node("1.3").System.ActorSystem).Advanced += () => heard++;
-        store.Do<ScanResult>(new Scan(KeyRange.All));
-        store.Advance(1);
-        Assert.Equal(0, heard);
-        store.Client.Execute(new Set("k", "2"u8.ToArray()));
-        store.Advance(1);
-        Assert.Equal(1, heard);
-    }
-
     private static byte[] Tick(int after) => Body(new Tick(after, TimeSpan.FromSeconds(1)));
 
     private static byte[] Body(StoreCommand command)

@@ -22,7 +22,8 @@ public sealed class StoreRunTests
     public void Protocols_with_one_log_keep_every_promise_of_the_store_under_the_swarm(string algorithm)
     {
         var coverage = Passed(algorithm, seeds: 4);
-        string[] exercised = ["revisions", "leases that ran out", "changes watched", "locks taken", "further pages"];
+        string[] exercised =
+            ["revisions", "leases that ran out", "changes watched", "changes pushed", "locks taken", "further pages"];
         Assert.All(exercised, what => Assert.True(coverage[what] > 0, what));
     }
 

@@ -1,0 +1,114 @@
+using System.Runtime.InteropServices;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>
+/// The held reads, by channel, by age, and by key. Each range is filed under the prefix that all its keys share, so a
+/// changed key costs one lookup for each length of prefix in use, however many reads are held.
+/// </summary>
+internal sealed class HeldReadIndex
+{
+    private const long MaxBytes = 64 << 20;
+
+    private readonly Dictionary<(ulong Session, int Channel), HeldRead> _byChannel = [];
+    private readonly LinkedList<HeldRead> _byAge = [];
+
+    /// <summary>By the hash of the prefix. A collision only costs a comparison.</summary>
+    private readonly Dictionary<int, HashSet<HeldRead>> _byPrefix = [];
+
+    /// <summary>How many ranges have a prefix of each length.</summary>
+    private readonly Dictionary<int, int> _lengths = [];
+    private long _bytes;
+
+    public int Count => _byAge.Count;
+
+    public HeldRead? Oldest => _byAge.First?.Value;
+
+    public HeldRead? Find((ulong Session, int Channel) id) => _byChannel.GetValueOrDefault(id);
+
+    /// <summary>Its channel must be free. False if there is no room.</summary>
+    public bool TryAdd(HeldRead held)
+    {
+        if (_bytes + held.Bytes > MaxBytes)
+        {
+            return false;
+        }
+
+        _bytes += held.Bytes;
+        _byChannel.Add(held.Id, held);
+        held.Node = _byAge.AddLast(held);
+        foreach (var prefix in PrefixesOf(held))
+        {
+            (CollectionsMarshal.GetValueRefOrAddDefault(_byPrefix, KeyHash.Of(prefix.Span), out _) ??= []).Add(held);
+            CollectionsMarshal.GetValueRefOrAddDefault(_lengths, prefix.Length, out _)++;
+        }
+
+        return true;
+    }
+
+    public void Remove(HeldRead held)
+    {
+        _bytes -= held.Bytes;
+        _byChannel.Remove(held.Id);
+        _byAge.Remove(held.Node!);
+        held.Node = null;
+        foreach (var prefix in PrefixesOf(held))
+        {
+            var hash = KeyHash.Of(prefix.Span);
+            if (_byPrefix.TryGetValue(hash, out var reads) && reads.Remove(held) && reads.Count == 0)
+            {
+                _byPrefix.Remove(hash);
+            }
+
+            if (--_lengths[prefix.Length] == 0)
+            {
+                _lengths.Remove(prefix.Length);
+            }
+        }
+    }
+
+    /// <summary>The reads that wait for this change, in an order that does not depend on the hashes.</summary>
+    public IEnumerable<HeldRead> WaitingFor(ChangedKey change)
+    {
+        HashSet<HeldRead>? found = null;
+        foreach (var length in _lengths.Keys)
+        {
+            if (length > change.Key.Length
+                || !_byPrefix.TryGetValue(KeyHash.Of(change.Key.AsSpan(0, length)), out var reads))
+            {
+                continue;
+            }
+
+            foreach (var held in reads)
+            {
+                if (held.Read.FromRevision <= change.Position && held.Ranges.Contains(change.Key))
+                {
+                    (found ??= []).Add(held);
+                }
+            }
+        }
+
+        return found is null ? [] : found.OrderBy(static held => held.Id);
+    }
+
+    private static IEnumerable<ReadOnlyMemory<byte>> PrefixesOf(HeldRead held) => held.Read.Ranges
+        .Where(static range => range.Contains(range.Start.Span))
+        .Select(static range => range.Start[..SharedLength(range)]);
+
+    private static int SharedLength(KeyRange range)
+    {
+        if (range.IsSingle || range.IsEndless)
+        {
+            return range.IsSingle ? range.Start.Length : 0;
+        }
+
+        // The end of a prefix range is the prefix with its last byte incremented.
+        var shared = range.Start.Span.CommonPrefixLength(range.End.Span);
+        return shared == range.End.Length - 1 && shared < range.Start.Length
+            && range.Start.Span[shared] + 1 == range.End.Span[shared]
+            ? shared + 1
+            : shared;
+    }
+}

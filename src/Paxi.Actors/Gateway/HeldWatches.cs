@@ -1,0 +1,263 @@
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>
+/// Pushes changes to watchers. It holds each read that has a <see cref="WatchHold"/> until the replica executes a
+/// change in one of its ranges, and then passes it on as an ordinary local read. A read for which there is no room
+/// is passed on at once. While nobody watches, this has no timer and sends nothing.
+/// </summary>
+/// <param name="actor">The gateway's.</param>
+/// <param name="pass">Takes a read that is to be executed now.</param>
+/// <param name="replies">Answers the client directly.</param>
+internal sealed class HeldWatches(
+    ReplicaContext context, StoreWatch store, IWithTimers gateway, IActorContext actor, Action<IncomingBatch> pass,
+    ReplyRouter replies)
+{
+    private const int TicksPerPeerRound = 10;
+
+    /// <summary>The feed is closed after so many ticks without a read.</summary>
+    private const int IdleTicks = 50;
+
+    private static readonly TimeSpan s_tick = WatchHold.Longest / 5;
+
+    private readonly IActorRef _self = actor.Self;
+    private readonly ITimeProvider _time = actor.System.Scheduler;
+    private readonly HeldReadIndex _held = new();
+
+    /// <summary>Both are null while the feed is closed.</summary>
+    private RecentChanges? _recent;
+    private PeerProgress? _peers;
+    private long _ticks;
+    private long _lastReadAt;
+
+    /// <summary>What it adds to the status of the gateway.</summary>
+    public IEnumerable<KeyValuePair<string, string>> Status =>
+        _recent is null ? [] : [new("watch_reads", _held.Count.ToString(CultureInfo.InvariantCulture))];
+
+    private Random Random => field ??= context.Random("watches");
+
+    /// <summary>Takes a well-formed block, if it is of a client and consists of reads that are to be held.</summary>
+    public bool TryTake(IncomingBatch batch)
+    {
+        if (batch.Mode != ReadMode.Any || batch.Origin.Client is null || ReadsOf(batch) is not { } reads)
+        {
+            return false;
+        }
+
+        if (context.Quorums.IndexOf(context.Self) < 0)
+        {
+            // A replica without a vote does not learn what is decided.
+            Redirect(batch);
+            return true;
+        }
+
+        _lastReadAt = _ticks;
+        Open();
+        Follow();
+        reads.ForEach(Take);
+        return true;
+    }
+
+    /// <inheritdoc cref="PeerProgress.TryTake"/>
+    public bool TryTake(ClientReplies answer) => _peers?.TryTake(answer) == true;
+
+    public void Take(WatchSignal signal)
+    {
+        if (_recent is null)
+        {
+            return;
+        }
+
+        Follow();
+        if (signal == WatchSignal.Due)
+        {
+            Tick();
+        }
+    }
+
+    /// <summary>The epoch ends, so the clients should ask again at once.</summary>
+    public void Interrupt()
+    {
+        while (_held.Oldest is { } held)
+        {
+            _held.Remove(held);
+            replies.Send(held.Batch.Origin, new ClientInterrupted(held.Batch.Session));
+        }
+    }
+
+    public void Close()
+    {
+        store.Feed.Close(_self);
+        (_recent, _peers) = (null, null);
+    }
+
+    private List<HeldRead>? ReadsOf(IncomingBatch batch)
+    {
+        List<HeldRead>? reads = null;
+        var reader = new BatchReader(batch);
+        reader.NextBlock();
+        while (reader.NextCommand())
+        {
+            if (Decode(reader.Body) is not { } read || WatchHold.ChannelOf(read) is not { } channel)
+            {
+                return null;
+            }
+
+            var alone = batch.Part(BatchWriter.Block(batch.Session, reader.Lowest, [(reader.Sequence, reader.Body)]));
+            (reads ??= []).Add(
+                new HeldRead((IncomingBatch)alone, reader.Sequence, channel, read) { Since = _time.MonotonicClock });
+        }
+
+        return reads;
+    }
+
+    private static ReadChanges? Decode(ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            // A copy, because the ranges must not keep the whole frame in memory.
+            return StoreRequest.IsOne(body.Span) && StoreRequest.CommandOf(body) is var command
+                && StoreBodies.CodeOf(command.Span) == StoreCode.ReadChanges
+                ? (ReadChanges)StoreCommandReader.Read(command.ToArray())
+                : null;
+        }
+        catch (InvalidCommandException)
+        {
+            return null;
+        }
+    }
+
+    private void Open()
+    {
+        if (_recent is null)
+        {
+            _recent = new RecentChanges(store.Revision + 1);
+            _peers = new PeerProgress(context, (ulong)Random.NextInt64());
+            store.Feed.Open(_self, _recent.End);
+            gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
+        }
+    }
+
+    private void Take(HeldRead held)
+    {
+        if (_held.Find(held.Id) is { } other)
+        {
+            if (other.Sequence >= held.Sequence)
+            {
+                // A duplicate is dropped. A read that was overtaken does not replace its successor.
+                if (other.Sequence > held.Sequence)
+                {
+                    pass(held.Batch);
+                }
+
+                return;
+            }
+
+            Release(other, _recent!.End);
+        }
+
+        var from = held.Read.FromRevision;
+        if (from < _recent!.Start || held.Read.FromIndex > 0)
+        {
+            pass(held.Batch);
+        }
+        else if (_recent.From(from, held.Ranges).FirstOrDefault() is { Key: not null } first)
+        {
+            Answer(held, first.Position);
+        }
+        else if (!_held.TryAdd(held))
+        {
+            Answer(held, _recent.End);
+        }
+    }
+
+    private void Follow()
+    {
+        var (start, end, keys) = store.Feed.Take();
+        if (start != _recent!.End)
+        {
+            // Some changes are missing here, so every read consults the store's history.
+            while (_held.Oldest is { } held)
+            {
+                Release(held, _recent.End);
+            }
+
+            _recent = new RecentChanges(start);
+        }
+
+        _recent.Add(keys, end);
+        for (var index = 0; index < keys.Count && _held.Count > 0; index++)
+        {
+            foreach (var held in _held.WaitingFor(keys[index]))
+            {
+                Release(held, keys[index].Position);
+            }
+        }
+    }
+
+    private void Tick()
+    {
+        if (++_ticks - _lastReadAt > IdleTicks && _held.Count == 0)
+        {
+            gateway.Timers.Cancel(WatchSignal.Due);
+            Close();
+            return;
+        }
+
+        if (_ticks % TicksPerPeerRound == 0)
+        {
+            _peers!.Ask(store.Revision);
+        }
+
+        while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.Longest - s_tick)
+        {
+            _held.Remove(held);
+            if (_peers!.IsStale)
+            {
+                Redirect(held.Batch);
+            }
+            else
+            {
+                Answer(held, _recent!.End);
+            }
+        }
+    }
+
+    private void Release(HeldRead held, long position)
+    {
+        _held.Remove(held);
+        Answer(held, position);
+    }
+
+    /// <param name="position">
+    /// None of its keys has changed before that. The read begins there, so a compaction during the wait does not end
+    /// it.
+    /// </param>
+    private void Answer(HeldRead held, long position)
+    {
+        if (position <= held.Read.FromRevision)
+        {
+            pass(held.Batch);
+            return;
+        }
+
+        var body = new WireWriter(held.Batch.Payload.Length);
+        body.Raw(StoreRequest.Mark);
+        StoreCommandWriter.Write(held.Read with { FromRevision = position }, body);
+        var block = BatchWriter.Block(held.Batch.Session, held.Sequence, [(held.Sequence, body.WrittenMemory)]);
+        pass((IncomingBatch)held.Batch.Part(block));
+    }
+
+    /// <summary>The client asks its next replica.</summary>
+    private void Redirect(IncomingBatch batch) =>
+        replies.Send(batch.Origin, new ClientRefusal(batch.Session, batch.Request, RefusalReason.NoLeader, null));
+}

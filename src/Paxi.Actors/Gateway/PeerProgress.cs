@@ -1,0 +1,81 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>
+/// Finds out whether a replica that holds watches is cut off or lags, which its own state cannot show. It asks the
+/// other voters for their revisions, by the local read that any client may send. The cost does not depend on the
+/// number of watches, and no watch waits for an answer.
+/// </summary>
+internal sealed class PeerProgress(ReplicaContext context, ulong session)
+{
+    /// <summary>A peer counts as reachable for so many rounds after its last answer.</summary>
+    private const int ReachableRounds = 2;
+
+    private readonly long[] _answeredIn = new long[context.Members.Length];
+    private long _round;
+
+    /// <summary>The highest revision that a peer has reported in this round, and in the one before.</summary>
+    private long _reported;
+    private long _reportedBefore;
+
+    /// <summary>Whether watchers should move to another replica.</summary>
+    public bool IsStale { get; private set; }
+
+    /// <summary>Evaluates the answers so far, and asks again.</summary>
+    /// <param name="revision">This replica's.</param>
+    public void Ask(long revision)
+    {
+        var reachable = context.Members
+            .Where((member, index) => member == context.Self || _round - _answeredIn[index] < ReachableRounds);
+        IsStale = revision < _reportedBefore || 2 * reachable.Count() <= context.Members.Length;
+        (_round, _reportedBefore, _reported) = (_round + 1, _reported, 0);
+
+        var body = new WireWriter();
+        body.Raw(StoreRequest.Mark);
+        StoreCommandWriter.Write(new GetStoreStatus(), body);
+        for (var index = 0; index < context.Members.Length; index++)
+        {
+            if (context.Members[index] != context.Self)
+            {
+                // The sequence number identifies the peer.
+                var block = BatchWriter.Block(session, 1, [(index + 1, body.WrittenMemory)]);
+                context.Links.Send(
+                    context.Members[index], new Forward(context.Self, Hops: 1, session, _round, ReadMode.Any, block));
+            }
+        }
+    }
+
+    /// <summary>False if it is no answer to <see cref="Ask"/>.</summary>
+    public bool TryTake(ClientReplies replies)
+    {
+        if (replies.Session != session)
+        {
+            return false;
+        }
+
+        try
+        {
+            var reader = new ResultReader(replies);
+            if (reader.Next() && reader.Sequence >= 1 && reader.Sequence <= _answeredIn.Length)
+            {
+                _answeredIn[reader.Sequence - 1] = _round;
+                if (reader.Status == CommandStatus.Done)
+                {
+                    _reported = Math.Max(_reported, StoreResultReader.Read(new GetStoreStatus(), reader.Body).Revision);
+                }
+            }
+        }
+        catch (WireFormatException)
+        {
+            // An answer that cannot be read is treated as lost.
+        }
+
+        return true;
+    }
+}

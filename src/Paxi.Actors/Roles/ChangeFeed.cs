@@ -1,0 +1,104 @@
+using Akka.Actor;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>To the gateway, for the watches that it holds.</summary>
+internal sealed record WatchSignal(string Name) : INoSerializationVerificationNeeded
+{
+    public static readonly WatchSignal Changed = new(nameof(Changed));
+    public static readonly WatchSignal Due = new(nameof(Due));
+}
+
+/// <summary>A key that a replica has changed.</summary>
+/// <param name="Position">The revision of the store.</param>
+/// <param name="Key">In UTF-8.</param>
+internal readonly record struct ChangedKey(long Position, byte[] Key)
+{
+    /// <summary>Approximately the memory that it takes.</summary>
+    public int Bytes => 64 + Key.Length;
+}
+
+/// <summary>
+/// Carries changed keys from the role that executes to the gateway. It is open only while the replica has watchers;
+/// otherwise a write pays for one comparison.
+/// </summary>
+internal sealed class ChangeFeed
+{
+    /// <summary>If the gateway falls further behind, the keys are dropped, and it finds them missing.</summary>
+    private const int MaxBytes = 8 << 20;
+
+    private readonly Lock _gate = new();
+    private List<ChangedKey> _keys = [];
+    private volatile IActorRef? _gateway;
+    private long _start;
+    private long _end;
+    private int _bytes;
+    private bool _isSignalled;
+
+    public bool IsOpen => _gateway is not null;
+
+    /// <param name="gateway">Gets <see cref="WatchSignal.Changed"/> once for each <see cref="Take"/>.</param>
+    /// <param name="next">The position of the next change.</param>
+    public void Open(IActorRef gateway, long next)
+    {
+        lock (_gate)
+        {
+            (_gateway, _keys, _bytes, _start, _end, _isSignalled) = (gateway, [], 0, next, next, false);
+        }
+    }
+
+    /// <summary>Does nothing if the gateway of a later epoch has opened it since.</summary>
+    public void Close(IActorRef gateway)
+    {
+        lock (_gate)
+        {
+            if (ReferenceEquals(_gateway, gateway))
+            {
+                (_gateway, _keys) = (null, []);
+            }
+        }
+    }
+
+    /// <summary>Adds what the store has changed since the last call. For the thread that executes.</summary>
+    public void Follow(KeyValueStore store, long revision)
+    {
+        lock (_gate)
+        {
+            if (!store.TryListChangedKeys(_end, TryAdd))
+            {
+                (_keys, _bytes, _start) = ([], 0, revision + 1);
+            }
+
+            _end = revision + 1;
+        }
+
+        Signal();
+    }
+
+    /// <summary>All keys that have changed from position <c>Start</c> up to, but not including, <c>End</c>.</summary>
+    public (long Start, long End, List<ChangedKey> Keys) Take()
+    {
+        lock (_gate)
+        {
+            var taken = (_start, _end, _keys);
+            (_start, _keys, _bytes, _isSignalled) = (_end, [], 0, false);
+            return taken;
+        }
+    }
+
+    private bool TryAdd(long position, ReadOnlySpan<byte> key)
+    {
+        _keys.Add(new ChangedKey(position, key.ToArray()));
+        return (_bytes += _keys[^1].Bytes) <= MaxBytes;
+    }
+
+    /// <summary>Outside the lock, because the gateway may run on this thread.</summary>
+    private void Signal()
+    {
+        if (!Interlocked.Exchange(ref _isSignalled, true))
+        {
+            _gateway?.Tell(WatchSignal.Changed, ActorRefs.NoSender);
+        }
+    }
+}

@@ -1,0 +1,151 @@
+using System.Diagnostics.CodeAnalysis;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Keeps one read of changes waiting at a replica, for a group of watches. That replica may lag, so whatever it answers
+/// besides changes and progress is checked by a linearizable read. With a replica that does not hold reads, such as
+/// one of release 0.2.0, this amounts to polling.
+/// </summary>
+/// <param name="number">Unique in the client.</param>
+/// <param name="members">The watches that it serves now.</param>
+[SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]
+internal sealed class WatchChannel(StoreClient store, int number, Func<WatchGroup> members)
+{
+    /// <summary>
+    /// The least time between two reads of a client, so that the changes of a busy store come in batches.
+    /// </summary>
+    public static readonly TimeSpan ShortestInterval = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>The longest time between two reads that are not held.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(80);
+
+    private readonly CancellationTokenSource _stopped = new();
+    private TaskCompletionSource _renewed = NewSource();
+    private bool _needsLinearizable;
+
+    private enum Found
+    {
+        /// <summary>Changes, or progress after a wait.</summary>
+        News,
+
+        /// <summary>A page that does not reach the store's revision.</summary>
+        More,
+
+        /// <summary>Nothing, without a wait.</summary>
+        Nothing,
+        NoAnswer,
+    }
+
+    /// <summary>A watch has joined, so the read that waits is replaced.</summary>
+    public void Renew() => Volatile.Read(ref _renewed).TrySetResult();
+
+    /// <summary>The next read is linearizable, and is sent now.</summary>
+    public void CatchUp()
+    {
+        Interlocked.Exchange(ref _needsLinearizable, true);
+        Renew();
+    }
+
+    public void Stop() => _ = _stopped.CancelAsync();
+
+    public async Task RunAsync()
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token, store.Closed);
+        var (interval, failures) = (ShortestInterval, 0);
+        Task replaced = Task.CompletedTask;
+        while (!ended.IsCancellationRequested)
+        {
+            var renewed = NewSource();
+            Interlocked.Exchange(ref _renewed, renewed);
+            var soonest = store.Now + (ShortestInterval.Ticks * store.Watches.Count);
+            var reading = ReadAsync(members(), renewed.Task, ended.Token);
+
+            // A replaced read is not cancelled: if watches joined faster than answers come, none would hear anything.
+            // The replica answers it when its successor arrives. Two reads are under way at most.
+            await Task.WhenAny(reading, Task.WhenAll(renewed.Task, replaced)).ConfigureAwait(false);
+            replaced = reading.IsCompleted ? replaced : reading;
+            var found = reading.IsCompleted ? await reading.ConfigureAwait(false) : Found.News;
+            failures = found == Found.NoAnswer ? failures + 1 : 0;
+            if (found == Found.NoAnswer)
+            {
+                await store.PauseAsync(failures - 1, ended.Token).ConfigureAwait(false);
+            }
+            else if (found != Found.More)
+            {
+                var pause = Math.Max(soonest - store.Now, found == Found.Nothing ? interval.Ticks : 0);
+                interval = found == Found.News
+                    ? ShortestInterval
+                    : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, PollInterval.Ticks));
+                await store.SleepAsync(TimeSpan.FromTicks(pause), ended.Token).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private static TaskCompletionSource NewSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private async Task<Found> ReadAsync(WatchGroup group, Task renewed, CancellationToken cancellation)
+    {
+        if (group.NextRead(out var seen) is not { } read)
+        {
+            return Found.Nothing;
+        }
+
+        var (isHeld, sentAt) = (!Interlocked.Exchange(ref _needsLinearizable, false), store.Now);
+        Reply? reply = null;
+        try
+        {
+            reply = await store.SendAsync(isHeld ? WatchHold.Of(read, number) : read, cancellation)
+                .ConfigureAwait(false);
+        }
+        catch (Exception)
+        {
+            // A custom IPaxiClient threw. Each listener gets that exception from its own read.
+        }
+
+        if (reply is not { Outcome: Outcome.Done, Store: ChangesResult page })
+        {
+            if (reply is null || !store.IsTransient(reply))
+            {
+                group.Release();
+            }
+
+            Volatile.Write(ref _needsLinearizable, true);
+            return Found.NoAnswer;
+        }
+
+        if (page.Revision < seen && isHeld)
+        {
+            Volatile.Write(ref _needsLinearizable, true);
+            return Found.Nothing;
+        }
+
+        if (page.Revision < seen)
+        {
+            // The read is linearizable, and was sent after that revision was seen. No lagging replica can explain this.
+            group.Reset(page.Revision);
+            return Found.NoAnswer;
+        }
+
+        group.Share(read, page);
+        if (page.NextRevision <= page.Revision || page.Changes.Count > 0)
+        {
+            return page.NextRevision <= page.Revision ? Found.More : Found.News;
+        }
+
+        if (!isHeld)
+        {
+            return Found.Nothing;
+        }
+
+        if (renewed.IsCompleted || store.Now - sentAt >= WatchHold.Longest.Ticks / 2)
+        {
+            return Found.News;
+        }
+
+        // A replica that does not hold reads also does not report that it is cut off.
+        Volatile.Write(ref _needsLinearizable, true);
+        return Found.Nothing;
+    }
+}

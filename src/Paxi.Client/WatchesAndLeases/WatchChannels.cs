@@ -1,0 +1,115 @@
+using Paxi.Actors.Revisions;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Assigns the watches of a client that are up to date to <see cref="WatchChannel"/>s. Watches of the same range
+/// share a channel, and a channel runs only while it has watches.
+/// </summary>
+internal sealed class WatchChannels(StoreClient store)
+{
+    /// <summary>One range of each read is the <see cref="WatchHold"/>.</summary>
+    public const int MaxRanges = StoreLimits.WatchedRanges - 1;
+
+    private const int MaxRangeBytes = 256 << 10;
+
+    /// <summary>A watch takes it while it holds its own, so no watch is called under it.</summary>
+    private readonly Lock _gate = new();
+    private readonly Dictionary<(KeyRange Range, bool WantsPrevious), Members> _byRange = [];
+    private readonly List<Members> _channels = [];
+    private int _lastNumber;
+
+    public int Count => _channels.Count;
+
+    public WatchBounds Bounds { get; } = new();
+
+    public void Add(Watch watch)
+    {
+        lock (_gate)
+        {
+            var key = (watch.Range, watch.WantsPrevious);
+            if (!_byRange.TryGetValue(key, out var members))
+            {
+                _byRange[key] = members = WithRoom(watch.WantsPrevious);
+                members.Watches[watch.Range] = [];
+                members.Bytes += watch.Range.Start.Length + watch.Range.End.Length;
+            }
+
+            members.Watches[watch.Range].Add(watch);
+            members.Group = null;
+            members.Channel.Renew();
+        }
+    }
+
+    public void Remove(Watch watch)
+    {
+        lock (_gate)
+        {
+            var key = (watch.Range, watch.WantsPrevious);
+            if (!_byRange.TryGetValue(key, out var members) || !members.Watches[watch.Range].Remove(watch))
+            {
+                return;
+            }
+
+            members.Group = null;
+            if (members.Watches[watch.Range].Count == 0)
+            {
+                _byRange.Remove(key);
+                members.Watches.Remove(watch.Range);
+                members.Bytes -= watch.Range.Start.Length + watch.Range.End.Length;
+            }
+
+            if (members.Watches.Count == 0)
+            {
+                _channels.Remove(members);
+                members.Channel.Stop();
+            }
+        }
+    }
+
+    /// <summary>The watch's channel reads up to the store's present revision without delay.</summary>
+    public void CatchUp(Watch watch)
+    {
+        lock (_gate)
+        {
+            _byRange.GetValueOrDefault((watch.Range, watch.WantsPrevious))?.Channel.CatchUp();
+        }
+    }
+
+    private Members WithRoom(bool wantsPrevious)
+    {
+        var members = _channels.Find(members => members.WantsPrevious == wantsPrevious
+            && members.Watches.Count < MaxRanges && members.Bytes <= MaxRangeBytes);
+        if (members is null)
+        {
+            _channels.Add(members = new Members(wantsPrevious));
+            members.Channel = new WatchChannel(store, unchecked(++_lastNumber), () => GroupOf(members));
+            StoreClient.Detach(members.Channel.RunAsync);
+        }
+
+        return members;
+    }
+
+    private WatchGroup GroupOf(Members members)
+    {
+        lock (_gate)
+        {
+            return members.Group ??= new WatchGroup(members.Watches, members.WantsPrevious);
+        }
+    }
+
+    private sealed class Members(bool wantsPrevious)
+    {
+        public bool WantsPrevious => wantsPrevious;
+
+        public Dictionary<KeyRange, HashSet<Watch>> Watches { get; } = [];
+
+        /// <summary>Of the bounds of the ranges.</summary>
+        public int Bytes { get; set; }
+
+        public WatchChannel Channel { get; set; } = null!;
+
+        /// <summary>A copy of <see cref="Watches"/>; null after they have changed.</summary>
+        public WatchGroup? Group { get; set; }
+    }
+}

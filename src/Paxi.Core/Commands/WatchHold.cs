@@ -1,0 +1,42 @@
+using System.Buffers.Binary;
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Asks a replica to hold a local <see cref="ReadChanges"/> until one of its keys changes. The request is the read's
+/// first range, which ends before it starts and so contains no key. Release 0.2.0 therefore answers such a read at
+/// once, like any other.
+/// <code>
+/// start := 0xFF, "hold", channel u32
+/// end   := 0x01
+/// </code>
+/// </summary>
+internal static class WatchHold
+{
+    /// <summary>After this time a replica answers the read, even if nothing has changed.</summary>
+    public static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(500);
+
+    private static readonly byte[] s_end = [1];
+
+    private static ReadOnlySpan<byte> Prefix => [0xFF, (byte)'h', (byte)'o', (byte)'l', (byte)'d'];
+
+    /// <summary>The same read, to be held.</summary>
+    /// <param name="channel">
+    /// A replica holds one read for each channel of a client, and answers it when the next one arrives.
+    /// </param>
+    public static ReadChanges Of(ReadChanges read, int channel)
+    {
+        var start = new byte[Prefix.Length + sizeof(int)];
+        Prefix.CopyTo(start);
+        BinaryPrimitives.WriteInt32LittleEndian(start.AsSpan(Prefix.Length), channel);
+        return read with { Ranges = [new KeyRange(start, s_end), .. read.Ranges], Mode = ReadMode.Any };
+    }
+
+    /// <summary>Null for a read that is not to be held.</summary>
+    public static int? ChannelOf(ReadChanges read) =>
+        read.Ranges is [var first, ..] && first.Start.Length == Prefix.Length + sizeof(int)
+            && first.Start.Span.StartsWith(Prefix) && first.End.Span.SequenceEqual(s_end)
+            ? BinaryPrimitives.ReadInt32LittleEndian(first.Start.Span[Prefix.Length..])
+            : null;
+}
