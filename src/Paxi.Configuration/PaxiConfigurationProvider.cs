@@ -9,6 +9,7 @@ namespace Paxi.Configuration;
 
 /// <summary>
 /// Scans the prefix at one revision and watches it from the next. What it shows is always the store at some revision.
+/// Per-object protocols have no such revision, so there it scans again whenever the watch reports something.
 /// </summary>
 internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) : ConfigurationProvider, IDisposable
 {
@@ -24,6 +25,10 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     private readonly Lock _gate = new();
     private Dictionary<string, StoreEntry> _entries = [];
     private long _revision;
+
+    /// <summary>How many scans have begun, and the number of the one that is shown.</summary>
+    private long _scans;
+    private long _shownScan;
     private PaxiClient? _own;
     private int _isFollowing;
 
@@ -105,6 +110,17 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                     Announce(hasChanged);
                 }
 
+                if (revision == 0)
+                {
+                    // The first batch counts too, since a key may have changed before the watch began.
+                    var batches = client.WatchBatchesAsync(KeyRange.Prefix(_prefix), new WatchOptions(), disposed);
+                    await foreach (var _ in batches.ConfigureAwait(false))
+                    {
+                        Announce((await ScanAsync(client, disposed).ConfigureAwait(false)).HasChanged);
+                        pause = FirstPause;
+                    }
+                }
+
                 // A revision that is larger than a page comes in several batches.
                 var waiting = new List<KeyChange>();
                 var options = new WatchOptions { FromRevision = revision.Value + 1 };
@@ -138,7 +154,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
 
     private async Task<(long Revision, bool HasChanged)> ScanAsync(IPaxiClient client, CancellationToken cancellation)
     {
-        var before = Interlocked.Read(ref _revision);
+        var (before, number) = (Interlocked.Read(ref _revision), Interlocked.Increment(ref _scans));
         var scan = new Scan(KeyRange.Prefix(_prefix)) { Mode = ReadMode.Log };
         var entries = new Dictionary<string, StoreEntry>(StringComparer.Ordinal);
         ScanResult page;
@@ -162,12 +178,12 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         {
             // The watch may have overtaken a scan that the application asked for. One that is behind what was known before it
             // began is of a store that has begun anew.
-            if (scan.Revision >= before && scan.Revision < _revision)
+            if (scan.Revision == 0 ? number < _shownScan : scan.Revision >= before && scan.Revision < _revision)
             {
                 return (scan.Revision, false);
             }
 
-            (_entries, _revision) = (entries, scan.Revision);
+            (_entries, _revision, _shownScan) = (entries, scan.Revision, number);
             return (scan.Revision, Publish());
         }
     }

@@ -32,6 +32,20 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
     }
 
     [Fact]
+    public async Task KeysOfAPerObjectProtocolAreReadAndFollowed()
+    {
+        await using var other = await TestKit.InMemoryReplica.StartAsync(Protocols.ProtocolList.Find("wpaxos"));
+        await other.Client.SetAsync("app/a", "1");
+        using var configuration = (ConfigurationRoot)new ConfigurationBuilder()
+            .Add(new PaxiConfigurationSource { Client = other.Client, Prefix = "app" }).Build();
+        Assert.Equal("1", configuration["a"]);
+        await other.Client.SetAsync("app/b", "2");
+        await Eventually.TrueAsync(() => configuration["b"] == "2");
+        await other.Client.DeleteAsync("app/a");
+        await Eventually.TrueAsync(() => configuration["a"] is null);
+    }
+
+    [Fact]
     public async Task AChangeBetweenScanAndWatchIsNotMissed()
     {
         var written = new TaskCompletionSource();

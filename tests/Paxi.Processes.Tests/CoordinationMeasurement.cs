@@ -59,6 +59,42 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
         }
     }
 
+    /// <summary>Each watcher has a prefix of 100 keys. A tenth of the size shows how the cost grows.</summary>
+    [MeasurementFact]
+    public async Task Ten_thousand_watchers_over_a_million_keys_of_wpaxos()
+    {
+        await using var cluster = new ProcessCluster(1, algorithm: "wpaxos");
+        await cluster.StartAllAsync();
+        var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
+        await using var client = PaxiClient.Connect(settings);
+        await client.PutAsync(new Put("first", default));
+        var loaded = 0;
+        foreach (var watchers in new[] { 1000, 10_000 })
+        {
+            for (; loaded < 100 * watchers; loaded += 5000)
+            {
+                await Task.WhenAll(
+                    Enumerable.Range(loaded, 5000).Select(key => client.SetAsync($"{key / 100}/{key}", "v")));
+            }
+
+            var (memory, clock) = (GC.GetTotalMemory(forceFullCollection: true), Stopwatch.StartNew());
+            var watches = Enumerable.Range(0, watchers)
+                .Select(number => client.WatchBatchesAsync(KeyRange.Prefix($"{number}/"), new()).GetAsyncEnumerator())
+                .ToArray();
+            await Task.WhenAll(watches.Select(static watch => watch.MoveNextAsync().AsTask()));
+            var begun = clock.Elapsed.TotalSeconds;
+            memory = GC.GetTotalMemory(forceFullCollection: true) - memory;
+            clock.Restart();
+            var heard = Task.WhenAll(watches.Select(static watch => watch.MoveNextAsync().AsTask()));
+            await Task.WhenAll(Enumerable.Range(0, watchers).Select(number => client.SetAsync($"{number}/new", "v")));
+            await heard;
+            Assert.All(watches, static watch => Assert.False(Assert.Single(watch.Current.Changes).HasGap));
+            output.WriteLine($"{watchers} watchers: begun in {begun:0.0} s, {memory >> 20} MiB in the client; "
+                + $"one change for each is written and heard in {clock.Elapsed.TotalSeconds:0.0} s");
+            await Task.WhenAll(watches.Select(static watch => watch.DisposeAsync().AsTask()));
+        }
+    }
+
     private async Task WatchAsync(PaxiClient client, PaxiClient writer)
     {
         const int changes = 1000;

@@ -39,6 +39,47 @@ public sealed class WatchFailoverTests
         Assert.Equal(written, heard);
     }
 
+    [Fact]
+    public async Task Watches_of_keys_continue_at_another_replica_and_end_at_the_newest_values()
+    {
+        await using var cluster = new ProcessCluster(3, algorithm: "wpaxos");
+        await cluster.StartAllAsync();
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        await using var writer = Connect(cluster, 0);
+        await using var client = Connect(cluster, 2);
+        var watches = Enumerable.Range(0, 3).Select(number => client
+            .WatchBatchesAsync(number == 0 ? KeyRange.Prefix("w/0") : KeyRange.Of($"w/{number}"), new(), timeout.Token)
+            .GetAsyncEnumerator(timeout.Token)).ToArray();
+        await Task.WhenAll(watches.Select(static watch => watch.MoveNextAsync().AsTask()));
+        var listening = Task.WhenAll(watches.Select(ListenAsync));
+        await UntilHeldAsync(cluster, 2);
+        for (var number = 0; number < 30; number++)
+        {
+            await writer.PutAsync(new Put($"w/{number % 3}", default), timeout.Token);
+            await (number == 15 ? cluster.KillAsync(2) : Task.CompletedTask);
+        }
+
+        await Task.WhenAll(Enumerable.Range(0, 3).Select(number => writer.DeleteAsync($"w/{number}", timeout.Token)));
+        Assert.All(await listening, static heard => Assert.Equal((12L, true), heard));
+
+        static async Task<(long Revision, bool WasInterrupted)> ListenAsync(IAsyncEnumerator<WatchBatch> watch)
+        {
+            var (last, wasInterrupted) = (1L, false);
+            await using var ending = watch;
+            while (watch.Current.Changes is not [.., { Entry: null }] && await watch.MoveNextAsync())
+            {
+                wasInterrupted |= watch.Current.HasGap;
+                foreach (var change in watch.Current.Changes)
+                {
+                    Assert.True(change.HasGap ? change.Revision > last : change.Revision == last + 1);
+                    last = change.Revision;
+                }
+            }
+
+            return (last, wasInterrupted);
+        }
+    }
+
     private static PaxiClient Connect(ProcessCluster cluster, int first) => PaxiClient.Connect(
         PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None), ReplicaId.Parse(cluster.Id(first)));
 

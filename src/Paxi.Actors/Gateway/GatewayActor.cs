@@ -67,8 +67,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             Answered = _quota is null ? null : _quota.Take,
         };
         _forwarder = new Forwarder(context, _served, _replies, Context.System.Scheduler);
-        _watches = protocol.Promises.OneLog && context.StoreWatch is { } store
-            ? new HeldWatches(context, store, this, Context, _gate.Take, _replies)
+        _watches = protocol.Promises is { OneLog: true } or { WatchesKeys: true } && context.StoreWatch is { } store
+            ? new HeldWatches(context, store, this, Context, _gate.Take, _replies, protocol.Promises.OneLog)
             : null;
     }
 
@@ -207,11 +207,12 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_watches?.TryTake(batch) == true)
+        if ((_watches is null ? batch : _watches.Take(batch)) is not { } rest)
         {
             return;
         }
 
+        batch = rest;
         _replies.Sample(batch);
         _served.Take(batch, batch.Mode);
         (_quota ?? _gate).Take(batch);

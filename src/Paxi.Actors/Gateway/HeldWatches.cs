@@ -13,14 +13,15 @@ namespace Paxi.Actors.StoreGates;
 /// <summary>
 /// Pushes changes to watchers. It holds each read that has a <see cref="WatchHold"/> until the replica executes a
 /// change in one of its ranges, and then passes it on as an ordinary local read. A read for which there is no room
-/// is passed on at once. While nobody watches, this has no timer and sends nothing.
+/// is passed on at once. Where each key has its own log, <see cref="KeyChangePages"/> answers instead.
+/// While nobody watches, this has no timer and sends nothing.
 /// </summary>
 /// <param name="actor">The gateway's.</param>
 /// <param name="pass">Takes a read that is to be executed now.</param>
 /// <param name="replies">Answers the client directly.</param>
 internal sealed class HeldWatches(
     ReplicaContext context, StoreWatch store, IWithTimers gateway, IActorContext actor, Action<IncomingBatch> pass,
-    ReplyRouter replies)
+    ReplyRouter replies, bool hasOneLog)
 {
     private const int TicksPerPeerRound = 10;
 
@@ -36,6 +37,9 @@ internal sealed class HeldWatches(
     /// <summary>Both are null while the feed is closed.</summary>
     private RecentChanges? _recent;
     private PeerProgress? _peers;
+
+    /// <summary>Null with one log.</summary>
+    private KeyChangePages? _pages;
     private long _ticks;
     private long _lastReadAt;
 
@@ -45,26 +49,27 @@ internal sealed class HeldWatches(
 
     private Random Random => field ??= context.Random("watches");
 
-    /// <summary>Takes a well-formed block, if it is of a client and consists of reads that are to be held.</summary>
-    public bool TryTake(IncomingBatch batch)
+    /// <summary>Takes the reads that are to be held out of a well-formed block.</summary>
+    /// <returns>The other commands; null if there are none.</returns>
+    public IncomingBatch? Take(IncomingBatch batch)
     {
         if (batch.Mode != ReadMode.Any || batch.Origin.Client is null || ReadsOf(batch) is not { } reads)
         {
-            return false;
+            return batch;
         }
 
         if (context.Quorums.IndexOf(context.Self) < 0)
         {
             // A replica without a vote does not learn what is decided.
             Redirect(batch);
-            return true;
+            return null;
         }
 
         _lastReadAt = _ticks;
         Open();
         Follow();
         reads.ForEach(Take);
-        return true;
+        return reads.Count == batch.Count ? null : Without(reads, batch);
     }
 
     /// <inheritdoc cref="PeerProgress.TryTake"/>
@@ -109,7 +114,7 @@ internal sealed class HeldWatches(
         {
             if (Decode(reader.Body) is not { } read || WatchHold.ChannelOf(read) is not { } channel)
             {
-                return null;
+                continue;
             }
 
             var alone = batch.Part(BatchWriter.Block(batch.Session, reader.Lowest, [(reader.Sequence, reader.Body)]));
@@ -118,6 +123,23 @@ internal sealed class HeldWatches(
         }
 
         return reads;
+    }
+
+    private static IncomingBatch Without(List<HeldRead> reads, IncomingBatch batch)
+    {
+        var taken = reads.Select(static held => held.Sequence).ToHashSet();
+        var rest = new List<(long, ReadOnlyMemory<byte>)>();
+        var reader = new BatchReader(batch);
+        reader.NextBlock();
+        while (reader.NextCommand())
+        {
+            if (!taken.Contains(reader.Sequence))
+            {
+                rest.Add((reader.Sequence, reader.Body));
+            }
+        }
+
+        return (IncomingBatch)batch.Part(BatchWriter.Block(batch.Session, reader.Lowest, rest));
     }
 
     private static ReadChanges? Decode(ReadOnlyMemory<byte> body)
@@ -140,8 +162,11 @@ internal sealed class HeldWatches(
     {
         if (_recent is null)
         {
-            _recent = new RecentChanges(store.Revision + 1);
-            _peers = new PeerProgress(context, (ulong)Random.NextInt64());
+            // The time tells feeds apart even if the generator repeats after a restart.
+            var start = hasOneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
+            _recent = new RecentChanges(start);
+            _pages = hasOneLog ? null : new KeyChangePages(context.Self, start);
+            _peers = new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog);
             store.Feed.Open(_self, _recent.End);
             gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
         }
@@ -149,32 +174,25 @@ internal sealed class HeldWatches(
 
     private void Take(HeldRead held)
     {
-        if (_held.Find(held.Id) is { } other)
+        var (other, from) = (_held.Find(held.Id), held.Read.FromRevision);
+        if (other?.Sequence == held.Sequence)
         {
-            if (other.Sequence >= held.Sequence)
-            {
-                // A duplicate is dropped. A read that was overtaken does not replace its successor.
-                if (other.Sequence > held.Sequence)
-                {
-                    pass(held.Batch);
-                }
-
-                return;
-            }
-
+            _held.Remove(other);
+        }
+        else if (other?.Sequence < held.Sequence)
+        {
             Release(other, _recent!.End);
         }
 
-        var from = held.Read.FromRevision;
-        if (from < _recent!.Start || held.Read.FromIndex > 0)
+        if (from < _recent!.Start || !(_pages?.Continues(held.Read, _recent) ?? held.Read.FromIndex == 0))
         {
-            pass(held.Batch);
+            Answer(held, from);
         }
         else if (_recent.From(from, held.Ranges).FirstOrDefault() is { Key: not null } first)
         {
             Answer(held, first.Position);
         }
-        else if (!_held.TryAdd(held))
+        else if (held.Id.Channel == WatchHold.AtOnce || other?.Sequence > held.Sequence || !_held.TryAdd(held))
         {
             Answer(held, _recent.End);
         }
@@ -185,7 +203,7 @@ internal sealed class HeldWatches(
         var (start, end, keys) = store.Feed.Take();
         if (start != _recent!.End)
         {
-            // Some changes are missing here, so every read consults the store's history.
+            // Some changes are missing here, so every read consults the store's history or reports a gap.
             while (_held.Oldest is { } held)
             {
                 Release(held, _recent.End);
@@ -244,6 +262,12 @@ internal sealed class HeldWatches(
     /// </param>
     private void Answer(HeldRead held, long position)
     {
+        if (_pages is not null)
+        {
+            replies.Send(held.Batch.Origin, _pages.Answer(held, position, _recent!));
+            return;
+        }
+
         if (position <= held.Read.FromRevision)
         {
             pass(held.Batch);

@@ -11,12 +11,13 @@ internal sealed record WatchSignal(string Name) : INoSerializationVerificationNe
 }
 
 /// <summary>A key that a replica has changed.</summary>
-/// <param name="Position">The revision of the store.</param>
+/// <param name="Position">The revision of the store, or where it has none, the number of the change.</param>
 /// <param name="Key">In UTF-8.</param>
-internal readonly record struct ChangedKey(long Position, byte[] Key)
+/// <param name="Change">The encoded change, where the store has no history to read it from.</param>
+internal readonly record struct ChangedKey(long Position, byte[] Key, byte[]? Change = null)
 {
     /// <summary>Approximately the memory that it takes.</summary>
-    public int Bytes => 64 + Key.Length;
+    public int Bytes => 64 + Key.Length + (Change?.Length ?? 0);
 }
 
 /// <summary>
@@ -76,6 +77,20 @@ internal sealed class ChangeFeed
         Signal();
     }
 
+    /// <summary>Adds one change where each key has its own log. For the thread that executes.</summary>
+    public void Add(ReadOnlySpan<byte> key, byte[] change)
+    {
+        lock (_gate)
+        {
+            if (!TryAdd(new ChangedKey(_end++, key.ToArray(), change)))
+            {
+                (_keys, _bytes, _start) = ([], 0, _end);
+            }
+        }
+
+        Signal();
+    }
+
     /// <summary>All keys that have changed from position <c>Start</c> up to, but not including, <c>End</c>.</summary>
     public (long Start, long End, List<ChangedKey> Keys) Take()
     {
@@ -87,10 +102,12 @@ internal sealed class ChangeFeed
         }
     }
 
-    private bool TryAdd(long position, ReadOnlySpan<byte> key)
+    private bool TryAdd(long position, ReadOnlySpan<byte> key) => TryAdd(new ChangedKey(position, key.ToArray()));
+
+    private bool TryAdd(ChangedKey changed)
     {
-        _keys.Add(new ChangedKey(position, key.ToArray()));
-        return (_bytes += _keys[^1].Bytes) <= MaxBytes;
+        _keys.Add(changed);
+        return (_bytes += changed.Bytes) <= MaxBytes;
     }
 
     /// <summary>Outside the lock, because the gateway may run on this thread.</summary>

@@ -24,6 +24,12 @@ public sealed record ProtocolPromises(bool Linearizable, IReadOnlyList<ReadMode>
     /// </summary>
     public bool OneLog { get; init; }
 
+    /// <summary>
+    /// Whether every replica executes the commands of every key, and reports them by <see cref="ObjectChanges"/>. A
+    /// protocol with <see cref="Owners"/> then has watches.
+    /// </summary>
+    public bool WatchesKeys { get; init; }
+
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;
 

@@ -71,6 +71,10 @@ public partial interface IPaxiClient
         StoreClient.Of(this).DoAsync<ConditionalResult>(new Conditional(when, then, otherwise ?? []), cancellation);
 
     /// <summary>Reports every change in a range exactly once and in order, across outages and leader changes.</summary>
+    /// <remarks>
+    /// In per-object protocols the order holds for each key, and changes may be left out
+    /// (<see cref="KeyChange.HasGap"/>), but they lead to each key's newest state.
+    /// </remarks>
     /// <param name="fromRevision">
     /// The first revision to report, or 0 for the changes after the enumeration has started.
     /// </param>

@@ -19,6 +19,9 @@ internal enum ClientLane : byte
     /// <summary>Other commands with <see cref="StoreCommand.HasPriority"/>.</summary>
     Priority,
 
-    /// <summary>Reads that a replica may hold (<see cref="WatchHold"/>). They always have their own session.</summary>
+    /// <summary>
+    /// Reads that a replica may hold (<see cref="WatchHold"/>), and those that must go to the same replica. They always
+    /// have their own session.
+    /// </summary>
     Held,
 }

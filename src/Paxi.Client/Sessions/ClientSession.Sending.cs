@@ -73,7 +73,7 @@ internal sealed partial class ClientSession
         }
 
         // Held reads are refused one by one, and only the first of them is a reason to ask another replica.
-        if (!refused[0].IsHeld || refused[0].Target == _target)
+        if (refused[0].Lane != ClientLane.Held || refused[0].Target == _target)
         {
             Pause(refusal, now);
         }
@@ -215,7 +215,7 @@ internal sealed partial class ClientSession
     private bool Holds(long now)
     {
         _usual = Math.Max(_usual, Waiting + Outstanding);
-        if (Outstanding == 0 || _waiting.Peek().IsHeld
+        if (Outstanding == 0 || _waiting.Peek().Lane == ClientLane.Held
             || Waiting >= Math.Min(EnoughCommands, (_usual - FewCommands) / 2))
         {
             return false;
@@ -282,7 +282,7 @@ internal sealed partial class ClientSession
         _request++;
         var lowest = _window.Lowest;
         var retryAt = now + (_request == _probe ? _interval : Math.Max(_interval, _answers.Late));
-        retryAt += _block[0].IsHeld ? Store.WatchHold.Longest.Ticks : 0;
+        retryAt += _block.Exists(static command => command.IsHeld) ? Store.WatchHold.Longest.Ticks : 0;
         List<CommandTrace>? traces = null;
         foreach (var command in _block)
         {

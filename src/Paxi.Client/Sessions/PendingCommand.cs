@@ -60,6 +60,7 @@ internal sealed class PendingCommand
     {
         RenewLeases => ClientLane.Renewals,
         ReadChanges when IsHeld => ClientLane.Held,
+        StoreCommand { FollowsWatches: true } => ClientLane.Held,
         ReadChanges => ClientLane.Watches,
         StoreCommand { HasPriority: true } => ClientLane.Priority,
         _ => ClientLane.Ordinary,

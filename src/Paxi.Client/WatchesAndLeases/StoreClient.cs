@@ -120,7 +120,12 @@ internal sealed class StoreClient
     /// </param>
     public async Task<T> DoWithRetriesAsync<T>(
         StoreCommand command, CancellationToken cancellation, Action<Reply>? onUnknownOutcome = null)
-        where T : StoreResult
+        where T : StoreResult =>
+        (T)(await SendWithRetriesAsync(command, cancellation, onUnknownOutcome).ConfigureAwait(false)).Store!;
+
+    /// <summary>The same, with the whole reply.</summary>
+    public async Task<Reply> SendWithRetriesAsync(
+        StoreCommand command, CancellationToken cancellation, Action<Reply>? onUnknownOutcome = null)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Closed);
         command = command with { HasPriority = true };
@@ -130,7 +135,7 @@ internal sealed class StoreClient
             var reply = await SendAsync(command, ended.Token).ConfigureAwait(false);
             if (reply.Outcome == Outcome.Done)
             {
-                return (T)reply.Store!;
+                return reply;
             }
 
             if (reply.Outcome == Outcome.Unknown)

@@ -25,6 +25,9 @@ internal sealed class Watch
     private bool _isShared;
     private long _seen;
 
+    /// <summary>Set where each key has its own log. The cursor is then a position in one replica's feed.</summary>
+    private KeyCursor? _keys;
+
     /// <summary>The revision of the last batch that the listener got.</summary>
     private long _told;
 
@@ -120,12 +123,20 @@ internal sealed class Watch
     {
         lock (_gate)
         {
-            Volatile.Write(ref _seen, Math.Max(_seen, revision));
+            if (_keys is null)
+            {
+                Volatile.Write(ref _seen, Math.Max(_seen, revision));
+            }
+            else if (_isShared && _cursor.Index != end.Index)
+            {
+                // The page is of another feed.
+                Release();
+            }
 
             // Changes do not tell their index, so a watch in the middle of a revision needs a page that begins just
             // there.
             if (!_isShared || _cursor.IsBefore(start) || !_cursor.IsBefore(end)
-                || (_cursor.Index > 0 && _cursor != start))
+                || (_keys is null && _cursor.Index > 0 && _cursor != start))
             {
                 return;
             }
@@ -136,7 +147,14 @@ internal sealed class Watch
                 return;
             }
 
-            Take(changes, bytes, end);
+            if (_keys is null)
+            {
+                Take(changes, bytes, end);
+            }
+            else
+            {
+                TakeKeys(_keys.Follow(changes, end));
+            }
         }
     }
 
@@ -203,6 +221,38 @@ internal sealed class Watch
 
     private async Task<WatchBatch> BeginAsync(CancellationToken cancellation)
     {
+        try
+        {
+            if (!_store.Watches.IsPerKey)
+            {
+                return await BeginInOneLogAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (StoreRefusedException refused) when (refused.Fault == StoreFault.NoOrder)
+        {
+            // The keys may have their own logs. If not, the next command is refused too.
+        }
+
+        if (WantsPrevious || (_options.FromRevision > 0 && !Range.IsSingle))
+        {
+            throw StoreRefusedException.Of(StoreFault.NoOrder,
+                "the protocol has no order of all commands, so a watch has no previous values, and only a watch of "
+                + "one key can begin at a revision; watch from now on, and then scan (docs/per-object-store.md)");
+        }
+
+        // It joins a channel right away, or the replica could close its feed before the listener asks again.
+        _keys = new KeyCursor(Range, _options.FromRevision);
+        while (!_keys.IsUpToDate && _buffer.Count == 0)
+        {
+            await ReadKeysAsync(_keys, cancellation).ConfigureAwait(false);
+        }
+
+        _store.Watches.IsPerKey = true;
+        return new WatchBatch([], 0);
+    }
+
+    private async Task<WatchBatch> BeginInOneLogAsync(CancellationToken cancellation)
+    {
         var from = _options.FromRevision;
         var page = await ReadAsync(new WatchCursor(from, 0), cancellation).ConfigureAwait(false);
 
@@ -237,13 +287,17 @@ internal sealed class Watch
                 _isAsked = !(wait < TimeSpan.FromMilliseconds(1) / 2) && !IsProgressDue;
                 if (!_isAsked)
                 {
-                    return new WatchBatch([], _cursor.Revision - 1);
+                    return new WatchBatch([], _keys is null ? _cursor.Revision - 1 : 0);
                 }
 
                 own = _isShared ? null : _cursor;
             }
 
-            if (own is { } cursor)
+            if (own is not null && _keys is not null)
+            {
+                await ReadKeysAsync(_keys, cancellation).ConfigureAwait(false);
+            }
+            else if (own is { } cursor)
             {
                 TakeOwn(await ReadAsync(cursor, cancellation).ConfigureAwait(false));
             }
@@ -287,6 +341,57 @@ internal sealed class Watch
         }
     }
 
+    private async Task ReadKeysAsync(KeyCursor keys, CancellationToken cancellation)
+    {
+        var (command, reads) = (keys.Next(WatchHold.AtOnce), BlockingCall.IsActive ? null : Bounds.Reads);
+        Reply reply;
+        await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
+        try
+        {
+            reply = await _store.SendWithRetriesAsync(command, cancellation).ConfigureAwait(false);
+        }
+        catch (PaxiFailedException failed) when (KeyCursor.Survives(command, failed.Reply))
+        {
+            reply = failed.Reply;
+        }
+        finally
+        {
+            reads?.Release();
+        }
+
+        lock (_gate)
+        {
+            TakeKeys(keys.Take(reply));
+            if (keys.IsUpToDate)
+            {
+                _isShared = true;
+                _store.Watches.Add(this);
+            }
+        }
+
+        if (reply.Outcome != Outcome.Done)
+        {
+            await _store.PauseAsync(failures: 0, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private void TakeKeys(WatchBatch? batch)
+    {
+        _cursor = _keys!.Position;
+        if (batch is not null)
+        {
+            Enqueue(batch, SizeOf(batch.Changes));
+        }
+    }
+
+    private void Enqueue(WatchBatch batch, long bytes)
+    {
+        _buffer.Enqueue((batch, bytes));
+        (_bytes, _isAsked) = (_bytes + bytes, false);
+        Bounds.Count(bytes);
+        _changed.Set();
+    }
+
     private void TakeOwn(ChangesResult page)
     {
         lock (_gate)
@@ -314,10 +419,7 @@ internal sealed class Watch
         if (changes.Count > 0 || finishes)
         {
             _isUnfinished = changes.Count > 0 && changes[^1].Revision == end.Revision;
-            _buffer.Enqueue((new WatchBatch(changes, end.Revision - 1), bytes));
-            (_bytes, _isAsked) = (_bytes + bytes, false);
-            Bounds.Count(bytes);
-            _changed.Set();
+            Enqueue(new WatchBatch(changes, end.Revision - 1), bytes);
         }
         else if (IsProgressDue)
         {

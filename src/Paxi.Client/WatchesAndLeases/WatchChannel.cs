@@ -92,7 +92,9 @@ internal sealed class WatchChannel(StoreClient store, int number, Func<WatchGrou
             return Found.Nothing;
         }
 
-        var (isHeld, sentAt) = (!Interlocked.Exchange(ref _needsLinearizable, false), store.Now);
+        // Where each key has its own log, there is no linearizable read of changes.
+        var isHeld = !Interlocked.Exchange(ref _needsLinearizable, false) || store.Watches.IsPerKey;
+        var sentAt = store.Now;
         Reply? reply = null;
         try
         {

@@ -21,6 +21,9 @@ internal sealed class WatchChannels(StoreClient store)
 
     public int Count => _channels.Count;
 
+    /// <summary>Whether each key has its own log. It is set before the first such watch is added.</summary>
+    public bool IsPerKey { get; set; }
+
     public WatchBounds Bounds { get; } = new();
 
     public void Add(Watch watch)
@@ -83,7 +86,8 @@ internal sealed class WatchChannels(StoreClient store)
         if (members is null)
         {
             _channels.Add(members = new Members(wantsPrevious));
-            members.Channel = new WatchChannel(store, unchecked(++_lastNumber), () => GroupOf(members));
+            members.Channel = new WatchChannel(
+                store, _lastNumber = (_lastNumber % int.MaxValue) + 1, () => GroupOf(members));
             StoreClient.Detach(members.Channel.RunAsync);
         }
 

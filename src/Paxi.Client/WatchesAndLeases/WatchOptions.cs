@@ -3,10 +3,12 @@ namespace Paxi.Actors.Store;
 /// <summary>Where a watch starts and what it reports.</summary>
 public sealed record WatchOptions
 {
-    /// <summary>The first revision to report, or 0 for the next one.</summary>
+    /// <summary>
+    /// The first revision to report, or 0 for the next one. In per-object protocols, only a watch of one key has one.
+    /// </summary>
     public long FromRevision { get; init; }
 
-    /// <summary>Whether each change includes the entry that it replaced.</summary>
+    /// <summary>Whether each change includes the entry that it replaced. Per-object protocols refuse this.</summary>
     public bool WantsPrevious { get; init; }
 
     /// <summary>
@@ -21,5 +23,13 @@ public sealed record WatchOptions
 /// Changes in order. A batch holds complete revisions, unless one revision is larger than a page. The last part of such
 /// a revision may be empty.
 /// </summary>
-/// <param name="Revision">All changes up to this revision have now been reported.</param>
-public sealed record WatchBatch(IReadOnlyList<KeyChange> Changes, long Revision);
+/// <param name="Revision">All changes up to this revision have now been reported. It is 0 in per-object
+/// protocols, which have no revision of the store.</param>
+public sealed record WatchBatch(IReadOnlyList<KeyChange> Changes, long Revision)
+{
+    /// <summary>
+    /// Only in per-object protocols: the watch was interrupted. The next batches bring every key up to date, but a key
+    /// that was created and deleted in the meantime is not reported.
+    /// </summary>
+    public bool HasGap { get; init; }
+}

@@ -10,6 +10,9 @@ public abstract record StoreCommand : Command
     /// <see cref="RenewLeases"/> and <see cref="ReadChanges"/> always overtake. Replicas treat all commands alike.
     /// </summary>
     public bool HasPriority { get; init; }
+
+    /// <summary>Whether this local read goes to the replica that serves the client's watches.</summary>
+    internal bool FollowsWatches { get; init; }
 }
 
 /// <summary>A command that can be sent by itself or as part of a <see cref="Conditional"/>.</summary>

@@ -20,7 +20,14 @@ public sealed record StoreEntry(
 /// <summary>A change of one key in one revision: a watch event.</summary>
 /// <param name="Entry">The entry after the change, or null if the key was deleted or its lease expired.</param>
 /// <param name="Previous">The entry before the change, if it was requested. Null if the key was absent.</param>
-public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, StoreEntry? Previous);
+public sealed record KeyChange(string Key, long Revision, StoreEntry? Entry, StoreEntry? Previous)
+{
+    /// <summary>
+    /// Whether the watch has left out earlier changes of this key, or cannot tell. Only in per-object protocols, where
+    /// <see cref="Revision"/> is that of the key.
+    /// </summary>
+    public bool HasGap { get; init; }
+}
 
 /// <summary>The result of a <see cref="StoreCommand"/>.</summary>
 public record StoreResult

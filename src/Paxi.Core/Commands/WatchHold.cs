@@ -17,6 +17,9 @@ internal static class WatchHold
     /// <summary>After this time a replica answers the read, even if nothing has changed.</summary>
     public static readonly TimeSpan Longest = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>A channel on which the replica does not wait.</summary>
+    public const int AtOnce = 0;
+
     private static readonly byte[] s_end = [1];
 
     private static ReadOnlySpan<byte> Prefix => [0xFF, (byte)'h', (byte)'o', (byte)'l', (byte)'d'];

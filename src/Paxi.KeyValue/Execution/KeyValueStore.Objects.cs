@@ -94,7 +94,10 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <summary>The numbers of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
     internal KeyFacts RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
 
-    /// <summary>The same for a state that <see cref="WriteObject"/> wrote.</summary>
+    /// <summary>Valid until the next command.</summary>
+    internal Versions VersionsOf(ObjectKey key) => _keys.Find(key.Span, out var versions) >= 0 ? versions : default;
+
+    /// <summary>The numbers in a state that <see cref="WriteObject"/> wrote.</summary>
     /// <exception cref="WireFormatException">The bytes are no state of a key.</exception>
     internal static KeyFacts RevisionOf(ReadOnlyMemory<byte> state) =>
         KeyRevisions.ReadHeader(state, out _) is var facts && facts.Mod == 0 && !state.IsEmpty

@@ -40,7 +40,8 @@ public sealed class WPaxosProtocol : IProtocol
 
     public string Name { get; }
 
-    public ProtocolPromises Promises { get; } = new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true);
+    public ProtocolPromises Promises { get; } =
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true) { WatchesKeys = true };
 
     public IReadOnlyList<RoleDefinition> Roles { get; }
 

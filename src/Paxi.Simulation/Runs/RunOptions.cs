@@ -168,6 +168,13 @@ public sealed record RunOptions
     /// <inheritdoc cref="ClusterOptions.WrapStore"/>
     internal Func<KeyValueStore, IStateMachine>? WrapStore { get; init; }
 
+    /// <summary>Plants a bug in what the watchers of single keys hear.</summary>
+    internal Func<Actors.Store.StoreCommand, Actors.Store.WatchBatch, Actors.Store.WatchBatch>? DistortWatch
+    {
+        get;
+        init;
+    }
+
     /// <summary>The replicas of each zone.</summary>
     internal ImmutableArray<int> Sizes => ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(Nodes, Zones)] : ZoneSizes;
 

@@ -12,6 +12,9 @@ public sealed partial class SimulationRun
     /// <summary>Null unless the run has revisions.</summary>
     private readonly StoreScene? _store;
 
+    /// <summary>Null unless the run watches keys that have their own logs.</summary>
+    private KeyWatchRun? _keyWatches;
+
     /// <summary>What a write has taken when all was well.</summary>
     private TimeSpan _writeTime;
 
@@ -91,6 +94,39 @@ public sealed partial class SimulationRun
 
         Put LastKey() =>
             new("abandoned", Encoding.UTF8.GetBytes("last")) { Lease = check.State.Leases.Keys.LastOrDefault() };
+    }
+
+    private void WatchKeys(KeyScene scene) => _keyWatches = _cluster.Protocol.Promises.WatchesKeys
+        ? new KeyWatchRun(scene, [.. Known], _options.DistortWatch)
+        : null;
+
+    /// <summary>Every watcher ends at the newest revisions, and then hears of one more write of each key.</summary>
+    private bool KeyWatchesCatchUp()
+    {
+        if (_keyWatches is not { } watches)
+        {
+            return true;
+        }
+
+        // Revisions cannot begin while a voter is silent.
+        if (watches.HaveBegun || (_broken.IsEmpty
+            && Reach(() => watches.HaveBegun, _options.LivenessBound, static () => "a watch has not begun")))
+        {
+            var client = LateClient(Whole);
+            foreach (var writes in new[] { false, true })
+            {
+                watches.Ask(client, writes);
+                Advance(() => watches.Lack() is null, _options.LivenessBound);
+                if (watches.Lack() is { } lack)
+                {
+                    _cluster.Checks.Report(KeyWatchCheck.Title, KeyWatchCheck.Manual, lack);
+                    break;
+                }
+            }
+        }
+
+        watches.Stop();
+        return !IsOver;
     }
 
     private bool Serve(SimulatedClient[] clients, Func<Command> command)

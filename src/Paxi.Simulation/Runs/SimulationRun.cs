@@ -222,7 +222,8 @@ public sealed partial class SimulationRun : IDisposable
 
         if (_options.Workload == WorkloadKind.Store && _cluster.Protocol.Promises.HasKeyLogs)
         {
-            _clients.AddRange(KeyRevisionRun.Start(_workload, _cluster, actors, random.Fork("revisions"), MayBegin));
+            _clients.AddRange(
+                KeyRevisionRun.Start(_workload, _cluster, actors, random.Fork("revisions"), MayBegin, WatchKeys));
         }
 
         _injector.Schedule(_plan.Events);

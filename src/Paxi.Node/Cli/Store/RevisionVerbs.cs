@@ -19,7 +19,7 @@ internal static class RevisionVerbs
             Notes =
             [
                 "A line for each change, with tabs between: the revision, put or delete, the key, the value. With --json one object a line.",
-                "It waits through outages and misses nothing. Standard error says when it has begun.",
+                "It waits through outages. Standard error says when it has begun, and reports any gap.",
                 "Exit status: 0 after --limit, 1 refused, behind the history or the store was reset, "
                     + "3 not begun in time or the cluster was replaced, 130 ended by Ctrl-C.",
             ],
@@ -70,11 +70,18 @@ internal static class RevisionVerbs
                 .GetAsyncEnumerator(patience.Token);
             await batches.MoveNextAsync();
             patience.CancelAfter(Timeout.InfiniteTimeSpan);
-            context.Error.WriteLine($"watching from revision {Math.Max(from, batches.Current.Revision + 1)}");
+            context.Error.WriteLine(from == 0 && batches.Current.Revision == 0
+                ? "watching; each key has its own revisions"
+                : $"watching from revision {Math.Max(from, batches.Current.Revision + 1)}");
             while (left > 0 && !Posix.HasOutputEnded() && await batches.MoveNextAsync())
             {
                 var changes = batches.Current.Changes.Take((int)Math.Min(left, int.MaxValue)).ToArray();
                 left -= changes.Length;
+                if (batches.Current.HasGap)
+                {
+                    context.Error.WriteLine("gap: the watch was interrupted; the newest state of changed keys follows");
+                }
+
                 Print(context, changes, call.IsJson);
                 if (context.TakeUnprinted() is { } problem)
                 {
@@ -93,11 +100,17 @@ internal static class RevisionVerbs
     private static void Print(CliContext context, KeyChange[] changes, bool isJson)
     {
         using var lines = new StringWriter(new StringBuilder()) { NewLine = "\n" };
-        foreach (var (key, revision, entry, _) in changes)
+        foreach (var change in changes)
         {
+            var (key, revision, entry, _) = change;
             var kind = entry is null ? "delete" : "put";
             if (!isJson)
             {
+                if (change.HasGap)
+                {
+                    context.Error.WriteLine($"gap: changes of {ValueText.Escape(key)} before {revision} are left out");
+                }
+
                 lines.WriteLine(
                     $"{revision}\t{kind}\t{ValueText.Escape(key)}{(entry is null ? "" : $"\t{ValueText.Show(entry.Value.Span)}")}");
                 continue;
@@ -108,6 +121,11 @@ internal static class RevisionVerbs
                 json.WriteNumber("revision", revision);
                 json.WriteString("change", kind);
                 json.WriteString("key", key);
+                if (change.HasGap)
+                {
+                    json.WriteBoolean("gap", true);
+                }
+
                 if (entry is not null)
                 {
                     StoreCall.WriteEntry(json, entry);

@@ -126,6 +126,7 @@ internal sealed partial class LearnerActor
     private bool TryRestore(ObjectState state)
     {
         var place = state.Place;
+        _changes.Before(place.Object);
         try
         {
             ReadTied(place.Object, state.State);

@@ -24,6 +24,7 @@ internal sealed partial class LearnerActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly ReplicaId _self;
     private readonly ObjectStates _states;
+    private readonly ObjectChanges _changes;
     private readonly LearnerTable _table = new();
     private readonly WaitingProposals _waiting = new();
     private readonly StateFetch _fetch;
@@ -47,6 +48,7 @@ internal sealed partial class LearnerActor : RoleActor
     {
         (_context, _options, _self) = (context, options, context.Self);
         _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
+        _changes = new ObjectChanges(context);
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _expiry = new ResultExpiry(options.ResultRetention, static () => Now, ExpireResults);
         _comparer = new TableComparer(context, options, _table, _fetch, Context.System.Scheduler);
@@ -236,6 +238,7 @@ internal sealed partial class LearnerActor : RoleActor
             _answered = proposal.Place;
         }
 
+        _changes.Before(proposal.Place.Object);
         if (proposal.Share is null && _ties.Count == 0)
         {
             _states.Execute([proposal.Place.Object], batch, isOwn ? _results : null);
@@ -263,6 +266,7 @@ internal sealed partial class LearnerActor : RoleActor
     private void Advance(Place place, long bytes)
     {
         _checkpointer.OnExecuted(place, bytes);
+        _changes.After(place.Object);
         _expiry.Note(place.Object, _states.ResultBytes(place.Object));
         _fetch.Reached(place.Object, place.Slot);
         _ties.OnExecuted(place);

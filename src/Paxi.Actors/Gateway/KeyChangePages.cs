@@ -1,0 +1,69 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>
+/// Answers reads of changes where each key has its own log. The store has no history then, so the pages come from the
+/// <see cref="RecentChanges"/>. In the place of a revision, a read names a position in that feed, and in the place of
+/// an index, the feed's ID. Both mean nothing at another replica, or after the feed was closed.
+/// </summary>
+/// <param name="start">The first position of the feed, which no other feed has.</param>
+internal sealed class KeyChangePages(ReplicaId self, long start)
+{
+    /// <summary>A page ends before the change that would take it past this size, unless that is its first.</summary>
+    private const int PageBytes = 1 << 20;
+
+    private readonly int _id = 1 + (int)(start % int.MaxValue);
+
+    /// <summary>Whether the read continues this feed.</summary>
+    public bool Continues(ReadChanges read, RecentChanges recent) =>
+        read.FromIndex == _id && read.FromRevision <= recent.End;
+
+    /// <param name="position">None of the read's keys has changed before that.</param>
+    public ClientReplies Answer(HeldRead held, long position, RecentChanges recent)
+    {
+        var results = new ResultBlocks(1);
+        results.Begin(held.Batch.Session);
+        if (held.Read.FromRevision == 0 || (Continues(held.Read, recent) && position >= recent.Start))
+        {
+            var from = held.Read.FromRevision == 0 ? recent.End : position;
+            results.Add(held.Sequence, CommandStatus.Done, Page(recent, from, held.Ranges).WrittenSpan);
+        }
+        else
+        {
+            results.Add(held.Sequence, CommandStatus.Invalid, StoreRefusals.Body(
+                StoreFault.Compacted, $"replica {self} does not have the changes from there on; scan the keys again"));
+        }
+
+        return new ClientReplies(held.Batch.Session, self, 0, Ballot.Zero, 0, 1, results.ToBlocks()[0].Results);
+    }
+
+    private WireWriter Page(RecentChanges recent, long from, RangeSet ranges)
+    {
+        var (changes, bytes, next) = (new List<byte[]>(), 0, recent.End);
+        foreach (var changed in recent.From(from, ranges))
+        {
+            if (changes.Count > 0 && bytes + changed.Change!.Length > PageBytes)
+            {
+                next = changed.Position;
+                break;
+            }
+
+            changes.Add(changed.Change!);
+            bytes += changed.Change!.Length;
+        }
+
+        var page = new WireWriter(bytes + 32);
+        page.VarUInt((ulong)recent.End - 1);
+        page.VarInt(changes.Count);
+        changes.ForEach(change => page.Raw(change));
+        page.VarUInt((ulong)next);
+        page.VarUInt((ulong)_id);
+        return page;
+    }
+}

@@ -1,0 +1,131 @@
+using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.StoreGates;
+
+/// <summary>Watches where each key has its own log. The writer is in zone 1, and the watcher asks 2.3 first.</summary>
+public sealed class KeyWatchTests
+{
+    private static readonly ReplicaId s_serving = ReplicaId.Parse("2.3");
+    private static readonly ClusterOptions s_twoZones = new() { Zones = 2 };
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    [InlineData("kpaxos")]
+    public void A_replica_of_the_watchers_zone_pushes_each_change_since_the_watch_began(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, s_twoZones);
+        store.Client.Execute(Set("a/old", "0"));
+        store.Advance(1);
+        var watcher = new Listener(store, KeyRange.Prefix("a/"));
+        foreach (var command in new Command[] { Set("b", "1"), Set("a/old", "2"), new Delete("a/old") })
+        {
+            store.Client.Execute(command);
+        }
+
+        store.Advance(1);
+        store.Client.Execute(new Transact([Set("a/new", "3"), Set("a/new", "4"), Set("b", "5")]));
+        store.Advance(3);
+        Assert.Equal(["a/old 2 2", "a/old 3 ", "a/new 2 3", "a/new 3 4"], watcher.Heard);
+        Assert.Equal([s_serving], watcher.Replicas);
+    }
+
+    [Fact]
+    public void A_value_that_a_delete_in_the_same_slot_has_erased_is_reported_as_a_gap()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        var watcher = new Listener(store, KeyRange.Of("k"));
+        store.Client.Execute(new Transact([Set("k", "1"), new Delete("k"), Set("k", "2")]));
+        store.Advance(1);
+        Assert.Equal(["k 3  gap", "k 4 2"], watcher.Heard);
+    }
+
+    [Fact]
+    public void A_watcher_leaves_a_replica_that_is_cut_off_and_catches_up_in_its_zone()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        Array.ForEach(["deleted", "same", "twice"], key => store.Do<PutResult>(new Put(key, default)));
+        store.Advance(1);
+        var watcher = new Listener(store, KeyRange.All);
+        foreach (var other in store.Cluster.Replicas.Where(static other => other != s_serving))
+        {
+            store.Cluster.Network.Link(s_serving, other).IsCut = true;
+            store.Cluster.Network.Link(other, s_serving).IsCut = true;
+        }
+
+        foreach (var command in new Command[] { new Delete("deleted"), Set("twice", "1"), Set("twice", "2") })
+        {
+            store.Client.Execute(command);
+        }
+
+        store.Advance(5);
+        Assert.Equal(["gap", "twice 4 2 gap", "deleted 3 "], watcher.Heard);
+        Assert.All(watcher.Replicas, static replica => Assert.True(replica?.Zone == 2));
+    }
+
+    [Fact]
+    public void A_watch_of_one_key_can_begin_at_a_revision()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        Array.ForEach(["1", "2", "3"], value => store.Do<PutResult>(new Put("k", Encoding.UTF8.GetBytes(value))));
+        store.Advance(1);
+        Assert.Equal(["k 4 3 gap"], new Listener(store, KeyRange.Of("k"), fromRevision: 3).Heard);
+        Assert.Equal(["k 4 3"], new Listener(store, KeyRange.Of("k"), fromRevision: 4).Heard);
+        Assert.Empty(new Listener(store, KeyRange.Of("k"), fromRevision: 5).Heard);
+    }
+
+    [Theory]
+    [InlineData("vpaxos")]
+    [InlineData("epaxos")]
+    public void A_protocol_without_a_feed_refuses_the_watch(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, s_twoZones);
+        Assert.True(new Listener(store, KeyRange.All).Failure?.Store is StoreRefusal { Fault: StoreFault.NoOrder });
+    }
+
+    private static Set Set(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
+
+    private sealed class Listener
+    {
+        private readonly SimulatedClient _client;
+        private readonly KeyCursor _cursor;
+
+        public Listener(StoreCluster store, KeyRange range, long fromRevision = 0)
+        {
+            _client = store.Cluster.AddClient(store.Cluster.Replicas.Reverse(), zone: 2);
+            _cursor = new KeyCursor(range, fromRevision);
+            Continue();
+            store.Advance(1);
+        }
+
+        public List<string> Heard { get; } = [];
+
+        public HashSet<ReplicaId?> Replicas { get; } = [];
+
+        public Reply? Failure { get; private set; }
+
+        private void Continue()
+        {
+            var command = _cursor.Next(channel: 1);
+            _client.Send(command, reply =>
+            {
+                if (reply.Outcome != Outcome.Done && !KeyCursor.Survives(command, reply))
+                {
+                    Failure = reply;
+                    return;
+                }
+
+                var batch = _cursor.Take(reply) ?? new WatchBatch([], 0);
+                Replicas.UnionWith(reply.Outcome == Outcome.Done ? [reply.Leader] : []);
+                Heard.AddRange(batch.HasGap ? ["gap"] : batch.Changes.Select(static change =>
+                    $"{change.Key} {change.Revision} {change.Entry?.Text}{(change.HasGap ? " gap" : "")}"));
+                Continue();
+            });
+        }
+    }
+}

@@ -1,0 +1,62 @@
+using Paxi.Actors.Store;
+using Paxi.Protocols;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.StoreRuns;
+using Xunit;
+
+namespace Paxi.TestKit.Tests.StoreRuns;
+
+[Trait("Category", "swarm")]
+public sealed class KeyWatchRunTests
+{
+    private static readonly RunOptions s_small =
+        new() { Workload = WorkloadKind.Store, Zones = 2, Nodes = 3, Operations = 300, Clients = 2 };
+
+    public enum WatchBug
+    {
+        ReversesPages,
+        HidesGaps,
+        DropsWhatTheScanFinds,
+        DropsDeletes,
+    }
+
+    [Fact]
+    public void Watches_of_keys_keep_their_promises_under_the_swarm()
+    {
+        var coverage = new Coverage();
+        foreach (var report in Runs(null).Take(3))
+        {
+            Assert.True(report.Passed, $"seed {report.Options.Seed}: {report.Violation}{report.Undecided}");
+            coverage.Add(report.Coverage);
+        }
+
+        string[] exercised = ["changes of keys watched", "watches of keys that resumed", "gaps in watches of keys"];
+        Assert.All(exercised, what => Assert.True(coverage[what] > 0, what));
+    }
+
+    [Theory]
+    [InlineData(WatchBug.ReversesPages)]
+    [InlineData(WatchBug.HidesGaps)]
+    [InlineData(WatchBug.DropsWhatTheScanFinds)]
+    [InlineData(WatchBug.DropsDeletes)]
+    public void A_planted_bug_is_found(WatchBug bug) =>
+        Assert.Equal(KeyWatchCheck.Title, Runs(bug).First(static report => !report.Passed).Violation!.Check);
+
+    private static IEnumerable<RunReport> Runs(WatchBug? bug) => Enumerable.Range(1, 10).Select(seed =>
+        SimulationRun.Run(ProtocolList.Find("wpaxos"), s_small with
+        {
+            Seed = (ulong)seed,
+            DistortWatch = (command, batch) => batch with { Changes = [.. Distort(bug, command, batch.Changes)] },
+        }));
+
+    private static IEnumerable<KeyChange> Distort(
+        WatchBug? bug, StoreCommand command, IEnumerable<KeyChange> changes) =>
+        bug switch
+        {
+            WatchBug.ReversesPages => changes.Reverse(),
+            WatchBug.HidesGaps => changes.Select(static change => change with { HasGap = false }),
+            WatchBug.DropsWhatTheScanFinds when command is not ReadChanges => [],
+            WatchBug.DropsDeletes => changes.Where(static change => change.Entry is not null),
+            _ => changes,
+        };
+}
