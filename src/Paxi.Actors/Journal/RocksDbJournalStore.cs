@@ -4,8 +4,9 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// The durable journal: a RocksDB database per replica, all tables in one key space. Commits go through a queue to a thread of the store's own, which
-/// writes whatever waits as one batch with one sync. After a fault nothing is acknowledged any more.
+/// The durable journal: one RocksDB database for each replica, with all tables in one key space. A dedicated thread
+/// writes each commit as one batch with one sync; <see cref="JournalActor"/> groups requests into commits. After a
+/// fault, nothing is acknowledged any more.
 /// </summary>
 /// <remarks>
 /// What is detected when the journal is opened or read, each named with what and where, before anything is changed: a record whose bytes changed; a
@@ -78,7 +79,10 @@ public sealed class RocksDbJournalStore : IJournalStore
         return ReadPairs(table, JournalRecord.Key(table, from.Span), JournalRecord.Key(table, until.Span), waits);
     }
 
-    /// <remarks>The memory of keys and values must not change before <paramref name="done"/>. Blocks while the queue is full.</remarks>
+    /// <remarks>
+    /// The memory of keys and values must not change before <paramref name="done"/> is called. One commit can wait
+    /// while another is written. A further call blocks until the waiting one has ended.
+    /// </remarks>
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)
     {
         ArgumentNullException.ThrowIfNull(writes);
@@ -87,7 +91,9 @@ public sealed class RocksDbJournalStore : IJournalStore
         _writer.Add(writes, done);
     }
 
-    /// <summary>Writes what is queued, then closes. Enumerations that still run end with <see cref="ObjectDisposedException"/>.</summary>
+    /// <summary>
+    /// Ends all commits, then closes. Enumerations that still run end with <see cref="ObjectDisposedException"/>.
+    /// </summary>
     public void Dispose()
     {
         if (_disposed)
@@ -192,19 +198,13 @@ public sealed class RocksDbJournalStore : IJournalStore
     }
 
     /// <summary>By the writer, one at a time: one batch, one sync.</summary>
-    private void Write(IReadOnlyList<IReadOnlyList<JournalWrite>> commits)
+    private void Write(IReadOnlyList<JournalWrite> writes)
     {
         using var batch = new WriteBatch();
-        var records = 0;
-        var bytes = 0L;
-        foreach (var writes in commits)
+        var (records, bytes) = (writes.Count, 0L);
+        for (var index = 0; index < records; index++)
         {
-            foreach (var write in writes)
-            {
-                bytes += Add(batch, write);
-            }
-
-            records += writes.Count;
+            bytes += Add(batch, writes[index]);
         }
 
         batch.Put(JournalRecord.CommitsKey, JournalRecovery.CommitsValue(_commits + 1, _records + (ulong)records));
