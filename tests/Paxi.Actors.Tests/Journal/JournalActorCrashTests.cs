@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Paxi.Actors.Journal;
 using Paxi.TestKit.World;
@@ -39,21 +40,25 @@ public sealed class JournalActorCrashTests
     [Trait("Category", "swarm")]
     public void Ends_that_come_on_another_thread_keep_the_order()
     {
-        using var system = ActorSystem.Create("threads");
-        using var inbox = Inbox.Create(system);
+        // The test blocks its thread, so the journal must not depend on the pool that it shares with other tests.
+        using var answers = new BlockingCollection<object>();
+        using var system = ActorSystem.Create("threads", "akka.actor.default-dispatcher.executor = fork-join-executor");
+        var receiver = new Receiver(answers);
         using var store = new ThreadedStore();
-        var journal = system.ActorOf(JournalActor.Props(store, inbox.Receiver));
+        var journal = system.ActorOf(JournalActor.Props(store, receiver));
         const int requests = 5_000, window = 200;
         for (long number = 0; number < requests + window; number++)
         {
             if (number < requests)
             {
-                journal.Tell(new Persist([JournalWrite.Put(1, JournalKey.Of(number), new byte[] { 1 })], number), inbox.Receiver);
+                JournalWrite[] writes = [JournalWrite.Put(1, JournalKey.Of(number), new byte[] { 1 })];
+                journal.Tell(new Persist(writes, number), receiver);
             }
 
             if (number >= window)
             {
-                Assert.Equal(number - window, ((Persisted)inbox.Receive(TimeSpan.FromSeconds(30))).Token);
+                Assert.True(answers.TryTake(out var answer, TimeSpan.FromSeconds(30)), $"no answer {number - window}");
+                Assert.Equal(new Persisted(number - window), answer);
             }
         }
     }
@@ -116,10 +121,19 @@ public sealed class JournalActorCrashTests
         }
     }
 
+    private sealed class Receiver(BlockingCollection<object> messages) : MinimalActorRef
+    {
+        public override ActorPath Path => ActorRefs.Nobody.Path;
+
+        public override IActorRefProvider Provider => throw new NotSupportedException();
+
+        protected override void TellInternal(object message, IActorRef sender) => messages.Add(message);
+    }
+
     /// <summary>Ends its commits now inside the call, now on a thread of its own.</summary>
     private sealed class ThreadedStore : IJournalStore
     {
-        private readonly System.Collections.Concurrent.BlockingCollection<Action<JournalException?>> _ends = new(16);
+        private readonly BlockingCollection<Action<JournalException?>> _ends = new(16);
         private readonly Thread _thread;
         private int _calls;
 
