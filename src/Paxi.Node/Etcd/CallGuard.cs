@@ -33,7 +33,7 @@ internal sealed class CallGuard(RestSecurity security)
         var caller = Identify(call);
         if (caller is not null && (caller.Rights & anyOf) != Rights.None)
         {
-            VisitOf(call).Admit();
+            PeerOf(call).Admit();
             call.Caller = caller;
             return;
         }
@@ -67,10 +67,11 @@ internal sealed class CallGuard(RestSecurity security)
             throw Errors.AuthenticationFailed;
         }
 
-        VisitOf(call).Admit();
+        PeerOf(call).Admit();
     }
 
-    private static Strangers.Visit VisitOf(RpcCall call) => call.Connection.Socket.Features.GetRequiredFeature<Strangers.Visit>();
+    private static ConnectionGuard.Peer PeerOf(RpcCall call) =>
+        call.Connection.Socket.Features.GetRequiredFeature<ConnectionGuard.Peer>();
 
     private static X509Certificate2? CertificateOf(RpcCall call) =>
         call.Connection.Socket.Features.Get<ITlsConnectionFeature>()?.ClientCertificate;
@@ -82,21 +83,21 @@ internal sealed class CallGuard(RestSecurity security)
         token = token.StartsWith(Bearer, StringComparison.OrdinalIgnoreCase) ? token[Bearer.Length..].Trim() : token;
         return token.Length > 0 ? _rules.Identify(token, null)
             : CertificateOf(call) is not { } certificate ? _rules.Anonymous
-            : VisitOf(call).Holder ??= _rules.Identify(null, certificate);
+            : PeerOf(call).Holder ??= _rules.Identify(null, certificate);
     }
 
     /// <summary>Counts the calls of a stranger, and closes the connection of one that has made too many.</summary>
     private bool IsInsistent(RpcCall call)
     {
-        var visit = VisitOf(call);
-        if (visit.Place is null || visit.CountCall() <= MaxStrangerCalls)
+        var peer = PeerOf(call);
+        if (!peer.IsPending || peer.CountCall() <= MaxStrangerCalls)
         {
             return false;
         }
 
         Report(call, $"more than {MaxStrangerCalls} calls on a connection that has shown no right", "limit");
         call.Connection.Close();
-        visit.Connection.Abort();
+        peer.Connection.Abort();
         return true;
     }
 
@@ -110,10 +111,11 @@ internal sealed class CallGuard(RestSecurity security)
             return caller is null ? Errors.InvalidToken : Errors.NoUser;
         }
 
-        VisitOf(call).Admit();
+        PeerOf(call).Admit();
         return Errors.PermissionDenied;
     }
 
     private void Report(RpcCall call, string line, string kind) =>
-        security.Refused.Report(Strangers.Name((call.Connection.Socket.RemoteEndPoint as IPEndPoint)?.Address), line, kind);
+        security.Refused.Report(
+            ConnectionGuard.Name((call.Connection.Socket.RemoteEndPoint as IPEndPoint)?.Address), line, kind);
 }

@@ -24,12 +24,13 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
 
         // A browser shows its certificate for whatever page asks; a token is sent only by who knows it.
         return context.Connection.ClientCertificate is not { } certificate || BrowserGuard.IsForeignPage(context.Request) ? rules.Anonymous
-            : context.Features.Get<Strangers.Visit>() is { } visit ? visit.Holder ??= rules.Identify(null, certificate)
+            : context.Features.Get<ConnectionGuard.Peer>() is { } peer
+                ? peer.Holder ??= rules.Identify(null, certificate)
             : rules.Identify(null, certificate);
     }
 
     /// <summary>Its connection is no stranger's any more.</summary>
-    public static void Admit(HttpContext context) => context.Features.Get<Strangers.Visit>()?.Admit();
+    public static void Admit(HttpContext context) => context.Features.Get<ConnectionGuard.Peer>()?.Admit();
 
     /// <summary>This answer is the last on its connection.</summary>
     public static void Dismiss(HttpContext context)
@@ -55,7 +56,8 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
                 caller.Refusal(right, BrowserGuard.IsForeignPage(context.Request) ? null : context.Connection.ClientCertificate?.Subject)),
             _ => (StatusCodes.Status403Forbidden, "Bearer error=\"insufficient_scope\"", caller.Refusal(right)),
         };
-        refused.Report(Strangers.Name(context.Connection.RemoteIpAddress), line, caller is null ? "token" : "rights");
+        refused.Report(
+            ConnectionGuard.Name(context.Connection.RemoteIpAddress), line, caller is null ? "token" : "rights");
         if (code == StatusCodes.Status401Unauthorized)
         {
             Dismiss(context);

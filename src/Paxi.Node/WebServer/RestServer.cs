@@ -52,18 +52,18 @@ internal static class RestServer
         endpoint.Protocols = protocols;
         if (security.Access.IsOn)
         {
-            var strangers = new Strangers(security.Limits, security.Refused, protocols == HttpProtocols.Http2);
-            endpoint.Use(next => connection => strangers.ServeAsync(connection, next));
+            var guard = new ConnectionGuard(security.Limits, security.Refused, protocols == HttpProtocols.Http2);
+            endpoint.Use(next => connection => guard.ServeAsync(connection, next));
         }
 
         if (security.Tls is { } tls)
         {
             endpoint.UseHttps(new TlsHandshakeCallbackOptions
             {
-                HandshakeTimeout = security.Limits.Patience,
+                HandshakeTimeout = security.Limits.Timeout,
                 OnConnection = context =>
                 {
-                    var peer = Strangers.Name((context.Connection.RemoteEndPoint as IPEndPoint)?.Address);
+                    var peer = ConnectionGuard.Name((context.Connection.RemoteEndPoint as IPEndPoint)?.Address);
                     return new(tls.ServerOptions(requireClientCertificate: false, why => security.Refused.Report(peer, why)));
                 },
             });
@@ -78,11 +78,11 @@ internal static class RestServer
     /// <summary>A user's certificate authenticates the connection before its first request.</summary>
     private static void AdmitByCertificate(ConnectionContext connection, AccessRules rules)
     {
-        if (connection.Features.Get<Strangers.Visit>() is { } visit
+        if (connection.Features.Get<ConnectionGuard.Peer>() is { } peer
             && connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
             && rules.Identify(null, certificate) is { Name: not Caller.AnonymousName, Rights: not Rights.None })
         {
-            visit.Admit();
+            peer.Admit();
         }
     }
 }

@@ -44,7 +44,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
     private readonly RemoteAccess _access = RemoteAccess.Of(system);
     private readonly ClusterIds _clusters = ClusterIds.Of(system);
 
-    public Places Unauthenticated { get; } = new(MaxUnauthenticated, MaxUnauthenticatedPerAddress);
+    public ConnectionLimit Unauthenticated { get; } = new(MaxUnauthenticated, MaxUnauthenticatedPerAddress);
 
     /// <summary>Whether the sender of this handshake says that it is a replica. It only selects a message.</summary>
     public static bool IsFromReplica(ReadOnlyMemory<byte> frame, Address own) =>

@@ -27,7 +27,7 @@ public sealed partial class SocketTransport
     private readonly RemoteAccess _access;
     private readonly ClusterIds _clusters;
     private readonly PeerWarnings _warnings;
-    private readonly Places _anonymous = new(MaxAnonymous, MaxAnonymousPerAddress);
+    private readonly ConnectionLimit _anonymous = new(MaxAnonymous, MaxAnonymousPerAddress);
     private long _aliases;
 
     internal InboundAuthenticator InboundAuthenticator { get; }
@@ -60,7 +60,7 @@ public sealed partial class SocketTransport
     {
         var peer = admitted.From.Address.ToString();
         var remote = new Address(SchemeIdentifier, System.Name, SocketSettings.Bracketed(peer), admitted.From.Port);
-        IDisposable? place = null;
+        ConnectionLimit.Slot? place = null;
         var connection = new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
         {
             Tls = admitted.Tls,

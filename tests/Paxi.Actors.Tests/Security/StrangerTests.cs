@@ -43,7 +43,7 @@ public sealed class StrangerTests
     [Fact]
     public void Where_all_places_are_taken_the_address_with_most_gives_way()
     {
-        var (places, ended) = (new Places(most: 4, mostOfOne: 3), new List<string>());
+        var (places, ended) = (new ConnectionLimit(maxTotal: 4, maxPerSource: 3), new List<string>());
         foreach (var from in (string[])["10.0.0.1", "fd00::1", "fd00::2", "fd00::3", "fd00::4", "10.0.0.2", "10.0.0.3", "10.0.0.4"])
         {
             places.Take(IPAddress.Parse(from), () => ended.Add(from));
@@ -51,6 +51,21 @@ public sealed class StrangerTests
 
         Assert.Equal(["fd00::1", "fd00::2", "fd00::3", "10.0.0.1"], ended);
         Assert.Equal(4, places.Count);
+    }
+
+    [Fact]
+    public void Among_equal_sources_the_oldest_connection_is_evicted_and_a_released_one_never()
+    {
+        var (limit, evicted) = (new ConnectionLimit(maxTotal: 2, maxPerSource: 2), new List<string>());
+        using var released = Take("10.0.0.1");
+        using var oldest = Take("10.0.0.2");
+        Assert.True(released.Release());
+        using var newer = Take("10.0.0.3");
+        using var newest = Take("10.0.0.4");
+        Assert.Equal(["10.0.0.2"], evicted);
+        Assert.Equal((false, true, 2), (oldest.Release(), newer.IsHeld, limit.Count));
+
+        ConnectionLimit.Slot Take(string from) => limit.Take(IPAddress.Parse(from), () => evicted.Add(from));
     }
 
     [Fact]
