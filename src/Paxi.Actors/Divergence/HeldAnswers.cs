@@ -4,16 +4,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>Answers that were computed on a state in doubt, in their order. For what has no room the clients ask again.</summary>
-internal sealed class HeldAnswers
+/// <summary>Results that were computed from a state that may have diverged, in their order.</summary>
+internal sealed class HeldAnswers() : BoundedQueue<Executed>(maxBytes: 64 << 20)
 {
-    public const int MostBytes = 64 << 20;
-
-    /// <summary>What a block takes beside its results, about.</summary>
+    /// <summary>The approximate size of a block without its results.</summary>
     private const int BlockBytes = 256;
-
-    private readonly Queue<Executed> _answers = new();
-    private long _bytes;
 
     public static bool HasRefusal(ResultBlock block)
     {
@@ -30,28 +25,15 @@ internal sealed class HeldAnswers
         return false;
     }
 
-    public bool TryAdd(Executed answers)
-    {
-        if (_bytes >= MostBytes)
-        {
-            return false;
-        }
+    public void Add(Executed results) =>
+        Add(results, BlockBytes + results.Blocks.Sum(static block => BlockBytes + (long)block.Results.Length));
 
-        _answers.Enqueue(answers);
-        _bytes += SizeOf(answers);
-        return true;
-    }
-
-    /// <summary>Takes out those that were computed before the slot was executed.</summary>
+    /// <summary>Removes the results that were computed before the slot was executed.</summary>
     public IEnumerable<Executed> TakeBefore(long slot)
     {
-        while (_answers.TryPeek(out var answers) && answers.ExecutedTo < slot)
+        while (Count > 0 && Peek().ExecutedTo < slot)
         {
-            _bytes -= SizeOf(answers);
-            yield return _answers.Dequeue();
+            yield return Take();
         }
     }
-
-    private static long SizeOf(Executed answers) =>
-        BlockBytes + answers.Blocks.Sum(static block => BlockBytes + (long)block.Results.Length);
 }

@@ -253,9 +253,13 @@ internal sealed class RefusalRepair(
 
     private void Hold(HeldAnswers held, Executed results)
     {
-        if (IsDiverged || !held.TryAdd(results))
+        if (IsDiverged || held.IsFull)
         {
             Drop(results);
+        }
+        else
+        {
+            held.Add(results);
         }
     }
 

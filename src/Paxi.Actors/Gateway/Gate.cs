@@ -15,13 +15,10 @@ namespace Paxi.Actors.Replicas;
 /// <param name="time">The gateway's.</param>
 internal abstract class Gate(Action<IncomingBatch> pass, Action<IncomingBatch, ResultBlock> answer, ITimeProvider time)
 {
-    private const int MaxWaitingBytes = 16 << 20;
-
     /// <summary>Less than a client waits before it sends a second copy, which would make a refusal uncertain.</summary>
     protected static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(300);
 
-    private readonly Queue<(IncomingBatch Batch, TimeSpan Until)> _waiting = new();
-    private int _waitingBytes;
+    private readonly BoundedQueue<IncomingBatch> _waiting = new(maxBytes: 16 << 20, maxAge: Patience);
 
     protected enum Way
     {
@@ -44,7 +41,7 @@ internal abstract class Gate(Action<IncomingBatch> pass, Action<IncomingBatch, R
 
     protected ITimeProvider Time => time;
 
-    protected bool HasRoom => _waitingBytes < MaxWaitingBytes;
+    protected bool HasRoom => !_waiting.IsFull;
 
     protected bool HasWaiting => _waiting.Count > 0;
 
@@ -84,23 +81,10 @@ internal abstract class Gate(Action<IncomingBatch> pass, Action<IncomingBatch, R
     protected void Pass(IncomingBatch batch) => pass(batch);
 
     /// <summary>For <see cref="Patience"/>; the caller has asked <see cref="HasRoom"/>, and sets a timer.</summary>
-    protected void Hold(IncomingBatch batch)
-    {
-        _waiting.Enqueue((batch, time.MonotonicClock + Patience));
-        _waitingBytes += batch.Payload.Length;
-    }
+    protected void Hold(IncomingBatch batch) => _waiting.Add(batch, batch.Payload.Length, now: time.MonotonicClock);
 
     /// <summary>The block that has waited longest, if it was to wait no longer than until then.</summary>
-    protected IncomingBatch? TakeWaiting(TimeSpan until)
-    {
-        if (!_waiting.TryPeek(out var first) || first.Until > until)
-        {
-            return null;
-        }
-
-        _waitingBytes -= _waiting.Dequeue().Batch.Payload.Length;
-        return first.Batch;
-    }
+    protected IncomingBatch? TakeWaiting(TimeSpan until) => _waiting.HasExpired(until) ? _waiting.Take() : null;
 
     /// <summary>Sends each command of a block its way; those that go the same one stay a block.</summary>
     /// <param name="judge">Is asked about each body, in their order.</param>

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;
@@ -9,38 +10,17 @@ namespace Paxi.Actors.Links;
 /// <param name="Settings">Of the replica that sent it.</param>
 internal readonly record struct HeldMessage(IWireMessage Message, IActorRef? Sender, long Epoch, uint Settings);
 
-/// <summary>What came too early, in the order in which it came; bounded by the messages' own hints of their size.</summary>
-internal sealed class HeldMessages(long maxBytes)
+/// <summary>Messages that arrived too early, in the order of arrival; bounded by their size hints.</summary>
+internal sealed class HeldMessages(long maxBytes) : BoundedQueue<HeldMessage>(maxBytes)
 {
-    private readonly Queue<HeldMessage> _queue = new();
-    private long _bytes;
-
-    public int Count => _queue.Count;
-
-    /// <summary>False when there is no room; nothing was taken.</summary>
     public bool TryAdd(HeldMessage held)
     {
-        if (_bytes + held.Message.SizeHint > maxBytes)
+        var fits = Fits(held.Message.SizeHint);
+        if (fits)
         {
-            return false;
+            Add(held, held.Message.SizeHint);
         }
 
-        _bytes += held.Message.SizeHint;
-        _queue.Enqueue(held);
-        return true;
-    }
-
-    /// <summary>The oldest; there is one.</summary>
-    public HeldMessage Take()
-    {
-        var held = _queue.Dequeue();
-        _bytes -= held.Message.SizeHint;
-        return held;
-    }
-
-    public void Clear()
-    {
-        _queue.Clear();
-        _bytes = 0;
+        return fits;
     }
 }

@@ -1,69 +1,62 @@
 using Akka.Actor;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Clients;
 
-/// <summary>Requests that wait until somebody is known to serve them, first in, first out; bounded in commands, bytes and time.</summary>
+/// <summary>Requests that wait until a replica is known to serve them; bounded in commands, bytes and time.</summary>
 /// <typeparam name="T">A batch, with what must be known of it later.</typeparam>
-/// <param name="role">Holds them, and hands <see cref="HeldDue"/> to <see cref="TakeExpired"/>.</param>
-/// <param name="clock">The role's.</param>
+/// <param name="role">The actor that holds them. It calls <see cref="TakeExpired"/> on <see cref="HeldDue"/>.</param>
+/// <param name="clock">The clock of that actor.</param>
 public sealed class HeldRequests<T>(IWithTimers role, ITimeProvider clock)
 {
-    private const int MaxCommands = 16_384;
-    private const long MaxBytes = 64 << 20;
-    private static readonly TimeSpan s_longest = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
-    private readonly Queue<(T Request, Batch Batch, TimeSpan Until)> _queue = new();
-    private long _bytes;
+    private readonly BoundedQueue<T> _queue = new(maxBytes: 64 << 20, maxCommands: 16_384, s_timeout);
 
-    /// <summary>Commands that wait.</summary>
-    public int Commands { get; private set; }
+    /// <summary>The number of commands that wait.</summary>
+    public int Commands => _queue.Commands;
 
-    /// <summary>False when too much waits. A batch is taken into an empty queue whatever its size.</summary>
+    /// <summary>Returns false if the queue is full. An empty queue accepts a batch of any size.</summary>
     public bool TryHold(T request, Batch batch)
     {
         ArgumentNullException.ThrowIfNull(batch);
-        if (Commands > 0 && (Commands + batch.Count > MaxCommands || _bytes + batch.Payload.Length > MaxBytes))
+        if (Commands > 0 && !_queue.Fits(batch.Payload.Length, batch.Count))
         {
             return false;
         }
 
-        Commands += batch.Count;
-        _bytes += batch.Payload.Length;
-        _queue.Enqueue((request, batch, clock.MonotonicClock + s_longest));
+        _queue.Add(request, batch.Payload.Length, batch.Count, clock.MonotonicClock);
         if (!role.Timers.IsTimerActive(HeldDue.Instance))
         {
-            role.Timers.StartSingleTimer(HeldDue.Instance, HeldDue.Instance, s_longest);
+            role.Timers.StartSingleTimer(HeldDue.Instance, HeldDue.Instance, s_timeout);
         }
 
         return true;
     }
 
-    /// <summary>Somebody serves them now.</summary>
+    /// <summary>Removes all requests, and returns them in the order of arrival.</summary>
     public IReadOnlyList<T> TakeAll() => Take(TimeSpan.MaxValue);
 
-    /// <summary>Those that have waited for too long: nobody serves them in time.</summary>
+    /// <summary>Removes and returns the requests that have waited for 2 s.</summary>
     public IReadOnlyList<T> TakeExpired()
     {
         var now = clock.MonotonicClock;
         var expired = Take(now);
-        if (_queue.TryPeek(out var next))
+        if (_queue.Count > 0)
         {
-            role.Timers.StartSingleTimer(HeldDue.Instance, HeldDue.Instance, next.Until - now);
+            role.Timers.StartSingleTimer(HeldDue.Instance, HeldDue.Instance, _queue.TimeLeft(now));
         }
 
         return expired;
     }
 
-    private List<T> Take(TimeSpan until)
+    private List<T> Take(TimeSpan now)
     {
         var taken = new List<T>();
-        while (_queue.TryPeek(out var held) && held.Until <= until)
+        while (_queue.HasExpired(now))
         {
-            _queue.Dequeue();
-            Commands -= held.Batch.Count;
-            _bytes -= held.Batch.Payload.Length;
-            taken.Add(held.Request);
+            taken.Add(_queue.Take());
         }
 
         return taken;

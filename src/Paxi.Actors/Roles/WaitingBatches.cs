@@ -1,57 +1,53 @@
 using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Clients;
 
 /// <summary>
-/// Batches that wait for a slot, first in, first out; what waits together goes together. Bounded in commands, bytes and time: a queue in which the oldest has waited too
-/// long takes nothing more, because what is let in at its end would be given up by its client before it is done, and a leader that works for nobody never recovers.
+/// Batches that wait for a slot, and are joined when they get one; bounded in commands, bytes and time. While the
+/// oldest batch is overdue, new ones are refused: their clients would time out before they are decided, and a leader
+/// that works only on abandoned requests never recovers.
 /// </summary>
 public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxCommands, long maxBytes)
 {
-    private const long MaxWaitingBytes = 64 << 20;
     private const int GatheredCommands = 16;
 
-    private readonly Queue<(Batch Batch, TimeSpan Since)> _queue = new();
+    private readonly BoundedQueue<Batch> _queue = new(maxBytes: 64 << 20, maxWaiting, maxWait);
     private readonly List<Batch> _taken = [];
-    private long _bytes;
 
-    /// <summary>Commands that wait.</summary>
-    public int Commands { get; private set; }
+    /// <summary>The number of commands that wait.</summary>
+    public int Commands => _queue.Commands;
 
     /// <summary>Whether nothing waits.</summary>
     public bool IsEmpty => _queue.Count == 0;
 
-    /// <summary>As much waits as one slot takes.</summary>
-    public bool IsFullBatch => Commands >= maxCommands || _bytes >= maxBytes;
+    /// <summary>Whether enough waits to fill a slot.</summary>
+    public bool IsFullBatch => Commands >= maxCommands || _queue.Bytes >= maxBytes;
 
-    /// <summary>What waits has come in batches of 16 commands or more, on average: their clients have waited for company already.</summary>
+    /// <summary>Whether the batches average 16 commands or more, so their clients have batched them already.</summary>
     public bool IsGathered => !IsEmpty && Commands >= GatheredCommands * _queue.Count;
 
-    /// <summary>False when too much waits, or for too long. A batch is taken into an empty queue whatever its size.</summary>
+    /// <summary>Returns false if the queue is full or overdue. An empty queue accepts a batch of any size.</summary>
     public bool TryAdd(Batch batch, TimeSpan now)
     {
-        if (_queue.TryPeek(out var oldest) && (Commands + batch.Count > maxWaiting || _bytes + batch.Payload.Length > MaxWaitingBytes || now - oldest.Since > maxWait))
+        if (!IsEmpty && (!_queue.Fits(batch.Payload.Length, batch.Count) || _queue.TimeLeft(now) < TimeSpan.Zero))
         {
             return false;
         }
 
-        Commands += batch.Count;
-        _bytes += batch.Payload.Length;
-        _queue.Enqueue((batch, now));
+        _queue.Add(batch, batch.Payload.Length, batch.Count, now);
         return true;
     }
 
-    /// <summary>The oldest, and those behind it as far as they fit.</summary>
+    /// <summary>Removes the oldest batch, and joins it with as many of the following ones as fit in a slot.</summary>
     public Batch TakeJoined()
     {
-        var count = 0;
-        var bytes = 0L;
-        while (_queue.TryPeek(out var next)
-            && (_taken.Count == 0 || (count + next.Batch.Count <= maxCommands && bytes + next.Batch.Payload.Length <= maxBytes)))
+        var (count, bytes) = (0, 0L);
+        while (!IsEmpty && _queue.Peek() is var next
+            && (_taken.Count == 0 || (count + next.Count <= maxCommands && bytes + next.Payload.Length <= maxBytes)))
         {
             _taken.Add(Take());
-            count += next.Batch.Count;
-            bytes += next.Batch.Payload.Length;
+            (count, bytes) = (count + next.Count, bytes + next.Payload.Length);
         }
 
         var joined = BatchWriter.Join(_taken);
@@ -59,12 +55,6 @@ public sealed class WaitingBatches(int maxWaiting, TimeSpan maxWait, int maxComm
         return joined;
     }
 
-    /// <summary>The oldest; there must be one.</summary>
-    public Batch Take()
-    {
-        var batch = _queue.Dequeue().Batch;
-        Commands -= batch.Count;
-        _bytes -= batch.Payload.Length;
-        return batch;
-    }
+    /// <summary>Removes the oldest batch. The queue must not be empty.</summary>
+    public Batch Take() => _queue.Take();
 }
