@@ -58,8 +58,9 @@ internal sealed partial class ClientSession
     {
         if (status == CommandStatus.Invalid && IsOfEarlierRelease(command, body.Span))
         {
-            var reason =
-                $"the first use of this command needs every voter, and replica {from.Leader} is of an earlier Paxi";
+            var reason = command.Command is ScanKeys
+                ? $"replica {from.Leader} runs a release before 0.3.0, which cannot scan on this protocol; upgrade it"
+                : $"the first use of this command needs every voter, and replica {from.Leader} is of an earlier Paxi";
             End(command, command.IsRead || command.Copies == 1
                 ? NotBegun(reason)
                 : Replies.Unknown($"one copy was refused, and another may take effect: {reason}"));
