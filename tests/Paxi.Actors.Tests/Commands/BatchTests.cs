@@ -1,5 +1,7 @@
+using CsCheck;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Commands;
@@ -7,25 +9,29 @@ namespace Paxi.Actors.Tests.Commands;
 /// <summary>What is written as a batch is read as one; what comes from outside is checked.</summary>
 public sealed class BatchTests
 {
+    private static readonly Gen<Batch> Blocks = Gen.Select(
+        Gen.ULong,
+        Gen.OneOf(Gen.Long[1, 999], Gen.Long[1, long.MaxValue / 2]),
+        Gen.Select(Gen.Int[1, 3], Gen.Frequency((3, Gen.Byte.Array[0, 19]), (1, Gen.Byte.Array[0, 499]))).Array[1, 19],
+        BlockWithGaps);
+
     [Fact]
-    public void What_was_written_is_read()
-    {
-        for (var seed = 0; seed < 200; seed++)
+    public void What_was_written_is_read() => Blocks.List[0, 4].ForAll(
+        200,
+        static blocks =>
         {
-            var random = new Random(seed);
-            var blocks = Enumerable.Range(0, random.Next(0, 5)).Select(_ => RandomBlock(random)).ToList();
             var joined = BatchWriter.Join(blocks);
             Assert.Equal(blocks.Sum(block => block.Count), joined.Count);
             Assert.Equal(blocks.SelectMany(Show), Show(joined));
             Assert.Equal(blocks.Count == 0, joined.IsNoOp);
             Assert.All(blocks, block => Assert.True(BatchReader.TryValidate(block, out _)));
-        }
-    }
+        },
+        static blocks => Check.Print(blocks.ConvertAll(Show)));
 
     [Fact]
     public void Joining_one_makes_an_equal_batch_without_what_was_attached()
     {
-        var one = new Tagged(RandomBlock(new Random(1)));
+        var one = new Tagged(Block(1, 1, 1, 2, 3));
         var joined = BatchWriter.Join([one]);
         Assert.IsType<Batch>(joined);
         Assert.True(joined.ContentEquals(one));
@@ -89,15 +95,11 @@ public sealed class BatchTests
     public void Damage_never_throws()
     {
         var refused = 0;
-        for (var seed = 0; seed < 5_000; seed++)
-        {
-            var random = new Random(seed);
-            var block = RandomBlock(random);
-            var payload = block.Payload.ToArray();
-            payload[random.Next(payload.Length)] ^= (byte)(1 << random.Next(8));
-            payload = random.Next(3) == 0 ? payload[..random.Next(payload.Length)] : payload;
-            refused += BatchReader.TryValidate(new Batch(block.Count, payload), out _) ? 0 : 1;
-        }
+        var edits = ByteEdit.Of(EditKind.FlipBit, EditKind.FlipBit, EditKind.Truncate).Array[1, 2];
+        var damaged = Gen.Select(Blocks, edits, static (block, chosen) =>
+            (block.Count, Payload: ByteEdit.Apply(block.Payload.ToArray(), chosen)));
+        damaged.ForAll(5_000, batch =>
+            refused += BatchReader.TryValidate(new Batch(batch.Count, batch.Payload), out _) ? 0 : 1);
 
         Assert.InRange(refused, 1_000, 4_900);
     }
@@ -114,19 +116,16 @@ public sealed class BatchTests
     private static Batch Block(ulong session, long lowest, params long[] sequences) =>
         BatchWriter.Block(session, lowest, [.. sequences.Select(sequence => (sequence, (ReadOnlyMemory<byte>)new byte[] { 1 }))]);
 
-    private static Batch RandomBlock(Random random)
+    private static Batch BlockWithGaps(ulong session, long lowest, (int Gap, byte[] Body)[] commands)
     {
-        var lowest = random.NextInt64(1, random.Next(2) == 0 ? 1_000 : long.MaxValue / 2);
-        var sequence = lowest;
-        var commands = new List<(long, ReadOnlyMemory<byte>)>();
-        for (var count = random.Next(1, 20); count > 0; count--, sequence += random.Next(1, 4))
+        var (sequence, numbered) = (lowest, new List<(long, ReadOnlyMemory<byte>)>());
+        foreach (var (gap, body) in commands)
         {
-            var body = new byte[random.Next(random.Next(4) == 0 ? 500 : 20)];
-            random.NextBytes(body);
-            commands.Add((sequence, body));
+            numbered.Add((sequence, body));
+            sequence += gap;
         }
 
-        return BatchWriter.Block((ulong)random.NextInt64(), lowest, commands);
+        return BatchWriter.Block(session, lowest, numbered);
     }
 
     private static List<string> Show(Batch batch)

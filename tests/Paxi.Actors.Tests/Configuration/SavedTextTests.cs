@@ -1,5 +1,7 @@
 using System.Text;
+using CsCheck;
 using Paxi.Actors.Configuration;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Configuration;
@@ -11,39 +13,43 @@ public sealed class SavedTextTests
     private static readonly string[] Letters = ["a", "b", "7", " ", "\t", ",", ";", "|", "\"", "é", "長", "😀", "\u2028", "\u00A0"];
     private static readonly Encoding[] Encodings = [Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode, Encoding.UTF32, new UTF32Encoding(true, true)];
 
-    [Fact]
-    public void Lines_are_the_same_in_every_encoding_with_every_end_in_pieces_of_any_size()
+    [Theory]
+    [InlineData(20, 500)]
+    [InlineData(100_000, 10)]
+    public void Lines_are_the_same_in_every_encoding_with_every_end_in_pieces_of_any_size(int longest, int cases)
     {
-        for (var seed = 0; seed < 500; seed++)
+        var line = Gen.Select(Property.Text(Letters, 0, longest).Select(static word => "x" + word), Gen.OneOf(Ends));
+        var pieces = Gen.Int[1, longest].Array[1, 30];
+        Gen.Select(line.Array[1, 8], Gen.OneOf(Encodings), Gen.Bool, Gen.Bool, pieces).ForAll(cases, static sample =>
         {
-            var random = new Random(seed);
-            var longest = seed % 50 == 0 ? 100_000 : 20;
-            string[] lines = [.. Enumerable.Range(0, random.Next(1, 9)).Select(_ => "x" + Word(random, Letters, longest))];
-            var text = string.Concat(lines.Select(line => line + Ends[random.Next(3)]));
-            var encoding = Encodings[random.Next(Encodings.Length)];
+            var (lines, encoding, hasMark, hasLastEnd, sizes) = sample;
+            var text = string.Concat(lines.Select(static one => one.Item1 + one.Item2));
             byte[] bytes =
             [
-                .. encoding is UTF32Encoding || random.Next(2) == 0 ? encoding.GetPreamble() : [],
-                .. encoding.GetBytes(random.Next(2) == 0 ? text : text.TrimEnd('\r', '\n')),
+                .. encoding is UTF32Encoding || hasMark ? encoding.GetPreamble() : [],
+                .. encoding.GetBytes(hasLastEnd ? text : text.TrimEnd('\r', '\n')),
             ];
 
-            Assert.Equal(lines, Read(new Trickle(bytes, random, longest)).Select(static line => line.Text));
-        }
+            var read = Read(new Trickle(bytes, sizes));
+
+            Assert.Equal(lines.Select(static one => one.Item1), read.Select(static one => one.Text));
+        });
     }
 
     [Fact]
     public void Any_bytes_are_read_so_that_they_can_be_had_back()
     {
         var western = CodePagesEncodingProvider.Instance.GetEncoding(1252)!;
-        for (var seed = 0; seed < 500; seed++)
+        Gen.Select(Gen.Byte.Array[0, 300], Gen.Int[1, 8].Array[1, 30]).ForAll(500, sample =>
         {
-            var random = new Random(seed);
-            byte[] bytes = [.. "ab\n"u8, .. Enumerable.Range(0, random.Next(300)).Select(_ => (byte)random.Next(256))];
+            var (rest, sizes) = sample;
+            byte[] bytes = [.. "ab\n"u8, .. rest];
 
-            var back = Read(new Trickle(bytes, random, 9)).SelectMany(line => (line.IsGuess ? western : Encoding.UTF8).GetBytes(line.Text + line.End));
+            var back = Read(new Trickle(bytes, sizes))
+                .SelectMany(line => (line.IsGuess ? western : Encoding.UTF8).GetBytes(line.Text + line.End));
 
             Assert.Equal(bytes, back);
-        }
+        });
     }
 
     [Theory]
@@ -72,23 +78,21 @@ public sealed class SavedTextTests
     [Fact]
     public void Rows_come_back_as_they_were_written_with_every_separator()
     {
-        for (var seed = 0; seed < 1000; seed++)
+        var word = Property.Text([.. Letters, .. Ends], 0, 5);
+        var body = Gen.Select(word, word, static (first, last) => new[] { first, "x", last }).Array[1, 8];
+        Gen.Select(body, Gen.Char[",;\t|"], Gen.OneOf(Ends), Gen.Bool, Gen.Bool.Array[9]).ForAll(1000, static sample =>
         {
-            var random = new Random(seed);
-            var (separator, end, quotesAll) = (",;\t|"[random.Next(4)], Ends[random.Next(3)], random.Next(2) == 0);
-            string[][] rows =
-            [
-                ["a", "b", "c"],
-                .. Enumerable.Range(0, 5).Select(_ => new[] { Word(random, [.. Letters, .. Ends], 6), "x", Word(random, [.. Letters, .. Ends], 6) }),
-            ];
+            var (data, separator, end, quotesAll, hasBlankLine) = sample;
+            string[][] rows = [["a", "b", "c"], .. data];
             string Field(string field) => quotesAll || field.AsSpan().ContainsAny($"\" \t\r\n{separator}")
                 ? $"\"{field.Replace("\"", "\"\"", StringComparison.Ordinal)}\""
                 : field;
 
-            var text = string.Concat(rows.Select(row => string.Join(separator, row.Select(Field)) + end + (random.Next(4) == 0 ? end : "")));
+            var text = string.Concat(rows.Select((row, index) =>
+                string.Join(separator, row.Select(Field)) + end + (hasBlankLine[index] ? end : "")));
 
             Assert.Equal(rows, Rows(text));
-        }
+        });
     }
 
     [Theory]
@@ -101,8 +105,6 @@ public sealed class SavedTextTests
     [InlineData("a,\"b\"c", "line 1: field 2 goes on behind its closing quote")]
     public void A_wrong_quote_is_named(string text, string message) =>
         Assert.StartsWith(message, Assert.Throws<TextException>(() => Rows(text)).Message, StringComparison.Ordinal);
-
-    private static string Word(Random random, string[] letters, int longest) => string.Concat(random.GetItems(letters, random.Next(longest)));
 
     private static List<(string Text, string End, bool IsGuess)> Read(Stream stream, int longest = int.MaxValue)
     {
@@ -126,8 +128,12 @@ public sealed class SavedTextTests
         return rows;
     }
 
-    private sealed class Trickle(byte[] bytes, Random random, int most) : MemoryStream(bytes)
+    /// <summary>Each read returns at most as many bytes as the next of the sizes.</summary>
+    private sealed class Trickle(byte[] bytes, int[] sizes) : MemoryStream(bytes)
     {
-        public override int Read(byte[] buffer, int offset, int count) => base.Read(buffer, offset, Math.Min(count, random.Next(1, most)));
+        private int _reads;
+
+        public override int Read(byte[] buffer, int offset, int count) =>
+            base.Read(buffer, offset, Math.Min(count, sizes[_reads++ % sizes.Length]));
     }
 }

@@ -1,9 +1,11 @@
+using CsCheck;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Tests.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Revisions;
@@ -16,6 +18,15 @@ public sealed class RevisionsPropertyTests
     private static readonly int Seeds = int.TryParse(Environment.GetEnvironmentVariable("PAXI_STORE_SEEDS"), out var seeds)
         ? seeds
         : 24;
+
+    private static readonly EditKind[] Kinds =
+    [
+        EditKind.FlipBit, EditKind.FlipBit, EditKind.Truncate, EditKind.Insert, EditKind.SmallNumber,
+        EditKind.HugeNumber,
+    ];
+
+    /// <summary>Half of them are in the first bytes, where the codes and counts are.</summary>
+    private static readonly Gen<ByteEdit> Edits = Gen.OneOf(ByteEdit.Of(Kinds), ByteEdit.Within(40, Kinds));
 
     [Fact]
     public void A_store_and_its_restored_twin_do_what_the_model_does()
@@ -33,48 +44,51 @@ public sealed class RevisionsPropertyTests
     [Fact]
     public void Damaged_commands_are_refused_without_effect_or_are_other_commands()
     {
-        var refused = 0;
-        for (var seed = 0; seed < Seeds; seed++)
+        var (refused, total) = (0, 0);
+        Gen.Select(Gen.Int[0, 99_999], Edits.Array[1, 400]).ForAll(Seeds, sample =>
         {
-            var random = new Random(seed);
-            var (store, commands) = Filled(random, 40);
+            var (seed, edits) = sample;
+            var (store, commands) = Filled(new Random(seed), 40);
             var target = seed % 4 == 0 ? new KeyValueStore() : store;
-            for (var step = 0; step < 200; step++)
+            for (var step = 0; step < edits.Length; step++, total++)
             {
                 var command = commands.Next();
                 var whole = command is Conditional && step % 2 == 0 ? StoreBodies.Mark(Stores.Body(command)) : Stores.Body(command);
-                var (body, before) = (Damaged(whole, random), target.Snapshot());
+                var (body, before) = (edits[step].Apply(whole), target.Snapshot());
                 target.Conflicts(body, whole);
                 Succeeds<InvalidCommandException>(() => target.ListObjects(body, []));
                 var isDone = Succeeds<InvalidCommandException>(() => target.Execute(body, new WireWriter()));
                 refused += isDone ? 0 : 1;
                 Assert.True((isDone && !target.IsReadOnly(body)) || before.AsSpan().SequenceEqual(target.Snapshot()),
-                    $"seed {seed}");
+                    $"step {step} changed the store");
             }
 
             new KeyValueStore().ReadSnapshot(target.Snapshot());
-        }
+        });
 
-        Assert.InRange(refused, Seeds * 50, Seeds * 199);
+        Assert.InRange(refused, total * 50L / 200, total * 199L / 200);
     }
 
     [Fact]
     public void Damaged_snapshots_are_refused_without_effect_or_are_stores_that_work()
     {
-        var refused = 0;
-        for (var seed = 0; seed < Seeds; seed++)
+        var (refused, total) = (0, 0);
+        Gen.Select(Gen.Int[0, 99_999], Edits.Array[1, 120]).ForAll(Seeds, sample =>
         {
+            var (seed, edits) = sample;
+            total += edits.Length;
             var random = new Random(seed);
             var (store, commands) = Filled(random, 40);
             var snapshot = store.Snapshot();
-            for (var step = 0; step < 60; step++)
+            foreach (var edit in edits)
             {
                 var other = new KeyValueStore();
                 other.ReadSnapshot(snapshot);
-                if (!Succeeds<WireFormatException>(() => other.BeginRestore().Restore(Damaged(snapshot, random).Cut(random, 4000))))
+                var parts = edit.Apply(snapshot).Cut(random, 4000);
+                if (!Succeeds<WireFormatException>(() => other.BeginRestore().Restore(parts)))
                 {
                     refused++;
-                    Assert.True(snapshot.AsSpan().SequenceEqual(other.Snapshot()), $"seed {seed}");
+                    Assert.True(snapshot.AsSpan().SequenceEqual(other.Snapshot()), $"{edit} changed the store");
                     continue;
                 }
 
@@ -83,9 +97,9 @@ public sealed class RevisionsPropertyTests
                     other.Send(commands.Next());
                 }
             }
-        }
+        });
 
-        Assert.InRange(refused, Seeds * 10, Seeds * 59);
+        Assert.InRange(refused, total * 10L / 60, total * 59L / 60);
     }
 
     private static void Run(int seed, HashSet<StoreFault> faults)
@@ -168,20 +182,6 @@ public sealed class RevisionsPropertyTests
         }
 
         return (store, commands);
-    }
-
-    private static byte[] Damaged(byte[] bytes, Random random)
-    {
-        var at = random.Next(random.Next(2) == 0 ? bytes.Length : Math.Min(bytes.Length, 40));
-        byte[] huge = [.. Enumerable.Repeat((byte)255, random.Next(2, 10)), (byte)random.Next(128)];
-        return random.Next(6) switch
-        {
-            0 => bytes[..Math.Max(at, 1)],
-            1 => [.. bytes[..at], (byte)random.Next(256), .. bytes[at..]],
-            2 => [.. bytes[..at], .. huge, .. bytes[(at + 1)..]],
-            3 => [.. bytes[..at], (byte)random.Next(24), .. bytes[(at + 1)..]],
-            _ => [.. bytes[..at], (byte)(bytes[at] ^ (1 << random.Next(8))), .. bytes[(at + 1)..]],
-        };
     }
 
     private static bool Succeeds<T>(Action action)

@@ -1,7 +1,9 @@
 using System.Security.Cryptography;
 using System.Text;
+using CsCheck;
 using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.StateMachines;
@@ -89,14 +91,16 @@ public sealed class KeyValueStorePropertyTests
     public void Garbage_is_refused_without_effect()
     {
         var refused = 0;
-        for (var seed = 0; seed < 3_000; seed++)
+        var edits = Gen.OneOf(
+            ByteEdit.Of(EditKind.Truncate), ByteEdit.Of(EditKind.Append), ByteEdit.Within(12, EditKind.FlipBit));
+        Gen.Select(Gen.Int[0, 99_999], edits).ForAll(3_000, sample =>
         {
-            var random = new Random(seed);
-            var source = new RandomCommands(random, longest: 300);
+            var (seed, edit) = sample;
+            var source = new RandomCommands(new Random(seed), longest: 300);
             var store = new KeyValueStore();
             store.Apply(new Set("a", "v".Bytes()));
             var before = store.Snapshot();
-            var command = Damage(source.Next().Encode().ToArray(), random);
+            var command = edit.Apply(source.Next().Encode().ToArray());
             _ = store.IsReadOnly(command);
             _ = store.Conflicts(command, source.Next().Encode().Span);
             try
@@ -109,7 +113,7 @@ public sealed class KeyValueStorePropertyTests
                 Assert.DoesNotContain('\n', fault.Message);
                 Assert.Equal(before, store.Snapshot());
             }
-        }
+        });
 
         Assert.InRange(refused, 1_000, 2_999);
     }
@@ -151,20 +155,6 @@ public sealed class KeyValueStorePropertyTests
         store.Apply(first);
         store.Apply(second);
         return store.Snapshot();
-    }
-
-    private static byte[] Damage(byte[] command, Random random)
-    {
-        switch (random.Next(3))
-        {
-            case 0:
-                return command[..random.Next(command.Length)];
-            case 1:
-                return [.. command, (byte)random.Next(256)];
-            default:
-                command[random.Next(Math.Min(command.Length, 12))] ^= (byte)(1 << random.Next(8));
-                return command;
-        }
     }
 
     private static IEnumerable<KeyCommand> Parts(Command command) =>

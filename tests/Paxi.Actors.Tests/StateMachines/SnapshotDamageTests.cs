@@ -1,9 +1,11 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using CsCheck;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Actors.Tests.StateMachines;
@@ -53,9 +55,10 @@ public sealed class SnapshotDamageTests
     public void Forged_ones_are_refused_or_whole()
     {
         var (taken, refused) = (0, 0);
-        for (var seed = 0; seed < 20_000; seed++)
+        var change = ByteEdit.Of(EditKind.Replace, EditKind.FlipBit, EditKind.Saturate);
+        Gen.Frequency((7, change), (1, ByteEdit.Of(EditKind.Truncate))).Array[1, 4].ForAll(20_000, edits =>
         {
-            var forged = Forge(new Random(seed));
+            var forged = Forge(edits);
             var state = new ReplicatedState(new KeyValueStore(), new SessionLimits());
             var allocated = GC.GetAllocatedBytesForCurrentThread();
             try
@@ -67,14 +70,14 @@ public sealed class SnapshotDamageTests
                 refused++;
                 Assert.DoesNotContain('\n', fault.Message);
                 Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - allocated, 0, 64 * 1024);
-                continue;
+                return;
             }
 
             taken++;
             var again = new ReplicatedState(new KeyValueStore(), new SessionLimits());
             again.Restore(state.Snapshot());
             Assert.Equal(state.Snapshot().ToArray(), again.Snapshot().ToArray());
-        }
+        });
 
         Assert.True(taken > 1_000 && refused > 1_000, $"{taken} taken, {refused} refused");
     }
@@ -104,25 +107,10 @@ public sealed class SnapshotDamageTests
         Assert.Equal(_before, _state.Snapshot().ToArray());
     }
 
-    private byte[] Forge(Random random)
+    /// <summary>Keeps the first four bytes, edits the rest, and makes the checksum at the end match.</summary>
+    private byte[] Forge(ByteEdit[] edits)
     {
-        var forged = (byte[])_snapshot.Clone();
-        for (var count = random.Next(1, 4); count > 0; count--)
-        {
-            var position = random.Next(4, forged.Length - 4);
-            forged[position] = random.Next(3) switch
-            {
-                0 => (byte)random.Next(256),
-                1 => (byte)(forged[position] ^ (1 << random.Next(8))),
-                _ => 0xFF,
-            };
-        }
-
-        if (random.Next(4) == 0)
-        {
-            forged = forged[..random.Next(8, forged.Length)];
-        }
-
+        byte[] forged = [.. _snapshot[..4], .. ByteEdit.Apply(_snapshot[4..^4], edits), 0, 0, 0, 0];
         var crc = uint.MaxValue;
         foreach (var value in forged.AsSpan(0, forged.Length - 4))
         {

@@ -1,10 +1,12 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
 using Akka.Serialization;
+using CsCheck;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 
@@ -109,23 +111,18 @@ public sealed class PaxiSerializerTests : IDisposable
         }
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public void Garbage_is_refused_and_nothing_else_happens(int seed)
+    [Fact]
+    public void Garbage_is_refused_and_nothing_else_happens()
     {
-        var random = new Random(seed);
         var before = GC.GetAllocatedBytesForCurrentThread();
-        const int rounds = 20_000;
-        for (var round = 0; round < rounds; round++)
+        const int rounds = 60_000;
+        Gen.Select(Gen.Byte.Array[0, 79], Gen.Char["EQRF"], Gen.Byte[0, 4], Gen.Byte[0, 79]).ForAll(rounds, sample =>
         {
-            var bytes = new byte[random.Next(80)];
-            random.NextBytes(bytes);
-            TryRead(bytes, "EQRF"[random.Next(4)].ToString());
-            TryRead([1, 0, 1, 0, (byte)random.Next(5), (byte)random.Next(80), 0, 0, 0, .. bytes], "E");
+            var (bytes, manifest, tag, length) = sample;
+            TryRead(bytes, manifest.ToString());
+            TryRead([1, 0, 1, 0, tag, length, 0, 0, 0, .. bytes], "E");
             TryReadCold(bytes);
-        }
+        });
 
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before) / rounds, 0, 40_000);
     }
@@ -151,24 +148,16 @@ public sealed class PaxiSerializerTests : IDisposable
         }
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
+    [Fact]
     [Trait("Category", "swarm")]
-    public void A_frame_with_flipped_bits_is_refused_or_another_message(int seed)
+    public void A_frame_with_flipped_bits_is_refused_or_another_message()
     {
-        var random = new Random(seed);
         foreach (var message in WireSamples.All())
         {
             var (bytes, manifest) = Write(message);
-            for (var round = 0; round < 5_000; round++)
+            var frames = ByteEdit.Of(EditKind.FlipBit).Array[1, 3].Select(flips => ByteEdit.Apply(bytes, flips));
+            frames.ForAll(10_000, flipped =>
             {
-                var flipped = bytes.ToArray();
-                for (var flips = random.Next(1, 4); flips > 0 && flipped.Length > 0; flips--)
-                {
-                    flipped[random.Next(flipped.Length)] ^= (byte)(1 << random.Next(8));
-                }
-
                 if (TryRead(flipped, manifest))
                 {
                     // Whatever passed can be shown and sent on.
@@ -176,7 +165,7 @@ public sealed class PaxiSerializerTests : IDisposable
                     WireSamples.Text(other);
                     Write(other);
                 }
-            }
+            });
         }
     }
 

@@ -1,5 +1,7 @@
+using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;
@@ -10,27 +12,29 @@ public sealed class ContactTests
     private static readonly string[] Schemes =
         ["", Contact.HttpScheme, Contact.RemoteScheme, Contact.HttpsScheme, Contact.SecureRemoteScheme];
 
-    [Fact]
-    public void A_list_reads_as_it_was_written()
-    {
-        var random = new Random(1);
-        for (var round = 0; round < 500; round++)
-        {
-            var contacts = Enumerable.Range(0, random.Next(1, 6)).Select(_ => Draw(random)).ToArray();
-            var text = string.Join(round % 2 == 0 ? "," : "/ , ", contacts.AsEnumerable());
-            Assert.Equal(contacts, Contact.ParseList("--at", text).ToArray());
-        }
-    }
+    private static readonly Gen<string> Hosts = Gen.OneOf(
+        Gen.Select(Gen.Byte, Gen.Byte, static (third, fourth) => $"10.0.{third}.{fourth}"),
+        Gen.Int[1, 65535].Select(static last => $"[fd00::{last:x}]"),
+        Gen.Int[0, 99].Select(static number => $"node_{number}.zone-a.example"));
+
+    private static readonly Gen<Contact> Contacts = Gen.Select(
+        Gen.OneOf(Schemes), Hosts, Gen.Int[1, 65535], static (scheme, host, port) => new Contact(scheme, host, port));
+
+    [Theory]
+    [InlineData(",")]
+    [InlineData("/ , ")]
+    public void A_list_reads_as_it_was_written(string separator) => Contacts.Array[1, 5].ForAll(250, contacts =>
+        Assert.Equal(contacts, Contact.ParseList("--at", string.Join(separator, contacts.AsEnumerable())).ToArray()));
 
     [Fact]
     public void A_slip_of_the_finger_gives_a_usable_address_or_one_line()
     {
         const string keys = ":/@[].-_%#?\"\\${ \n\u001b09aé";
-        var random = new Random(2);
-        for (var round = 0; round < 2000; round++)
+        var texts = Gen.Select(
+            Contacts.Select(static contact => contact.ToString()), Gen.Int[0, 999], Gen.Char[keys],
+            static (text, at, key) => text.Insert(1 + (at % (text.Length - 1)), key.ToString()));
+        texts.ForAll(2000, static text =>
         {
-            var text = Draw(random).ToString();
-            text = text.Insert(random.Next(1, text.Length), keys[random.Next(keys.Length)].ToString());
             if (Contact.Find(text) is { } contact)
             {
                 Assert.Equal(contact, Contact.Find(contact.ToString()));
@@ -41,7 +45,7 @@ public sealed class ContactTests
                 var line = Assert.Throws<ConfigurationException>(() => Contact.ParseList("--at", text)).Message;
                 Assert.DoesNotContain(line, char.IsControl);
             }
-        }
+        });
     }
 
     [Theory]
@@ -60,26 +64,15 @@ public sealed class ContactTests
     [Fact]
     public void A_handshake_names_a_node_only_when_it_is_whole_and_of_Paxi()
     {
-        var random = new Random(3);
-        for (var round = 0; round < 500; round++)
+        Gen.Select(Contacts, ByteEdit.Of(EditKind.Truncate), Gen.Byte.Array[1, 80]).ForAll(500, static sample =>
         {
-            var node = Draw(random) with { Scheme = Contact.RemoteScheme };
+            var (contact, cut, noise) = sample;
+            var node = contact with { Scheme = Contact.RemoteScheme };
             var body = Greeting.Frame("paxi", node.Host, node.Port)[4..];
             Assert.Equal(node, Greeting.Origin(body));
-            Assert.Null(Greeting.Origin(body[..random.Next(body.Length)]));
+            Assert.Null(Greeting.Origin(cut.Apply(body)));
             Assert.Null(Greeting.Origin(Greeting.Frame("other", node.Host, node.Port)[4..]));
-            random.NextBytes(body);
-            Assert.Null(Greeting.Origin(body));
-        }
+            Assert.Null(Greeting.Origin(noise));
+        });
     }
-
-    private static Contact Draw(Random random) => new(
-        Schemes[random.Next(Schemes.Length)],
-        random.Next(3) switch
-        {
-            0 => $"10.0.{random.Next(256)}.{random.Next(256)}",
-            1 => $"[fd00::{random.Next(1, 65536):x}]",
-            _ => $"node_{random.Next(100)}.zone-a.example",
-        },
-        random.Next(1, 65536));
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Akka.Cluster;
+using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
@@ -8,6 +9,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.Protocols;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Node.Tests.Configuration;
@@ -88,12 +90,12 @@ public sealed class HandoutTests : ConfigurationFiles
     public void A_damaged_answer_is_none_or_one_line_or_works()
     {
         const string marks = "\"{}[]:,.-0 19\\ax";
-        var (random, good) = (new Random(2), Told("algorithm = chain, protocol.chain.craq = on, batch.pace = 3ms").ToJson());
+        var good = Told("algorithm = chain, protocol.chain.craq = on, batch.pace = 3ms").ToJson();
         var read = 0;
-        for (var round = 0; round < 1000; round++)
+        Gen.Select(Gen.Int[0, good.Length - 4], Gen.Int[0, 2], Gen.Char[marks]).ForAll(1000, sample =>
         {
-            var at = random.Next(good.Length - 3);
-            var text = good.Remove(at, random.Next(3)).Insert(at, marks[random.Next(marks.Length)].ToString());
+            var (at, removed, mark) = sample;
+            var text = good.Remove(at, removed).Insert(at, mark.ToString());
             if (Handout.Parse(text) is { Epoch: not null } told)
             {
                 read++;
@@ -101,7 +103,7 @@ public sealed class HandoutTests : ConfigurationFiles
                 var fault = Record.Exception(() => Plan(told));
                 Assert.True(fault is null or ConfigurationException, $"{text}\n{fault}");
             }
-        }
+        });
 
         Assert.InRange(read, 50, 950);
         Assert.Null(Handout.Parse(good + new string(' ', Handout.MaxBytes)));

@@ -1,7 +1,9 @@
 using System.Runtime.Serialization;
 using Akka.Actor;
+using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Wire;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Protocols.Tests.Wire;
@@ -9,6 +11,11 @@ namespace Paxi.Protocols.Tests.Wire;
 /// <summary>The decoders of every protocol on bytes that nobody wrote.</summary>
 public sealed class GarbageTests
 {
+    /// <summary>Small numbers get further: they are taken for counts and lengths.</summary>
+    private static readonly Gen<byte[]> Bodies = Gen.Frequency(
+        (2, Gen.Byte.Array[0, 199]),
+        (1, Gen.Frequency<byte>((2, Gen.Const((byte)0)), (1, Gen.Byte[0, 3])).Array[0, 199]));
+
     public static TheoryData<string> Algorithms => [.. ProtocolList.All.Select(protocol => protocol.Name)];
 
     [Theory]
@@ -34,21 +41,8 @@ public sealed class GarbageTests
 
     private static void Feed(ActorSystem system, Type type, byte tag)
     {
-        var random = new Random(tag);
-        for (var round = 0; round < 3_000; round++)
+        Bodies.ForAll(3_000, body =>
         {
-            var body = new byte[random.Next(200)];
-            random.NextBytes(body);
-            if (round % 3 == 0)
-            {
-                // Small numbers get further: they are taken for counts and lengths.
-                body.AsSpan().Clear();
-                for (var at = 0; at < body.Length; at += random.Next(1, 6))
-                {
-                    body[at] = (byte)random.Next(4);
-                }
-            }
-
             // The sender, the settings and the epoch of an envelope, then one message.
             byte[] frame = [1, 0, 1, 0, 0, 0, 0, 0, 1, tag, (byte)body.Length, 0, 0, 0, .. body];
             var before = GC.GetAllocatedBytesForCurrentThread();
@@ -61,6 +55,6 @@ public sealed class GarbageTests
             }
 
             Assert.True(GC.GetAllocatedBytesForCurrentThread() - before < 500_000, $"{type.Name} allocates by a forged length");
-        }
+        });
     }
 }
