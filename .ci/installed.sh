@@ -37,8 +37,9 @@ installed() { # installed FOLDER [env SETTING...]
   done
   end "$up"
 
-  (cd "$folder" && "${elsewhere[@]}" tools/paxi-bench local --clients 2 --seconds 1 --warm-up 0 --check) >>"$log" 2>&1
-  count "the tool paxi-bench starts replicas and measures" $?
+  (cd "$folder" && "${elsewhere[@]}" tools/paxi-bench local --clients 2 --seconds 1 --warm-up 0 --check \
+    --out bench && ls bench/charts/*.png) >>"$log" 2>&1
+  count "the tool paxi-bench starts replicas, measures and draws charts" $?
   (cd "$folder" && template) >>"$log" 2>&1
   count "a protocol from the template passes its tests" $?
   show_if_failed "$before" "$log" "$folder/up.log"
