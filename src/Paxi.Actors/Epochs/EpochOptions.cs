@@ -21,7 +21,7 @@ public sealed record EpochOptions
     public TimeSpan ChangeTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>Whether a replica with an empty journal may bootstrap a cluster with other empty replicas.</summary>
-    public bool MayBootstrap { get; init; } = true;
+    internal bool MayBootstrap { get; init; } = true;
 
     /// <summary>Whether replicas may ask for votes, for themselves.</summary>
     public bool TakesRequests { get; init; } = true;

@@ -6,7 +6,7 @@ using Paxi.Actors.Configuration;
 namespace Paxi.Actors.Quotas;
 
 /// <summary>The size of the key-value store at which replicas refuse writes. See docs/quota.md.</summary>
-public static class StoreQuota
+internal static class StoreQuota
 {
     /// <summary>The start of every refusal, which tells it from other errors.</summary>
     public const string Refusal = "the store is full";

@@ -4,7 +4,7 @@ namespace Paxi.Actors.Journal;
 /// A private journal in a temporary directory, which is deleted with it. Opening a database changes its files, so the
 /// last copy of a cluster's data is read through one of these.
 /// </summary>
-public sealed class JournalCopy : IDisposable
+internal sealed class JournalCopy : IDisposable
 {
     private const string IdentityFile = "replica";
     private const string LockFile = "lock";

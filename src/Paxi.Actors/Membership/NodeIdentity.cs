@@ -8,7 +8,7 @@ using Paxi.Actors.Remoting;
 namespace Paxi.Actors.Membership;
 
 /// <summary>Keeps a node out of the Akka.Cluster of other Paxi clusters.</summary>
-public static class NodeIdentity
+internal static class NodeIdentity
 {
     /// <summary>
     /// The configuration for an actor system that hosts the replica of this journal and no application. Its transport

@@ -76,7 +76,7 @@ public sealed record ReplicaStart
     public long? MemoryBytes { get; init; }
 
     /// <summary>Follows the stores that the roles create; one for each replica.</summary>
-    public StoreUsage Usage { get; init; } = new();
+    internal StoreUsage Usage { get; init; } = new();
 
     /// <summary>Where all chance of this replica comes from.</summary>
     public required ulong Seed { get; init; }

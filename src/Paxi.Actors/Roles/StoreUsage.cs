@@ -7,7 +7,7 @@ namespace Paxi.Actors.Quotas;
 /// The memory that the data of a replica takes: its key-value stores (one, or one for each group), and the tables of
 /// its protocol. They are read without a lock, so a figure may be a command behind.
 /// </summary>
-public sealed class StoreUsage
+internal sealed class StoreUsage
 {
     /// <summary>What a key takes in the indexes of a store, in addition to its name and its versions.</summary>
     private const int KeyOverheadBytes = 96;
