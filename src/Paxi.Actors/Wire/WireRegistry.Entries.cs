@@ -17,7 +17,7 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     internal sealed record Entry(Type Type, byte Tag, string Role, Action<IWireMessage, WireWriter>? Encode, Decode? Decode);
 
     /// <summary>The types that travel by Hyperion, in the order of their registration.</summary>
-    public IReadOnlyList<Type> ControlMessageTypes => _cold;
+    public IReadOnlyList<Type> ColdTypes => _cold;
 
     /// <summary>Every registered type, with its tag; 0 for a cold one.</summary>
     public IEnumerable<(Type Type, byte Tag)> Types => _byType.Values.Select(entry => (entry.Type, entry.Tag));
