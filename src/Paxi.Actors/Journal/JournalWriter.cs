@@ -4,77 +4,82 @@ using Paxi.Actors.Scheduling;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// The thread that writes and syncs commits, one at a time. <see cref="JournalActor"/> groups requests into commits and
-/// has one in flight, so at most one commit waits here. After the first fault, every later commit fails with it.
+/// A thread with a bounded queue of commits: takes everything that waits, up to a size, writes it in one go, and then ends each commit in order. The
+/// first fault is kept, and ends every later commit.
 /// </summary>
 /// <remarks>
-/// The thread runs the work that follows from a commit itself (<see cref="InlineExecution"/>) until the next commit
-/// arrives, so a single vote gets from the disk to the socket without a context switch. That work may read or close any
-/// journal. Therefore nobody waits for the thread: a caller that needs the waiting commit to end writes it itself.
+/// What the end of a commit causes, the thread does itself, in a turn (<see cref="InlineExecution"/>) that lasts until
+/// there is the next one to write: so a lone vote goes from the disk to the socket without a wake-up. Whatever runs in
+/// that turn may read or close this journal or another one. So nobody waits for the thread: who needs the queue empty
+/// writes it.
 /// </remarks>
 internal sealed class JournalWriter : IDisposable, IRunnable
 {
-    /// <summary>The time between a write and the next checkpoint.</summary>
-    private const int CheckpointSeconds = 1;
+    /// <summary>Commits that may wait before a caller is blocked.</summary>
+    public const int LongestQueue = 1024;
+
+    /// <summary>The size of keys and values at which a write takes no further commit.</summary>
+    public const long BytesPerWrite = 8 * 1024 * 1024;
+
+    /// <summary>How long what was written may stay unsettled, in seconds, while commits come or do not come.</summary>
+    public const int SettleSeconds = 1;
 
     private readonly object _gate = new();
 
-    /// <summary>Held during a commit and its callback, and during a checkpoint. Taken before the gate.</summary>
+    /// <summary>Held from the taking of commits to their end, and while settling; taken before <see cref="_gate"/>.</summary>
     private readonly Lock _writing = new();
-    private readonly Action<IReadOnlyList<JournalWrite>> _write;
-    private readonly Action _checkpoint;
+    private readonly Queue<Entry> _queue = new();
+    private readonly List<Entry> _taken = [];
+    private readonly List<IReadOnlyList<JournalWrite>> _writes = [];
+    private readonly Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> _write;
+    private readonly Action _settle;
     private readonly Thread _thread;
-    private (IReadOnlyList<JournalWrite> Writes, Action<JournalException?> Done)? _waiting;
     private JournalException? _fault;
-    private long _dirtySince;
-    private bool _isDirty;
-    private bool _isClosed;
+    private long _unsettledSince;
+    private bool _unsettled;
+    private bool _closed;
 
-    /// <param name="name">The name of the thread.</param>
-    /// <param name="write">Makes the writes durable, or throws <see cref="JournalException"/>.</param>
-    /// <param name="checkpoint">Called about a second after a write, and when closing. It fails like a write.</param>
-    public JournalWriter(string name, Action<IReadOnlyList<JournalWrite>> write, Action checkpoint)
+    /// <param name="name">The thread's.</param>
+    /// <param name="write">Makes commits durable together; throws <see cref="JournalException"/> when it cannot.</param>
+    /// <param name="settle">Called about a second after a write, and at the end; a <see cref="JournalException"/> counts as one of a write.</param>
+    public JournalWriter(string name, Action<IReadOnlyList<IReadOnlyList<JournalWrite>>> write, Action settle)
     {
-        (_write, _checkpoint) = (write, checkpoint);
+        _write = write;
+        _settle = settle;
         _thread = new Thread(Run) { Name = name, IsBackground = true };
         _thread.Start();
     }
 
-    /// <summary>If another commit is still waiting for the thread, the caller writes that one first.</summary>
     public void Add(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)
     {
-        while (true)
+        var isOwnThread = Thread.CurrentThread == _thread;
+        lock (_gate)
         {
-            lock (_gate)
+            while (_queue.Count >= LongestQueue && !_closed && !isOwnThread && !_writing.IsHeldByCurrentThread)
             {
-                if (_isClosed)
-                {
-                    break;
-                }
-
-                if (_waiting is null)
-                {
-                    _waiting = (writes, done);
-                    if (Thread.CurrentThread == _thread)
-                    {
-                        InlineExecution.CutShort();
-                    }
-                    else
-                    {
-                        Monitor.Pulse(_gate);
-                    }
-
-                    return;
-                }
+                Monitor.Wait(_gate);
             }
 
-            WriteWaiting();
+            if (!_closed)
+            {
+                _queue.Enqueue(new Entry(writes, done));
+                if (isOwnThread)
+                {
+                    InlineExecution.CutShort();
+                }
+                else
+                {
+                    Monitor.PulseAll(_gate);
+                }
+
+                return;
+            }
         }
 
         done(new JournalException("the journal is closed"));
     }
 
-    /// <summary>Returns when all commits have ended, or at once if it is called by a commit's callback.</summary>
+    /// <summary>Returns when everything that was added has ended. Called by a commit's end it does not wait: that commit is durable.</summary>
     public void Flush()
     {
         var isMore = !_writing.IsHeldByCurrentThread;
@@ -84,17 +89,17 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         }
     }
 
-    /// <summary>Writes the waiting commit, and nothing after it. A commit's callback must not call this.</summary>
+    /// <summary>Writes what waits; nothing is written or settled afterwards. Not to be called by a commit's end.</summary>
     public void Dispose()
     {
         lock (_gate)
         {
-            _isClosed = true;
-            Monitor.Pulse(_gate);
+            _closed = true;
+            Monitor.PulseAll(_gate);
         }
 
         Flush();
-        Checkpoint();
+        Settle();
     }
 
     void IRunnable.Run() => WriteWaiting();
@@ -106,88 +111,134 @@ internal sealed class JournalWriter : IDisposable, IRunnable
         while (Wait())
         {
             InlineExecution.Run(this);
-            if (_isDirty && JournalClock.SecondsSince(_dirtySince) >= CheckpointSeconds)
+            if (_unsettled && JournalClock.SecondsSince(_unsettledSince) >= SettleSeconds)
             {
-                Checkpoint();
+                Settle();
             }
         }
     }
 
-    /// <summary>Waits for a commit, or until a checkpoint may be due. Returns false if the writer is closed.</summary>
+    /// <summary>Until there are commits, or it may be time to settle; false when the queue is closed.</summary>
     private bool Wait()
     {
         lock (_gate)
         {
-            if (_waiting is null && !_isClosed)
+            if (_queue.Count == 0 && !_closed)
             {
                 // A wait may end a moment early.
-                var seconds = Math.Max(0.001, CheckpointSeconds - JournalClock.SecondsSince(_dirtySince));
-                Monitor.Wait(_gate, _isDirty ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan);
+                var left = TimeSpan.FromSeconds(Math.Max(0.001, SettleSeconds - JournalClock.SecondsSince(_unsettledSince)));
+                Monitor.Wait(_gate, _unsettled ? left : Timeout.InfiniteTimeSpan);
             }
 
-            return !_isClosed;
+            return !_closed;
         }
     }
 
-    /// <summary>Returns false if no commit was waiting.</summary>
+    /// <summary>One write, and the ends of its commits; false when nothing waited.</summary>
     private bool WriteWaiting()
     {
         lock (_writing)
         {
-            (IReadOnlyList<JournalWrite> Writes, Action<JournalException?> Done)? commit;
-            lock (_gate)
+            if (!Take())
             {
-                (commit, _waiting) = (_waiting, null);
+                return false;
             }
 
-            commit?.Done(Write(commit.Value.Writes));
-            return commit is not null;
+            var fault = Write();
+            foreach (var entry in _taken)
+            {
+                entry.Done(fault);
+            }
+
+            _taken.Clear();
+            _writes.Clear();
+            return true;
         }
     }
 
-    private JournalException? Write(IReadOnlyList<JournalWrite> writes)
+    private bool Take()
     {
+        lock (_gate)
+        {
+            var wasFull = _queue.Count >= LongestQueue;
+            var bytes = 0L;
+            _taken.Clear();
+            while (_queue.Count > 0 && bytes < BytesPerWrite)
+            {
+                var entry = _queue.Dequeue();
+                bytes += JournalRecord.Size(entry.Writes);
+                _taken.Add(entry);
+            }
+
+            if (wasFull)
+            {
+                Monitor.PulseAll(_gate);
+            }
+
+            return _taken.Count > 0;
+        }
+    }
+
+    private JournalException? Write()
+    {
+        if (_fault is not null)
+        {
+            return _fault;
+        }
+
+        _writes.Clear();
+        foreach (var entry in _taken)
+        {
+            if (entry.Writes.Count > 0)
+            {
+                _writes.Add(entry.Writes);
+            }
+        }
+
         try
         {
-            if (_fault is null && writes.Count > 0)
+            if (_writes.Count > 0)
             {
-                _write(writes);
-                MarkDirty();
+                _write(_writes);
+                Unsettle();
             }
+        }
+        catch (JournalException fault)
+        {
+            _fault = fault;
         }
         catch (Exception cause)
         {
-            _fault = cause as JournalException ?? new JournalException(
-                $"the journal cannot write any more: {JournalDirectory.OneLine(cause.Message)}", cause);
+            _fault = new JournalException($"the journal cannot write any more: {JournalDirectory.OneLine(cause.Message)}", cause);
         }
 
         return _fault;
     }
 
-    /// <summary>If another thread has written, the writer's thread may be waiting without a timeout.</summary>
-    private void MarkDirty()
+    /// <summary>The thread may sleep without a limit, when somebody else has written.</summary>
+    private void Unsettle()
     {
-        if (!_isDirty)
+        if (!_unsettled)
         {
             lock (_gate)
             {
-                (_dirtySince, _isDirty) = (JournalClock.Now, true);
-                Monitor.Pulse(_gate);
+                (_unsettledSince, _unsettled) = (JournalClock.Now, true);
+                Monitor.PulseAll(_gate);
             }
         }
     }
 
-    private void Checkpoint()
+    private void Settle()
     {
         lock (_writing)
         {
-            var isDue = _isDirty && _fault is null;
-            _isDirty = false;
+            var isDue = _unsettled && _fault is null;
+            _unsettled = false;
             try
             {
                 if (isDue)
                 {
-                    _checkpoint();
+                    _settle();
                 }
             }
             catch (JournalException fault)
@@ -196,4 +247,6 @@ internal sealed class JournalWriter : IDisposable, IRunnable
             }
         }
     }
+
+    private readonly record struct Entry(IReadOnlyList<JournalWrite> Writes, Action<JournalException?> Done);
 }

@@ -4,9 +4,8 @@ using RocksDbSharp;
 namespace Paxi.Actors.Journal;
 
 /// <summary>
-/// The durable journal: one RocksDB database for each replica, with all tables in one key space. A dedicated thread
-/// writes each commit as one batch with one sync; <see cref="JournalActor"/> groups requests into commits. After a
-/// fault, nothing is acknowledged any more.
+/// The durable journal: a RocksDB database per replica, all tables in one key space. Commits go through a queue to a thread of the store's own, which
+/// writes whatever waits as one batch with one sync. After a fault nothing is acknowledged any more.
 /// </summary>
 /// <remarks>
 /// What is detected when the journal is opened or read, each named with what and where, before anything is changed: a record whose bytes changed; a
@@ -79,10 +78,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         return ReadPairs(table, JournalRecord.Key(table, from.Span), JournalRecord.Key(table, until.Span), waits);
     }
 
-    /// <remarks>
-    /// The memory of keys and values must not change before <paramref name="done"/> is called. One commit can wait
-    /// while another is written. A further call blocks until the waiting one has ended.
-    /// </remarks>
+    /// <remarks>The memory of keys and values must not change before <paramref name="done"/>. Blocks while the queue is full.</remarks>
     public void Commit(IReadOnlyList<JournalWrite> writes, Action<JournalException?> done)
     {
         ArgumentNullException.ThrowIfNull(writes);
@@ -91,9 +87,7 @@ public sealed class RocksDbJournalStore : IJournalStore
         _writer.Add(writes, done);
     }
 
-    /// <summary>
-    /// Ends all commits, then closes. Enumerations that still run end with <see cref="ObjectDisposedException"/>.
-    /// </summary>
+    /// <summary>Writes what is queued, then closes. Enumerations that still run end with <see cref="ObjectDisposedException"/>.</summary>
     public void Dispose()
     {
         if (_disposed)
@@ -198,13 +192,19 @@ public sealed class RocksDbJournalStore : IJournalStore
     }
 
     /// <summary>By the writer, one at a time: one batch, one sync.</summary>
-    private void Write(IReadOnlyList<JournalWrite> writes)
+    private void Write(IReadOnlyList<IReadOnlyList<JournalWrite>> commits)
     {
         using var batch = new WriteBatch();
-        var (records, bytes) = (writes.Count, 0L);
-        for (var index = 0; index < records; index++)
+        var records = 0;
+        var bytes = 0L;
+        foreach (var writes in commits)
         {
-            bytes += Add(batch, writes[index]);
+            foreach (var write in writes)
+            {
+                bytes += Add(batch, write);
+            }
+
+            records += writes.Count;
         }
 
         batch.Put(JournalRecord.CommitsKey, JournalRecovery.CommitsValue(_commits + 1, _records + (ulong)records));

@@ -16,7 +16,7 @@ public sealed class JournalWriterTests : IDisposable
 
     public JournalWriterTests() => _writer = new JournalWriter(
         Name,
-        writes => _events.Enqueue($"write {writes[0].Table}"),
+        commits => _events.Enqueue($"write {string.Join(' ', commits.Select(static writes => writes[0].Table))}"),
         () => _events.Enqueue("settle"));
 
     private IEnumerable<string> Unsettled => _events.Where(static one => one != "settle");
@@ -78,32 +78,6 @@ public sealed class JournalWriterTests : IDisposable
             return Unsettled.ToArray();
         });
         Assert.Equal(["write 1", "write 2", "done 2"], seen);
-    }
-
-    [Fact]
-    public async Task A_caller_that_finds_a_commit_waiting_writes_it_first()
-    {
-        var seen = await AfterCommit(() =>
-        {
-            Add(2);
-            Add(3);
-            return Unsettled.ToArray();
-        });
-        Assert.Equal(["write 1", "write 2", "done 2"], seen);
-        _writer.Flush();
-        Assert.Equal(["write 3", "done 3"], Unsettled.Skip(3));
-    }
-
-    [Fact]
-    public void A_callback_may_add_several_commits()
-    {
-        _writer.Add(Writes(1), _ =>
-        {
-            Add(2);
-            Add(3);
-        });
-        _writer.Flush();
-        Assert.Equal(["write 1", "write 2", "done 2", "write 3", "done 3"], Unsettled);
     }
 
     [Fact]

@@ -80,9 +80,9 @@ public sealed class RocksDbJournalStoreSpec : JournalStoreContract
     {
         var value = new byte[valueBytes];
         new Random(1).NextBytes(value);
-        foreach (var keys in Enumerable.Range(0, 40_000_000 / valueBytes).Chunk(5_000_000 / valueBytes))
+        for (var number = 0; number < 40_000_000 / valueBytes; number += 10)
         {
-            Store.Commit([.. keys.Select(key => JournalWrite.Put(1, JournalKey.Of(key), value))], _ => { });
+            Store.Commit([.. Enumerable.Range(number, 10).Select(key => JournalWrite.Put(1, JournalKey.Of(key), value))], _ => { });
         }
 
         // What is in the database's log only goes to files when it is opened.
