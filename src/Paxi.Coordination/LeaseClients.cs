@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Event;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 
@@ -27,6 +28,8 @@ internal sealed class LeaseClients : IExtension, IDisposable
         _system = system;
         system.RegisterOnTermination(Dispose);
     }
+
+    public CancellationToken Terminated => _terminated.Token;
 
     public static LeaseClients Of(ExtendedActorSystem system) => system.WithExtension<LeaseClients, Provider>();
 
@@ -102,11 +105,20 @@ internal sealed class LeaseClients : IExtension, IDisposable
     private async Task GreetAsync(IPaxiClient client, TimeSpan pause)
     {
         var (log, terminated) = (Logging.GetLogger(_system, typeof(PaxiLease)), _terminated.Token);
+        var locks = KeyLockClient.Of(StoreClient.Of(client));
         for (var isFirst = true; !terminated.IsCancellationRequested; isFirst = false)
         {
             var reply = await client.SendAsync(new ListLeases(long.MaxValue), terminated).ConfigureAwait(false);
+            if (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+            {
+                locks.IsNeeded = true;
+                var read = new KeyLock("akka").ReadState(ReadMode.Any);
+                reply = await client.SendAsync(read, terminated).ConfigureAwait(false);
+            }
+
             if (reply.Outcome == Outcome.Done)
             {
+                locks.IsNeeded ??= false;
                 log.Info("Paxi is ready to grant leases");
                 return;
             }

@@ -11,44 +11,81 @@ namespace Paxi.Coordination;
 /// the revision that it replaces, so one that arrives late changes nothing of a later owner's. What is not done is a
 /// <see cref="LeaseException"/>.
 /// </summary>
-internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings settings)
+internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings settings) : ILeaseKey
 {
     private readonly byte[] _owner = Encoding.UTF8.GetBytes(settings.OwnerName);
 
-    public bool IsOwn(StoreEntry entry) => entry.Value.Span.SequenceEqual(_owner);
+    /// <summary>The grant that the key is on, or may come on by a write of unknown outcome; 0 for none.</summary>
+    private long _grant;
+    private bool _hasAskedForKey;
 
-    /// <summary>By the log, whatever the client's default is.</summary>
-    public async Task<StoreEntry?> ReadAsync(CancellationToken cancellation) =>
-        await SendAsync(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Log }, cancellation).ConfigureAwait(false)
-            is ScanResult { Entries: [var entry] } ? entry : null;
-
-    public async Task<long> GrantAsync(CancellationToken cancellation) =>
-        ((LeaseResult)await SendAsync(new GrantLease(settings.TimeoutSettings.HeartbeatTimeout), cancellation).ConfigureAwait(false)).Id;
-
-    /// <summary>Whether the key still was as it had been seen, and is the owner's now.</summary>
-    public Task<bool> TakeAsync(StoreEntry? seen, long grant, CancellationToken cancellation) =>
-        ReplaceAsync(seen, new Put(key, _owner) { Lease = grant }, cancellation);
-
-    public Task<bool> DeleteAsync(StoreEntry seen, CancellationToken cancellation) =>
-        ReplaceAsync(seen, new DeleteRange(KeyRange.Of(key)), cancellation);
-
-    /// <summary>Whether the grant still stands, and the key is on it.</summary>
-    public async Task<bool> RenewAsync(long grant, CancellationToken cancellation) =>
-        await SendAsync(new RenewLeases([grant]), cancellation).ConfigureAwait(false) is RenewResult { TimesToLive: [{ Ticks: > 0 }] }
-        && (await ReadAsync(cancellation).ConfigureAwait(false))?.Lease == grant;
-
-    /// <summary>Afterwards no key is on the grant, nor will be.</summary>
-    public async Task RevokeAsync(long grant, CancellationToken cancellation)
+    /// <summary>Goes round only while the key changes under it, and until it is cancelled.</summary>
+    public async Task<LeaseRenewal?> TakeAsync(CancellationToken cancellation)
     {
-        var reply = await AskAsync(new RevokeLease(grant), cancellation).ConfigureAwait(false);
+        while (true)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            var seen = await ReadAsync(cancellation).ConfigureAwait(false);
+            if (seen is not null && !IsOwn(seen))
+            {
+                return null;
+            }
+
+            _hasAskedForKey = true;
+            var grant = _grant = _grant != 0 ? _grant : await GrantAsync(cancellation).ConfigureAwait(false);
+            if (await ReplaceAsync(seen, new Put(key, _owner) { Lease = grant }, cancellation).ConfigureAwait(false))
+            {
+                return token => RenewAsync(grant, token);
+            }
+        }
+    }
+
+    public async Task RevokeAsync(CancellationToken cancellation)
+    {
+        if (_grant == 0)
+        {
+            return;
+        }
+
+        var reply = await AskAsync(new RevokeLease(_grant), cancellation).ConfigureAwait(false);
         if (reply.Store is not StoreRefusal { Fault: StoreFault.NoSuchLease })
         {
             ResultOf(reply);
         }
+
+        _grant = 0;
     }
 
-    /// <summary>The same, for nobody who waits.</summary>
-    public void Abandon(long grant) => _ = AskAsync(new RevokeLease(grant), CancellationToken.None);
+    public void Abandon()
+    {
+        if (_grant != 0)
+        {
+            _ = AskAsync(new RevokeLease(_grant), CancellationToken.None);
+        }
+    }
+
+    public async Task RemoveLeftoverAsync(CancellationToken cancellation)
+    {
+        if (!_hasAskedForKey && await ReadAsync(cancellation).ConfigureAwait(false) is { } left && IsOwn(left))
+        {
+            await ReplaceAsync(left, new DeleteRange(KeyRange.Of(key)), cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private bool IsOwn(StoreEntry entry) => entry.Value.Span.SequenceEqual(_owner);
+
+    /// <summary>By the log, whatever the client's default is.</summary>
+    private async Task<StoreEntry?> ReadAsync(CancellationToken cancellation) =>
+        await SendAsync(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Log }, cancellation).ConfigureAwait(false)
+            is ScanResult { Entries: [var entry] } ? entry : null;
+
+    private async Task<long> GrantAsync(CancellationToken cancellation) =>
+        ((LeaseResult)await SendAsync(new GrantLease(settings.TimeoutSettings.HeartbeatTimeout), cancellation).ConfigureAwait(false)).Id;
+
+    /// <summary>Whether the grant still stands, and the key is on it.</summary>
+    private async Task<bool> RenewAsync(long grant, CancellationToken cancellation) =>
+        await SendAsync(new RenewLeases([grant]), cancellation).ConfigureAwait(false) is RenewResult { TimesToLive: [{ Ticks: > 0 }] }
+        && (await ReadAsync(cancellation).ConfigureAwait(false))?.Lease == grant;
 
     private async Task<bool> ReplaceAsync(StoreEntry? seen, StoreOperation write, CancellationToken cancellation) =>
         await SendAsync(new Conditional([Condition.ModifiedAt(key, seen?.ModRevision ?? 0)], [write], []), cancellation)

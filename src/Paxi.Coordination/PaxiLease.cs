@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Coordination;
 using Akka.Event;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
 namespace Paxi.Coordination;
@@ -19,18 +20,16 @@ public sealed class PaxiLease : Lease
     /// <summary>Where <see cref="PaxiLeaseOption"/> puts its section; in HOCON any path will do.</summary>
     public const string ConfigPath = "akka.coordination.lease.paxi";
 
+    private readonly KeyLockClient _locks;
     private readonly LeaseKey _key;
+    private readonly LeaseRecordKey _recordKey;
     private readonly ILoggingAdapter _log;
     private readonly Lock _gate = new();
     private Task _queue = Task.CompletedTask;
 
     // These change only in the queue.
     private volatile Tenure? _tenure;
-    private bool _hasAskedForKey;
     private bool _isClosed;
-
-    /// <summary>The grant that the key is on, or may be on or come on by a write of unknown outcome; 0 for none.</summary>
-    private long _grant;
 
     /// <summary>For <see cref="LeaseProvider"/>.</summary>
     /// <exception cref="ConfigurationException">One line that says what is wrong with the lease's section.</exception>
@@ -44,8 +43,12 @@ public sealed class PaxiLease : Lease
         Check("lease-operation-timeout", settings.TimeoutSettings.OperationTimeout);
         var (clients, prefix) = (LeaseClients.Of(system), settings.LeaseConfig.GetString("prefix", "akka/leases/"));
         _log = Logging.GetLogger(system, typeof(PaxiLease));
-        _key = new LeaseKey(clients.For(settings), prefix + settings.LeaseName, settings);
+        var client = clients.For(settings);
+        _locks = KeyLockClient.Of(StoreClient.Of(client));
+        _key = new LeaseKey(client, prefix + settings.LeaseName, settings);
+        _recordKey = new LeaseRecordKey(_locks, prefix + settings.LeaseName, settings);
         clients.Add(this);
+        StoreClient.Detach(() => ObserveAsync(clients.Terminated));
     }
 
     /// <summary>
@@ -124,6 +127,10 @@ public sealed class PaxiLease : Lease
             throw new LeaseTimeoutException(
                 $"lease {Settings.LeaseName}: no answer from Paxi within {Settings.TimeoutSettings.OperationTimeout}", fault);
         }
+        catch (PaxiUnknownOutcomeException fault)
+        {
+            throw new LeaseTimeoutException($"lease {Settings.LeaseName}: {fault.Reply.Error}", fault);
+        }
         catch (Exception fault) when (fault is not LeaseException)
         {
             throw new LeaseException($"lease {Settings.LeaseName}: {fault.Message}", fault);
@@ -148,16 +155,17 @@ public sealed class PaxiLease : Lease
             _tenure = null;
         }
 
-        await RevokeAsync(timeout).ConfigureAwait(false);
+        var key = await KeyAsync(timeout).ConfigureAwait(false);
+        await key.RevokeAsync(timeout).ConfigureAwait(false);
         try
         {
             var sent = MachineTime.Instance.GetTimestamp();
-            if (!await TakeAsync(timeout).ConfigureAwait(false))
+            if (await key.TakeAsync(timeout).ConfigureAwait(false) is not { } renew)
             {
                 return false;
             }
 
-            var tenure = new Tenure(_key, Settings, _grant, sent, MachineTime.Instance);
+            var tenure = new Tenure(renew, Settings, sent, MachineTime.Instance);
             _tenure = tenure.TrySetCallback(onLost) ? tenure : throw tenure.Overdue();
             _ = tenure.KeepAsync();
             return true;
@@ -165,30 +173,9 @@ public sealed class PaxiLease : Lease
         finally
         {
             // A resolver that is not told true downs its side, and releases nothing: the other side must not find the key taken.
-            if (_tenure is null && _grant != 0)
+            if (_tenure is null)
             {
-                _key.Abandon(_grant);
-            }
-        }
-    }
-
-    /// <summary>Goes round only while the key changes under it, and until the timeout.</summary>
-    private async Task<bool> TakeAsync(CancellationToken timeout)
-    {
-        while (true)
-        {
-            timeout.ThrowIfCancellationRequested();
-            var seen = await _key.ReadAsync(timeout).ConfigureAwait(false);
-            if (seen is not null && !_key.IsOwn(seen))
-            {
-                return false;
-            }
-
-            _hasAskedForKey = true;
-            _grant = _grant != 0 ? _grant : await _key.GrantAsync(timeout).ConfigureAwait(false);
-            if (await _key.TakeAsync(seen, _grant, timeout).ConfigureAwait(false))
-            {
-                return true;
+                key.Abandon();
             }
         }
     }
@@ -197,23 +184,27 @@ public sealed class PaxiLease : Lease
     {
         _tenure?.Dispose();
         _tenure = null;
-        await RevokeAsync(timeout).ConfigureAwait(false);
-
-        // What an earlier process of this name has left. Once this one has written, a key of its name is a later process's.
-        if (!_hasAskedForKey && await _key.ReadAsync(timeout).ConfigureAwait(false) is { } left && _key.IsOwn(left))
-        {
-            await _key.DeleteAsync(left, timeout).ConfigureAwait(false);
-        }
-
+        var key = await KeyAsync(timeout).ConfigureAwait(false);
+        await key.RevokeAsync(timeout).ConfigureAwait(false);
+        await key.RemoveLeftoverAsync(timeout).ConfigureAwait(false);
         return true;
     }
 
-    private async Task RevokeAsync(CancellationToken timeout)
+    private async Task<ILeaseKey> KeyAsync(CancellationToken timeout) =>
+        await _locks.IsNeededAsync(timeout).WaitAsync(timeout).ConfigureAwait(false) ? _recordKey : _key;
+
+    /// <summary>Without a total order nothing removes the key of a dead owner, so each lease watches for one.</summary>
+    private async Task ObserveAsync(CancellationToken terminated)
     {
-        if (_grant != 0)
+        while (_locks.IsNeeded != false && !terminated.IsCancellationRequested)
         {
-            await _key.RevokeAsync(_grant, timeout).ConfigureAwait(false);
-            _grant = 0;
+            if (_locks.IsNeeded == true && !CheckLease())
+            {
+                await _recordKey.ObserveAsync(terminated).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            await Task.Delay(Settings.TimeoutSettings.HeartbeatInterval, terminated)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -8,7 +8,7 @@ namespace Paxi.Coordination;
 /// </summary>
 /// <param name="sent">When the grant was asked for, as a timestamp of <paramref name="time"/>.</param>
 /// <param name="time">Its timestamps must go on while the machine is suspended, as the grant's time does.</param>
-internal sealed class Tenure(LeaseKey key, LeaseSettings settings, long grant, long sent, TimeProvider time) : IDisposable
+internal sealed class Tenure(LeaseRenewal renew, LeaseSettings settings, long sent, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
 
@@ -82,7 +82,7 @@ internal sealed class Tenure(LeaseKey key, LeaseSettings settings, long grant, l
                 var pause = _cause is null ? interval - (_validity - Left) : retry;
                 await Task.Delay(pause > TimeSpan.Zero ? pause : TimeSpan.Zero, _ended.Token).ConfigureAwait(false);
                 var now = time.GetTimestamp();
-                if (!await key.RenewAsync(grant, _ended.Token).ConfigureAwait(false))
+                if (!await renew(_ended.Token).ConfigureAwait(false))
                 {
                     Lose(new LeaseException(
                         $"lease {settings.LeaseName} is lost: its key has ended, or was deleted or written"));

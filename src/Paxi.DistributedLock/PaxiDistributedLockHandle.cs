@@ -17,7 +17,7 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
     internal PaxiDistributedLockHandle(IHeldLock held)
     {
         (_held, Fence, IsHeld) = (held, held.Fence, held.IsHeld);
-        _linked = held is HeldLock ? null : CancellationTokenSource.CreateLinkedTokenSource(held.Lost);
+        _linked = held is IClientLock ? null : CancellationTokenSource.CreateLinkedTokenSource(held.Lost);
     }
 
     /// <summary>Releases the lock of an abandoned handle.</summary>
@@ -28,7 +28,7 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
             _ = Task.Run(() =>
             {
                 // Work that has kept only the token must stop before another process can get the lock.
-                (held as HeldLock)?.Lose();
+                (held as IClientLock)?.Lose();
                 return held.DisposeAsync().AsTask();
             });
         }
@@ -52,7 +52,7 @@ public sealed class PaxiDistributedLockHandle : IDistributedSynchronizationHandl
             ObjectDisposedException.ThrowIf(held is null, this);
 
             // Asking the lock looks at the clock, which is right also when the process has just woken from a pause.
-            if (held is HeldLock own)
+            if (held is IClientLock own)
             {
                 return own.LostUnreleased;
             }

@@ -117,7 +117,7 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     {
         var settings = Lease("ann", section: "heartbeat-timeout = 10h, heartbeat-interval = 1h").Settings;
         var time = new SuspendedTime();
-        using var tenure = new Tenure(new LeaseKey(replica.Client, Key, settings), settings, grant: 1, time.GetTimestamp(), time);
+        using var tenure = new Tenure(_ => Task.FromResult(true), settings, time.GetTimestamp(), time);
         Assert.True(tenure.TrySetCallback(_lost.SetResult));
         var keeping = tenure.KeepAsync();
         Assert.True(tenure.IsValid);
@@ -231,10 +231,10 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     }
 
     [Fact]
-    public async Task AProtocolWithoutLeasesIsNamed()
+    public async Task AProtocolWithoutCompareAndSetIsNamed()
     {
-        await using var other = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
-        Assert.Contains("wpaxos", (await Assert.ThrowsAsync<LeaseException>(Lease("ann", other.Client).Acquire)).Message);
+        await using var other = await InMemoryReplica.StartAsync(ProtocolList.Find("abd"));
+        Assert.Contains("abd", (await Assert.ThrowsAsync<LeaseException>(Lease("ann", other.Client).Acquire)).Message);
     }
 
     [Theory]

@@ -108,18 +108,20 @@ public partial interface IPaxiClient
         StoreClient.Of(this).Leases.GrantAsync(timeToLive, cancellation);
 
     /// <summary>Waits for a lock, in order of arrival and across outages. The lock is not reentrant.</summary>
+    /// <remarks>Without a total order, as on <c>wpaxos</c>, the order is approximate, but nobody starves.</remarks>
     /// <exception cref="OperationCanceledException">
     /// The wait was cancelled, and the caller has left the queue.
     /// </exception>
     Task<IHeldLock> AcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        HeldLock.AcquireAsync<IHeldLock>(StoreClient.Of(this), name, options, cancellation);
+        ClientLocks.AcquireAsync(StoreClient.Of(this), name, options, cancellation);
 
     /// <summary>Acquires a lock if nobody holds it or waits for it. Otherwise returns null.</summary>
+    /// <remarks>Without a total order, it may wait for the time to live of a holder that seems dead.</remarks>
     /// <exception cref="PaxiException">The store did not answer. The lock is not held.</exception>
     Task<IHeldLock?> TryAcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        HeldLock.TryAcquireAsync(StoreClient.Of(this), name, options, cancellation);
+        ClientLocks.TryAcquireAsync(StoreClient.Of(this), name, options, cancellation);
 
     /// <summary>
     /// Waits until this candidate is the leader. An election is a lock whose value others can read and observe.
@@ -127,16 +129,17 @@ public partial interface IPaxiClient
     /// <param name="value">The value to publish. It overrides <see cref="LockOptions.Value"/>.</param>
     Task<ILeadership> ElectAsync(
         string name, string value, LockOptions? options = null, CancellationToken cancellation = default) =>
-        HeldLock.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
+        ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
 
     /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
+    /// <remarks>Without a total order, it may wait for the time to live of a holder that seems dead.</remarks>
     Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
-        new LockKeys(StoreClient.Of(this), name).LeaderAsync(cancellation);
+        ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellation);
 
     /// <summary>
     /// Reports the current leader, and then each new leader or value. A leader that came and went between two reads may
     /// be skipped.
     /// </summary>
     IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
-        new LockKeys(StoreClient.Of(this), name).ObserveAsync(cancellation);
+        ClientLocks.ObserveAsync(StoreClient.Of(this), name, cancellation);
 }

@@ -85,25 +85,25 @@ public sealed partial class PaxiClient
     /// <inheritdoc/>
     public Task<IHeldLock> AcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        HeldLock.AcquireAsync<IHeldLock>(Store, name, options, cancellation);
+        ClientLocks.AcquireAsync(Store, name, options, cancellation);
 
     /// <inheritdoc/>
     public Task<IHeldLock?> TryAcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
-        HeldLock.TryAcquireAsync(Store, name, options, cancellation);
+        ClientLocks.TryAcquireAsync(Store, name, options, cancellation);
 
     /// <inheritdoc/>
     public Task<ILeadership> ElectAsync(
         string name, string value, LockOptions? options = null, CancellationToken cancellation = default) =>
-        HeldLock.ElectAsync(Store, name, value, options, cancellation);
+        ClientLocks.ElectAsync(Store, name, value, options, cancellation);
 
     /// <inheritdoc/>
     public Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
-        new LockKeys(Store, name).LeaderAsync(cancellation);
+        ClientLocks.LeaderAsync(Store, name, cancellation);
 
     /// <inheritdoc/>
     public IAsyncEnumerable<StoreEntry> ObserveLeaderAsync(string name, CancellationToken cancellation = default) =>
-        new LockKeys(Store, name).ObserveAsync(cancellation);
+        ClientLocks.ObserveAsync(Store, name, cancellation);
 
     /// <summary>A client whose actor lives on can be used again, and begins anew then.</summary>
     private void CloseStore() => Interlocked.Exchange(ref _store, null)?.Close();

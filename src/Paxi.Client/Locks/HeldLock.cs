@@ -4,7 +4,7 @@ using Paxi.Actors.Clients;
 namespace Paxi.Actors.Store;
 
 /// <summary>A held lock or leadership. It has its own lease, so revoking that lease always removes its key.</summary>
-internal sealed class HeldLock : ILeadership
+internal sealed class HeldLock : IClientLock
 {
     private readonly StoreClient _store;
     private readonly HeldLease _lease;
@@ -22,7 +22,6 @@ internal sealed class HeldLock : ILeadership
 
     public CancellationToken Lost => _lease.Lost;
 
-    /// <inheritdoc cref="HeldLease.LostUnreleased"/>
     public CancellationToken LostUnreleased => _lease.LostUnreleased;
 
     public Condition IsHeld => Condition.CreatedAt(Key, Fence);
@@ -30,16 +29,14 @@ internal sealed class HeldLock : ILeadership
     /// <summary>
     /// Waits for the lock. A waiter that loses its lease, as in an outage, rejoins the queue with a new one.
     /// </summary>
-    public static async Task<T> AcquireAsync<T>(
+    public static async Task<IHeldLock> AcquireAsync(
         StoreClient store, string name, LockOptions? options, CancellationToken cancellation)
-        where T : class, IHeldLock
     {
         for (var failures = 0; ; failures++)
         {
             try
             {
-                return (T)(IHeldLock)(await AttemptAsync(store, name, options, waits: true, cancellation)
-                    .ConfigureAwait(false))!;
+                return (await AttemptAsync(store, name, options, waits: true, cancellation).ConfigureAwait(false))!;
             }
             catch (PaxiException fault)
                 when (store.IsTransient(fault.Reply)
@@ -53,10 +50,6 @@ internal sealed class HeldLock : ILeadership
     public static async Task<IHeldLock?> TryAcquireAsync(
         StoreClient store, string name, LockOptions? options, CancellationToken cancellation) =>
         await AttemptAsync(store, name, options, waits: false, cancellation).ConfigureAwait(false);
-
-    public static Task<ILeadership> ElectAsync(
-        StoreClient store, string name, string value, LockOptions? options, CancellationToken cancellation) =>
-        AcquireAsync<ILeadership>(store, name, (options ?? new LockOptions()) with { Value = value }, cancellation);
 
     public async Task ProclaimAsync(string value, CancellationToken cancellation = default)
     {
@@ -105,7 +98,6 @@ internal sealed class HeldLock : ILeadership
         }
     }
 
-    /// <summary>Reports the lock as lost and stops renewing it. Disposing of it then releases it at once.</summary>
     public void Lose() => _store.Leases.Lose(_lease);
 
     public ValueTask DisposeAsync() => _lease.DisposeAsync();

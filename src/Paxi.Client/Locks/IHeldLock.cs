@@ -7,12 +7,14 @@ public interface IHeldLock : IAsyncDisposable
     string Name { get; }
 
     /// <summary>The holder's key: the name, a slash, and the id of the lease in hexadecimal.</summary>
+    /// <remarks>On a protocol without a total order it is <c>NAME/.lock/state</c> for every holder.</remarks>
     string Key { get; }
 
     /// <summary>
     /// The fencing token, which is greater than that of every earlier holder. It is the revision in which
     /// <see cref="Key"/> was created.
     /// </summary>
+    /// <remarks>Without a total order it is not a revision, and only fences of one lock compare.</remarks>
     long Fence { get; }
 
     /// <summary>

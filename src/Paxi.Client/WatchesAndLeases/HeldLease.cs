@@ -1,7 +1,8 @@
 namespace Paxi.Actors.Store;
 
 /// <summary>A lease of this client. Its times are ticks of <see cref="StoreClient.Now"/>.</summary>
-internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive) : ILease
+/// <param name="key">Null for a lease of the store.</param>
+internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive, IKeyLease? key = null) : ILease
 {
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenSource _lostUnreleased = new();
@@ -11,6 +12,8 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive)
     public long Id => id;
 
     public TimeSpan TimeToLive => timeToLive;
+
+    public IKeyLease? Key => key;
 
     public CancellationToken Lost => Checked(_lost);
 
@@ -37,16 +40,17 @@ internal sealed class HeldLease(StoreClient store, long id, TimeSpan timeToLive)
     /// </summary>
     public long Rounded(long time) => time & -(1L << (int)long.Log2(Math.Max(1, timeToLive.Ticks / 16)));
 
-    /// <summary>
-    /// A grant or renewal that was sent then is done. The last tenth is for late timers and clocks that drift.
-    /// </summary>
-    public void Confirm(long sentAt) => Volatile.Write(ref _lostAt, sentAt + (timeToLive.Ticks / 10 * 9));
+    /// <summary>For how many ticks a renewal counts. The last tenth is for late timers and clocks that drift.</summary>
+    public static long Validity(TimeSpan timeToLive) => timeToLive.Ticks / 10 * 9;
+
+    /// <summary>A grant or renewal that was sent then is done.</summary>
+    public void Confirm(long sentAt) => Volatile.Write(ref _lostAt, sentAt + Validity(timeToLive));
 
     public ValueTask DisposeAsync()
     {
         store.Leases.Release(this);
         _ = _lost.CancelAsync();
-        return new ValueTask(_revoked ??= store.CleanUpAsync(new RevokeLease(id)));
+        return new ValueTask(_revoked ??= store.CleanUpAsync((StoreCommand?)key?.Release() ?? new RevokeLease(id)));
     }
 
     private CancellationToken Checked(CancellationTokenSource source)

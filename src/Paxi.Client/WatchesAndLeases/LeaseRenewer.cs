@@ -30,7 +30,16 @@ internal sealed class LeaseRenewer(StoreClient store)
         var sentAt = store.Now;
         var grant = new GrantLease(timeToLive) { Id = NewId(), HasPriority = true };
         var granted = await store.DoAsync<LeaseResult>(grant, cancellation).ConfigureAwait(false);
-        var lease = new HeldLease(store, granted.Id, granted.TimeToLive);
+        return Keep(new HeldLease(store, granted.Id, granted.TimeToLive), sentAt);
+    }
+
+    /// <summary>Renews a lease that is kept in a key.</summary>
+    /// <param name="renewedAt">When its time to live began, in ticks of <see cref="StoreClient.Now"/>.</param>
+    public HeldLease Keep(IKeyLease key, TimeSpan timeToLive, long renewedAt) =>
+        Keep(new HeldLease(store, id: 0, timeToLive, key), renewedAt);
+
+    private HeldLease Keep(HeldLease lease, long sentAt)
+    {
         lock (_gate)
         {
             Confirm(lease, sentAt);
@@ -99,7 +108,7 @@ internal sealed class LeaseRenewer(StoreClient store)
     /// <summary>
     /// A store that was put back from a copy would choose its IDs again, and two holders would then renew one lease.
     /// </summary>
-    private static long NewId() =>
+    public static long NewId() =>
         Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
 
     private void Confirm(HeldLease lease, long sentAt)
@@ -150,7 +159,8 @@ internal sealed class LeaseRenewer(StoreClient store)
                 return;
             }
 
-            foreach (var some in renew.Chunk(RenewLeases.MaxIds))
+            foreach (var some in renew.Where(static lease => lease.Key is null).Chunk(RenewLeases.MaxIds)
+                .Concat(renew.Where(static lease => lease.Key is not null).Chunk(1)))
             {
                 _ = RenewAsync(some);
             }
@@ -202,9 +212,11 @@ internal sealed class LeaseRenewer(StoreClient store)
             leases.Min(static lease => lease.TimeToLive.Ticks) / 4,
             2 * TimeSpan.TicksPerSecond,
             10 * TimeSpan.TicksPerSecond);
-        var command =
-            new RenewLeases([.. leases.Select(static lease => lease.Id)]) { Timeout = TimeSpan.FromTicks(timeout) };
-        var sentAt = store.Now;
+        var (sentAt, key) = (store.Now, leases[0].Key);
+        StoreCommand command = key is null
+            ? new RenewLeases([.. leases.Select(static lease => lease.Id)])
+            : key.Renewal() with { HasPriority = true };
+        command = command with { Timeout = TimeSpan.FromTicks(timeout) };
         Reply? reply = null;
         try
         {
@@ -215,8 +227,12 @@ internal sealed class LeaseRenewer(StoreClient store)
             // Somebody's own IPaxiClient threw. That is one more renewal that is not done.
         }
 
-        Settle(
-            leases, sentAt, reply is { Outcome: Outcome.Done, Store: RenewResult result } ? result.TimesToLive : null);
+        Settle(leases, sentAt, (reply is { Outcome: Outcome.Done } ? reply.Store : null) switch
+        {
+            RenewResult result => result.TimesToLive,
+            ConditionalResult result => [key!.IsRenewed(result) ? leases[0].TimeToLive : TimeSpan.Zero],
+            _ => null,
+        });
     }
 
     private void Settle(HeldLease[] leases, long sentAt, IReadOnlyList<TimeSpan>? timesToLive)

@@ -64,7 +64,8 @@ public sealed class SimulatedClient
     /// <summary>The same; a conditional that means the same goes in the command's place.</summary>
     internal void Send(Command command, Conditional? conditional, Action<Reply> answered, long? session)
     {
-        var body = Digest(conditional ?? command, isMarked: conditional is not null);
+        var body = Digest(conditional ?? command, isMarked: conditional is not null
+            || (command is Conditional && !_cluster.Protocol.Promises.OneLog));
         var number = session ?? (_free.TryPop(out var free) ? free : _next++);
         var mode = KeyValueCodec.IsReadOnly(command) ? command.Mode ?? _readMode : ReadMode.Log;
         var issued = _cluster.StoreCheck is null && HistoryCommands.ToOperation(command) is { } operation

@@ -30,7 +30,7 @@ public sealed record SimulateOptions
     /// <summary><c>none</c>, <c>swarm</c>, or names of families with commas between.</summary>
     public string Faults { get; init; } = "swarm";
 
-    /// <summary><c>keys</c>, <c>store</c> or <c>scans</c>: a <see cref="WorkloadKind"/>.</summary>
+    /// <summary><c>keys</c>, <c>store</c>, <c>scans</c> or <c>locks</c>: a <see cref="WorkloadKind"/>.</summary>
     public string Workload { get; init; } = DefaultWorkload;
 
     /// <summary>Prints one JSON object as the last line.</summary>
@@ -94,7 +94,9 @@ public sealed record SimulateOptions
             DefaultWorkload => WorkloadKind.Keys,
             "store" => WorkloadKind.Store,
             "scans" => WorkloadKind.Scans,
-            _ => throw new ArgumentException($"--workload {Workload} is unknown; it may be keys, store or scans"),
+            "locks" => WorkloadKind.Locks,
+            _ => throw new ArgumentException(
+                $"--workload {Workload} is unknown; it may be keys, store, scans or locks"),
         },
         Serializes = Serializes,
     }.Validated();

@@ -66,6 +66,11 @@ public enum WorkloadKind
 
     /// <summary>As <see cref="Keys"/>, and a third of the clients scan. For protocols without a total order.</summary>
     Scans,
+
+    /// <summary>
+    /// As <see cref="Keys"/>, and more clients contend for locks. For protocols with transactions but no total order.
+    /// </summary>
+    Locks,
 }
 
 /// <summary>The options of one simulation run.</summary>
@@ -174,6 +179,9 @@ public sealed record RunOptions
         get;
         init;
     }
+
+    /// <summary>Planted into the users of <see cref="WorkloadKind.Locks"/>.</summary>
+    internal StoreRuns.LockBug? LockBug { get; init; }
 
     /// <summary>The replicas of each zone.</summary>
     internal ImmutableArray<int> Sizes => ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(Nodes, Zones)] : ZoneSizes;

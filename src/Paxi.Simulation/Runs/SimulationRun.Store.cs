@@ -34,6 +34,13 @@ public sealed partial class SimulationRun
             throw new ArgumentException("--workload scans needs a protocol with transactions and no total order, "
                 + $"such as wpaxos; {protocol.Name} is not one");
         }
+
+        if (options.Workload == WorkloadKind.Locks && protocol.Promises is not { Transactions: true, OneLog: false })
+        {
+            throw new ArgumentException(
+                "--workload locks needs a protocol with transactions and no total order, such as wpaxos; "
+                + $"{protocol.Name} has {(protocol.Promises.OneLog ? "its locks in --workload store" : "no locks")}");
+        }
     }
 
     private static bool HasRevisions(IProtocol protocol, RunOptions options) =>

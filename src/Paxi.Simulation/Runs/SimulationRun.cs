@@ -195,16 +195,9 @@ public sealed partial class SimulationRun : IDisposable
         BeginOutdated();
         _cluster.Start();
         var random = new SeededRandom(_options.Seed).Fork("clients");
-        var actors = new List<SimulatedClient>();
-        for (var index = 0; index < _workload.Actors; index++)
-        {
-            var order = Shuffled(random.Fork($"order {index}"));
-            var zone = ZoneOf(index);
-            order = _workload.Locality > 0 ? [.. order.OrderBy(replica => replica.Zone != zone)] : order;
-            actors.Add(_cluster.AddClient(order,
-                settings => settings with { Timeout = _workload.Timeout, RetryInterval = _workload.Retry }, zone));
-        }
-
+        var actors = Enumerable.Range(0, _workload.Actors)
+            .Select(index => AddActor(index, _workload.Locality > 0))
+            .ToList();
         for (var index = 0; index < _workload.Clients; index++)
         {
             var (actor, own) = (actors[index % actors.Count], random.Fork($"client {index}"));
@@ -226,8 +219,26 @@ public sealed partial class SimulationRun : IDisposable
                 KeyRevisionRun.Start(_workload, _cluster, actors, random.Fork("revisions"), MayBegin, WatchKeys));
         }
 
+        if (_options.Workload == WorkloadKind.Locks)
+        {
+            _clients.AddRange(LockWorkload.Start(
+                _cluster, random.Fork("locks"), index => AddActor(index, isLocal: true), _plan.Conditions.IsFar,
+                _options.LockBug));
+        }
+
         _injector.Schedule(_plan.Events);
         Advance(AreClientsDone, FaultPlan.Horizon * 2);
+
+        SimulatedClient AddActor(int index, bool isLocal)
+        {
+            var order = Shuffled(random.Fork($"order {index}"));
+            var zone = ZoneOf(index);
+            order = isLocal ? [.. order.OrderBy(replica => replica.Zone != zone)] : order;
+            return _cluster.AddClient(
+                order,
+                settings => settings with { Timeout = _workload.Timeout, RetryInterval = _workload.Retry },
+                zone);
+        }
     }
 
     /// <summary>

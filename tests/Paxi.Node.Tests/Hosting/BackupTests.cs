@@ -157,7 +157,8 @@ public sealed class BackupTests
         Assert.Matches(
             "^1 paxi get: .*a scan cannot read a past revision.* --algorithm paxos",
             await RunAsync(cluster, "get", "a", "--prefix", "--revision", "1"));
-        Assert.Matches("^1 paxi lock: .*wpaxos has no order.* --algorithm paxos", await RunAsync(cluster, "lock", "name"));
+        Assert.Matches(
+            "^1 paxi compact: .*wpaxos has no order.* --algorithm paxos", await RunAsync(cluster, "compact", "1"));
     }
 
     [Fact]

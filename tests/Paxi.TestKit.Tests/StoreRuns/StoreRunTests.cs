@@ -89,7 +89,7 @@ public sealed class StoreRunTests
     }
 
     [Theory]
-    [InlineData("paxos", "shop", "--workload shop is unknown; it may be keys, store or scans")]
+    [InlineData("paxos", "shop", "--workload shop is unknown; it may be keys, store, scans or locks")]
     [InlineData("abd", "store", "--workload store needs a protocol with transactions, as paxos is; abd has none")]
     public void A_workload_that_cannot_run_is_refused_in_one_line(string algorithm, string workload, string message)
     {

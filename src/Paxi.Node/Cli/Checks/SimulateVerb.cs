@@ -30,7 +30,7 @@ internal static class SimulateVerb
         var clients = Inputs.Number("--clients", "N", "clients (default: 16)", 1, MaxClients);
         var faults = Inputs.Word("--faults", "F", $"none, swarm, or families of faults with commas between: {string.Join(", ", FaultPlan.Families)} (default: swarm)");
         var workload = Inputs.Word("--workload", "W",
-            "keys (default); store: also conditions, leases, watches and locks; scans");
+            "keys (default); store: also conditions, leases, watches and locks; scans; locks");
         var steps = Inputs.Word("--steps", "DIR", "write the promises, votes and decisions of each seed to a file there");
         var film = Inputs.Word("--film", "FILE", "write a page that plays the run: the first that fails, shortened, or else the first");
         var transcript = Inputs.Word("--transcript", "FILE", "with --film and nothing else: play this scenario instead of a seed");

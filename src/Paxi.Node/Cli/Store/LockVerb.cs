@@ -10,7 +10,7 @@ internal static class LockVerb
 {
     public static Verb Create(CliContext context)
     {
-        var name = Inputs.Text("NAME", "the lock; its keys are NAME/<lease>");
+        var name = Inputs.Text("NAME", "the lock; its keys begin with NAME/");
         var command = new Argument<string[]>("COMMAND")
         {
             Description = "what to run, behind a lone --",

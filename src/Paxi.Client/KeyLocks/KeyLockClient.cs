@@ -1,0 +1,233 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>The locks and elections of one client on a protocol without a total order. Thread-safe.</summary>
+internal sealed class KeyLockClient
+{
+    /// <summary>The most locks whose last record is remembered. Forgetting one costs only time.</summary>
+    private const int MaxSightings = 4096;
+
+    /// <summary>
+    /// A call that does not wait through outages throws after its commands have failed for this long.
+    /// </summary>
+    private static readonly TimeSpan OutageTimeout = TimeSpan.FromSeconds(5);
+
+    private static readonly ConditionalWeakTable<StoreClient, KeyLockClient> OfStores = [];
+
+    private readonly Dictionary<string, LockSighting> _sightings = [];
+    private volatile bool _isNeeded;
+    private volatile bool _isKindKnown;
+    private volatile bool _hasBegun;
+
+    private KeyLockClient(StoreClient store) =>
+        (Store, Clock) = (store, new LockClock(() => store.Now, store.Time.GetUtcNow));
+
+    public StoreClient Store { get; }
+
+    public LockClock Clock { get; }
+
+    /// <summary>Whether the cluster has refused a lease or a range because it has no total order.</summary>
+    /// <remarks>Null until it is known.</remarks>
+    public bool? IsNeeded
+    {
+        get => _isKindKnown ? _isNeeded : null;
+        set => (_isNeeded, _isKindKnown) = (value == true, value is not null);
+    }
+
+    public static KeyLockClient Of(StoreClient store) => OfStores.GetOrAdd(store, static store => new(store));
+
+    /// <summary>Asks the nearest replica, unless <see cref="IsNeeded"/> is known.</summary>
+    /// <exception cref="PaxiException">It did not answer.</exception>
+    public async Task<bool> IsNeededAsync(CancellationToken cancellation)
+    {
+        if (IsNeeded is null)
+        {
+            var status = new GetStoreStatus { Mode = ReadMode.Any, HasPriority = true };
+            var reply = await Store.SendAsync(status, cancellation).ConfigureAwait(false);
+            IsNeeded = reply.Outcome != Outcome.Done
+                && (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder } ? true : throw StoreClient.Fault(reply));
+        }
+
+        return _isNeeded;
+    }
+
+    public async Task<IClientLock> AcquireAsync(string name, LockOptions options, CancellationToken cancellation)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Store.Closed);
+        using var waiter = Store.Waiters.Add(name, createRevision: 0);
+        await waiter.WaitUntilEarliestAsync(ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (true)
+        {
+            var (held, _) = await AttemptAsync(name, options, LockWait.UntilAcquired, cancellation)
+                .ConfigureAwait(false);
+            if (held is not null)
+            {
+                return held;
+            }
+        }
+    }
+
+    public async Task<IClientLock?> TryAcquireAsync(string name, LockOptions options, CancellationToken cancellation)
+    {
+        var (held, isLate) = await AttemptAsync(name, options, LockWait.ForTheDead, cancellation).ConfigureAwait(false);
+        return isLate
+            ? throw StoreRefusedException.Of(StoreFault.NoSuchLease, $"the lock '{name}' could not be renewed in time")
+            : held;
+    }
+
+    public async Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation)
+    {
+        var view = ViewOf(name);
+        var reader = new LeaderReader(view);
+        try
+        {
+            await RunAsync(reader.Read(), waitsThroughOutages: false, cancellation).ConfigureAwait(false);
+            return EntryOf(view, reader.Leader);
+        }
+        finally
+        {
+            Remember(name, view.Sighting);
+        }
+    }
+
+    public async IAsyncEnumerable<StoreEntry> ObserveAsync(
+        string name, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        var view = ViewOf(name);
+        var reader = new LeaderReader(view);
+        for (var steps = reader.Read(); ; steps = reader.ReadNext())
+        {
+            await RunAsync(steps, waitsThroughOutages: true, cancellation).ConfigureAwait(false);
+            if (EntryOf(view, reader.Leader) is { } leader)
+            {
+                yield return leader;
+            }
+        }
+    }
+
+    /// <summary>
+    /// The replica that this client reads from may not have heard of the release yet. If the release has failed, the
+    /// next acquisition finds that out.
+    /// </summary>
+    public void RememberRelease(string name, LockRecord record) =>
+        Remember(name, new LockSighting(record.Released(), Store.Now), unlessLater: true);
+
+    /// <summary>Sends the commands of the steps and makes their pauses.</summary>
+    /// <exception cref="PaxiException">
+    /// A required command was refused, or not answered and it does not wait.
+    /// </exception>
+    public async Task RunAsync(IEnumerable<LockStep> steps, bool waitsThroughOutages, CancellationToken cancellation)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Store.Closed);
+        Store.ThrowIfEnded(cancellation);
+        long? failingSince = null;
+        foreach (var step in steps)
+        {
+            var sentAt = Store.Now;
+            if (step.Commands.Count == 0)
+            {
+                await Store.SleepAsync(step.Pause, ended.Token).ConfigureAwait(false);
+            }
+
+            var sent = step.Commands
+                .Select(command => Store.SendAsync(command with { HasPriority = true }, ended.Token))
+                .ToArray();
+            for (var index = 0; index < sent.Length; index++)
+            {
+                step.Replies[index] = await sent[index].ConfigureAwait(false);
+            }
+
+            Store.ThrowIfEnded(cancellation);
+            if (!step.IsRequired)
+            {
+                continue;
+            }
+
+            var reply = step.Replies[0];
+            _hasBegun |= reply.Outcome == Outcome.Done;
+            failingSince = reply.Outcome == Outcome.Done ? null : failingSince ?? sentAt;
+            if (failingSince is { } since
+                && !(IsTransient(reply) && (waitsThroughOutages || Store.Now - since < OutageTimeout.Ticks)))
+            {
+                throw Fault(reply);
+            }
+        }
+    }
+
+    private static StoreEntry? EntryOf(LockView view, LockRecord? leader) => leader is null
+        ? null
+        : new(view.Keys.State, leader.Value, CreateRevision: leader.Fence, ModRevision: 0, leader.Version, Lease: 0);
+
+    private static PaxiException Fault(Reply reply) =>
+        StoreClient.Fault(reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
+            ? reply with
+            {
+                Error = $"locks need a linearizable compare-and-set, which this protocol lacks: {reply.Error}",
+            }
+            : reply);
+
+    private bool IsTransient(Reply reply) =>
+        Store.IsTransient(reply) || (_hasBegun && reply.Store is StoreRefusal { Fault: StoreFault.NotBegun });
+
+    /// <returns>The lock, or whether it was acquired too late to be of use.</returns>
+    private async Task<(HeldKeyLock? Held, bool IsLate)> AttemptAsync(
+        string name, LockOptions options, LockWait wait, CancellationToken cancellation)
+    {
+        var view = ViewOf(name);
+        var acquisition = new LockAcquisition(
+            view, LeaseRenewer.NewId(), options.TimeToLive, Encoding.UTF8.GetBytes(options.Value), wait);
+        HeldKeyLock? held = null;
+        try
+        {
+            await RunAsync(acquisition.Steps(), wait == LockWait.UntilAcquired, cancellation).ConfigureAwait(false);
+            if (acquisition.Tenure is { First.TimeToLive: var timeToLive } tenure
+                && Store.Now < acquisition.RenewedAt + HeldLease.Validity(timeToLive))
+            {
+                held = new HeldKeyLock(this, tenure, Store.Leases.Keep(tenure, timeToLive, acquisition.RenewedAt));
+            }
+
+            return (held, held is null && acquisition.Tenure is not null);
+        }
+        finally
+        {
+            Remember(name, view.Sighting);
+            if (held is null && !Store.Closed.IsCancellationRequested)
+            {
+                await Task.WhenAll(acquisition.Cleanup.Select(Store.CleanUpAsync)).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private LockView ViewOf(string name)
+    {
+        lock (_sightings)
+        {
+            return new LockView(new KeyLock(name), Clock, _sightings.GetValueOrDefault(name));
+        }
+    }
+
+    private void Remember(string name, LockSighting? sighting, bool unlessLater = false)
+    {
+        lock (_sightings)
+        {
+            if (_sightings.Remove(name, out var known) && unlessLater && known.Record.IsAfter(sighting!.Record))
+            {
+                sighting = known;
+            }
+
+            if (_sightings.Count == MaxSightings)
+            {
+                _sightings.Clear();
+            }
+
+            if (sighting is not null)
+            {
+                _sightings[name] = sighting with { Record = sighting.Record with { Value = default } };
+            }
+        }
+    }
+}

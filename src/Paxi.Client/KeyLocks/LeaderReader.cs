@@ -1,0 +1,92 @@
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// Finds out who holds a lock, without writing. Nothing removes the record of a holder that has died.
+/// </summary>
+internal sealed class LeaderReader(LockView view)
+{
+    /// <summary>How often an observer checks that its replica is not merely cut off, while nobody leads.</summary>
+    private static readonly TimeSpan ConfirmInterval = TimeSpan.FromSeconds(10);
+
+    /// <summary>The holder, after the steps of either method; null if there is none.</summary>
+    public LockRecord? Leader { get; private set; }
+
+    /// <summary>
+    /// Reads linearizably. If the wall clocks suggest that the holder has died, it goes on until the record changes or
+    /// has stayed the same for its time to live.
+    /// </summary>
+    public IEnumerable<LockStep> Read()
+    {
+        var (since, isRepeated, first) = (view.Clock.Now, false, (LockRecord?)null);
+        while (true)
+        {
+            // The time to live must have passed before the read, not before its answer.
+            var (before, wasFree) = (view.Record, view.IsFree);
+            foreach (var step in view.Confirm())
+            {
+                yield return step;
+            }
+
+            Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(before)) ? held : null;
+            if (Leader?.SeemsAbandoned(view.Clock.WallTime) != true || (isRepeated && !Leader.IsSameWrite(first)))
+            {
+                yield break;
+            }
+
+            (isRepeated, first) = (true, Leader);
+            foreach (var step in Poll(since, () => !view.IsFree))
+            {
+                yield return step;
+            }
+        }
+    }
+
+    /// <summary>
+    /// After <see cref="Read"/>: goes on until there is another leader, or the leader has another value.
+    /// </summary>
+    public IEnumerable<LockStep> ReadNext()
+    {
+        var (known, started) = (view.Record, view.Clock.Now);
+        while (true)
+        {
+            var confirmAt = view.Clock.Now
+                + (view.Record is { IsHeld: true } held ? held.TimeToLive : ConfirmInterval).Ticks;
+            var polled = view.Record;
+            foreach (var step in Poll(started, () => view.Clock.Now < confirmAt))
+            {
+                yield return step;
+            }
+
+            foreach (var step in ReferenceEquals(polled, view.Record) ? view.Confirm() : [])
+            {
+                yield return step;
+            }
+
+            if (view.Record is { IsHeld: true } record
+                && !(record.IsSameTenure(known) && record.Version == known!.Version
+                    && (Leader is not null || record.IsSameWrite(known))))
+            {
+                Leader = record;
+                yield break;
+            }
+        }
+    }
+
+    /// <summary>Polls the nearest replica until the record changes, or the condition ends.</summary>
+    private IEnumerable<LockStep> Poll(long since, Func<bool> goesOn)
+    {
+        var record = view.Record;
+        while (goesOn() && ReferenceEquals(record, view.Record))
+        {
+            yield return LockStep.Poll(view.Clock.Now - since);
+            var read = LockStep.Send(view.Keys.ReadState(ReadMode.Any));
+            yield return read;
+            if (read.Result is { } result)
+            {
+                view.TakeStale(result);
+            }
+        }
+    }
+}

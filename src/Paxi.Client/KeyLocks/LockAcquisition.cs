@@ -1,0 +1,200 @@
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>How long an acquisition goes on when the lock is not free.</summary>
+internal enum LockWait : byte
+{
+    /// <summary>Until it has the lock.</summary>
+    UntilAcquired,
+
+    /// <summary>Only to find out whether the holder, or the waiter whose turn it is, has died.</summary>
+    ForTheDead,
+
+    /// <summary>
+    /// Not at all, and it ignores claims. The caller keeps the view, and so notices a dead holder later.
+    /// </summary>
+    Never,
+}
+
+/// <summary>
+/// One attempt to acquire a lock; <see cref="LockRecord"/> has the protocol. It polls in mode
+/// <see cref="ReadMode.Any"/>, which the nearest replica answers, and writes the lock's key only when that seems free.
+/// </summary>
+/// <param name="id">Random, and different for each acquisition.</param>
+internal sealed class LockAcquisition(
+    LockView view, long id, TimeSpan timeToLive, ReadOnlyMemory<byte> value, LockWait wait)
+{
+    private readonly TimeSpan _timeToLive = KeyLockLimits.Checked(timeToLive);
+    private readonly ReadOnlyMemory<byte> _value = KeyLockLimits.Checked(value);
+    private readonly LockTurn _turn = new(view, id);
+
+    /// <summary>The replacement that has been sent, and has not been seen to fail.</summary>
+    private (LockRecord? Expected, LockRecord Record)? _sent;
+
+    /// <summary>
+    /// Whether it may replace a holder with the same value at once, as an earlier process of its owner.
+    /// </summary>
+    public bool ReplacesSameValue { get; init; }
+
+    /// <summary>Set when the steps have ended with the lock acquired.</summary>
+    public LockTenure? Tenure { get; private set; }
+
+    /// <summary>The time to live counts from this tick of the monotonic clock. It may have run out already.</summary>
+    public long RenewedAt { get; private set; }
+
+    /// <summary>What to send if the steps were not run to their end, or the tenure is not used.</summary>
+    public IEnumerable<Conditional> Cleanup =>
+        new[] { _sent is var (expected, record) ? Keys.Abandon(expected, record) : null, _turn.Withdrawal }
+            .OfType<Conditional>();
+
+    private KeyLock Keys => view.Keys;
+
+    private long Now => view.Clock.Now;
+
+    private bool IsAvailable =>
+        view.IsFree || (ReplacesSameValue && view.Record!.Value.Span.SequenceEqual(_value.Span));
+
+    public IEnumerable<LockStep> Steps() => wait == LockWait.UntilAcquired ? Wait() : Try();
+
+    private IEnumerable<LockStep> Wait()
+    {
+        var (since, wasNext) = (Now, false);
+        while (true)
+        {
+            foreach (var step in Look().Concat(AcquireIfAvailable()))
+            {
+                yield return step;
+            }
+
+            if (Tenure is not null)
+            {
+                yield break;
+            }
+
+            foreach (var step in _turn.Claim())
+            {
+                yield return step;
+            }
+
+            // The lock is idle from its release until the next waiter looks, so that one polls faster again.
+            (since, wasNext) = (_turn.IsOwn && !wasNext ? Now : since, _turn.IsOwn);
+            yield return LockStep.Poll(Now - since);
+        }
+    }
+
+    /// <summary>
+    /// It gives up only if a linearizable read shows a holder, or the record changes after such a read.
+    /// </summary>
+    private IEnumerable<LockStep> Try()
+    {
+        foreach (var step in Look().Concat(AcquireIfAvailable()))
+        {
+            yield return step;
+        }
+
+        foreach (var step in Tenure is null ? view.Confirm() : [])
+        {
+            yield return step;
+        }
+
+        var (since, confirmed) = (Now, view.Record);
+        while (Tenure is null && IsUnchanged())
+        {
+            if (!IsAvailable && (wait == LockWait.Never || !confirmed!.SeemsAbandoned(view.Clock.WallTime)))
+            {
+                yield break;
+            }
+
+            foreach (var step in AcquireIfAvailable())
+            {
+                yield return step;
+            }
+
+            foreach (var step in Tenure is null && IsUnchanged() ? Look().Prepend(LockStep.Poll(Now - since)) : [])
+            {
+                yield return step;
+            }
+        }
+
+        bool IsUnchanged() => confirmed?.IsSameWrite(view.Record) ?? view.Record is null;
+    }
+
+    private IEnumerable<LockStep> Look()
+    {
+        Conditional[] claim = wait == LockWait.Never ? [] : [Keys.ReadClaim(ReadMode.Any)];
+        var look = LockStep.Send(Keys.ReadState(ReadMode.Any), claim);
+        yield return look;
+        _turn.Take(claim.Length == 0 ? null : look.ResultOf(1));
+        foreach (var step in look.Result is { } result && view.TakeStale(result) ? [] : view.Confirm())
+        {
+            yield return step;
+        }
+    }
+
+    private IEnumerable<LockStep> AcquireIfAvailable()
+    {
+        foreach (var step in IsAvailable && _turn.IsAnothers ? _turn.Defer() : [])
+        {
+            yield return step;
+        }
+
+        foreach (var step in IsAvailable && !_turn.IsAnothers ? Replace() : [])
+        {
+            yield return step;
+        }
+    }
+
+    private IEnumerable<LockStep> Replace()
+    {
+        RenewedAt = Now;
+        var (expected, wallTime) = (view.Record, view.Clock.WallTime);
+        var fence = Math.Max((expected?.Fence ?? 0) + 1, wallTime);
+        var record = new LockRecord(fence, IsHeld: true, id, Write: 1, _timeToLive, wallTime, Version: 1, _value);
+        _sent = (expected, record);
+
+        // After an unknown outcome the same command goes again. It writes, or finds its own record, or finds another,
+        // and then no copy of it can write any more.
+        LockStep write;
+        yield return write = LockStep.Send(Keys.Replace(expected, record));
+        while (write.Result is null)
+        {
+            yield return LockStep.Retry();
+            yield return write = LockStep.Send(write.Commands[0]);
+        }
+
+        var tenure = new LockTenure(Keys, view.Clock, record);
+        if (!tenure.IsRenewed(write.Result))
+        {
+            _sent = null;
+            view.Take(write.Result);
+            yield break;
+        }
+
+        view.Take(record);
+        if (_turn.Withdrawal is { } withdrawal)
+        {
+            yield return LockStep.TrySend(withdrawal);
+        }
+
+        // If all that took long, the holder would begin with little time left.
+        if (Now - RenewedAt > _timeToLive.Ticks / 3)
+        {
+            var sentAt = Now;
+            yield return write = LockStep.Send(tenure.Renewal());
+            if (write.Result is { } renewal)
+            {
+                if (!tenure.IsRenewed(renewal))
+                {
+                    _sent = null;
+                    view.Take(renewal);
+                    yield break;
+                }
+
+                RenewedAt = sentAt;
+            }
+        }
+
+        Tenure = tenure;
+    }
+}

@@ -1,0 +1,101 @@
+using System.Globalization;
+using System.Text;
+using Paxi.Actors.Revisions;
+
+namespace Paxi.Actors.Store;
+
+// Without a total order of all commands there are no leases, so a lock is a record in one key, NAME/.lock/state:
+//
+//   paxi-lock/1 FENCE held|released HOLDER WRITE TTL WRITTEN VERSION VALUE
+//
+// Clients change it only by conditions on its value, and every write makes the bytes greater. So a write that arrives
+// late or twice changes nothing, and "this holder still holds" is a comparison of the value.
+//
+//   acquire   Replace the exact record that was read. It must be released, or the contender must have seen it
+//             unchanged for its time to live on the contender's own monotonic clock.
+//   renew     Write the same fence and holder with a greater WRITE. The holder relies on the lock for nine tenths of
+//             the time to live from before it made that record. No contender can have seen the record earlier.
+//   release   Write "released". The key stays, so that the next fence is greater.
+//
+// Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether the
+// holder may have died. A fence is at least the wall time, so that it also grows after the key was deleted or restored.
+
+/// <summary>One value of a lock's key.</summary>
+/// <param name="Holder">The random ID of the acquisition.</param>
+/// <param name="Write">Counts the writes of one holder.</param>
+/// <param name="WrittenAt">By the holder's wall clock, in microseconds since 1970.</param>
+/// <param name="Version">Counts the values of one holder, from 1.</param>
+internal sealed record LockRecord(
+    long Fence, bool IsHeld, long Holder, long Write, TimeSpan TimeToLive, long WrittenAt, long Version,
+    ReadOnlyMemory<byte> Value)
+{
+    /// <summary>More than the fields before the value take.</summary>
+    public const int MaxHeaderBytes = 256;
+
+    private const string Format = "paxi-lock/1";
+    private const int Fields = 8;
+
+    /// <summary>The beginning of all records of this holder until it releases the lock.</summary>
+    public string TenurePrefix => FormattableString.Invariant($"{Format} {Fence:D19} held {Holder:x16}");
+
+    /// <summary>The beginning of this record and of no other.</summary>
+    public string Identity =>
+        FormattableString.Invariant($"{Format} {Fence:D19} {(IsHeld ? "held" : "released")} {Holder:x16} {Write:D19}");
+
+    /// <summary>Returns null if the bytes are not a record, as this class would write it.</summary>
+    public static LockRecord? Parse(ReadOnlyMemory<byte> bytes)
+    {
+        var head = Encoding.Latin1.GetString(bytes.Span[..Math.Min(bytes.Length, MaxHeaderBytes)]);
+        if (head.Split(' ', Fields + 1) is not
+            [Format, var fence, var state, var holder, var write, var timeToLive, var written, var version, _])
+        {
+            return null;
+        }
+
+        var milliseconds = Number(timeToLive);
+        if (milliseconds < 1 || milliseconds > StoreLimits.MaxTimeToLive.TotalMilliseconds
+            || Number(fence) is < 1 or long.MaxValue)
+        {
+            return null;
+        }
+
+        var record = new LockRecord(
+            Number(fence), state == "held", Number(holder, NumberStyles.AllowHexSpecifier), Number(write),
+            TimeSpan.FromMilliseconds(milliseconds), Number(written), Number(version), default);
+        var header = record.Header();
+        return head.StartsWith(header, StringComparison.Ordinal)
+            ? record with { Value = bytes[header.Length..] }
+            : null;
+    }
+
+    public byte[] ToBytes() => [.. Encoding.ASCII.GetBytes(Header()), .. Value.Span];
+
+    /// <summary>What the release of this holder writes.</summary>
+    public LockRecord Released() => this with { IsHeld = false, Write = 0, Value = default };
+
+    /// <summary>
+    /// Whether it was written after the other one, unless the key was deleted or restored in between.
+    /// </summary>
+    public bool IsAfter(LockRecord other) =>
+        (Fence, !IsHeld, Write).CompareTo((other.Fence, !other.IsHeld, other.Write)) > 0;
+
+    public bool IsSameWrite(LockRecord? other) =>
+        other is not null && (Fence, IsHeld, Holder, Write) == (other.Fence, other.IsHeld, other.Holder, other.Write);
+
+    /// <summary>Whether both are held, by the same acquisition.</summary>
+    public bool IsSameTenure(LockRecord? other) =>
+        IsHeld && other is { IsHeld: true } && (Fence, Holder) == (other.Fence, other.Holder);
+
+    /// <summary>
+    /// Whether the wall clocks suggest that the holder has died. They may be wrong in either direction.
+    /// </summary>
+    public bool SeemsAbandoned(long wallTime) =>
+        Math.Abs((double)wallTime - WrittenAt) > TimeToLive.TotalMicroseconds;
+
+    /// <summary>Text that is no number gives 0, which is written differently, so the record is refused.</summary>
+    private static long Number(string text, NumberStyles style = NumberStyles.None) =>
+        long.TryParse(text, style, CultureInfo.InvariantCulture, out var number) ? number : 0;
+
+    private string Header() => FormattableString.Invariant(
+        $"{Identity} {TimeToLive.Ticks / TimeSpan.TicksPerMillisecond} {WrittenAt} {Version} ");
+}

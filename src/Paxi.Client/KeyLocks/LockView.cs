@@ -1,0 +1,87 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>The clocks of a lock's user.</summary>
+/// <param name="Ticks">The monotonic clock.</param>
+internal sealed record LockClock(Func<long> Ticks, Func<DateTimeOffset> Wall)
+{
+    public long Now => Ticks();
+
+    /// <summary>In microseconds since 1970.</summary>
+    public long WallTime => Math.Max(0, (Wall() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+}
+
+/// <summary>A record, and when it was first seen, in ticks of the monotonic clock.</summary>
+internal sealed record LockSighting(LockRecord Record, long Since);
+
+/// <summary>The newest state of a lock that one operation knows. Not thread-safe.</summary>
+/// <param name="known">What an earlier operation on the same clock has seen.</param>
+internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? known = null)
+{
+    public KeyLock Keys => keys;
+
+    public LockClock Clock => clock;
+
+    /// <summary>Null if the key is absent, or nothing is known.</summary>
+    public LockSighting? Sighting { get; private set; } = known;
+
+    public LockRecord? Record => Sighting?.Record;
+
+    /// <summary>
+    /// Whether it is released, or was not renewed for its time to live. The view may be stale, so only a linearizable
+    /// command that finds the same record proves it.
+    /// </summary>
+    public bool IsFree =>
+        Sighting is not { Record.IsHeld: true } held || clock.Now - held.Since >= held.Record.TimeToLive.Ticks;
+
+    /// <summary>
+    /// Takes the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
+    /// </summary>
+    /// <returns>
+    /// False if the key holds something else than a record, which a linearizable read should confirm.
+    /// </returns>
+    public bool TakeStale(ConditionalResult result)
+    {
+        if (KeyLock.Found(result) is not { } bytes)
+        {
+            return true;
+        }
+
+        var record = LockRecord.Parse(bytes);
+        if (record is not null && (Record is null || record.IsAfter(Record)))
+        {
+            Take(record);
+        }
+
+        return record is not null;
+    }
+
+    /// <summary>Takes what a linearizable command has found.</summary>
+    /// <exception cref="PaxiFailedException">The key holds something else than a record.</exception>
+    public void Take(ConditionalResult result) => Take(KeyLock.Found(result) is { } bytes
+        ? LockRecord.Parse(bytes) ?? throw new PaxiFailedException(Replies.Failed(
+            $"the key '{keys.State}' holds a value that is not the state of a lock; delete it, or use another name"))
+        : null);
+
+    public void Take(LockRecord? record) =>
+        Sighting = record is null ? null : new(record, record.IsSameWrite(Record) ? Sighting!.Since : clock.Now);
+
+    /// <summary>Reads linearizably, until that is done.</summary>
+    public IEnumerable<LockStep> Confirm()
+    {
+        while (true)
+        {
+            var read = LockStep.Send(keys.ReadState(ReadMode.Log));
+            yield return read;
+            if (read.Result is { } result)
+            {
+                Take(result);
+                yield break;
+            }
+
+            yield return LockStep.Retry();
+        }
+    }
+}

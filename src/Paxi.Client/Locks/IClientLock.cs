@@ -1,0 +1,11 @@
+namespace Paxi.Actors.Store;
+
+/// <summary>What both kinds of the client's own locks offer beyond the public interfaces.</summary>
+internal interface IClientLock : ILeadership
+{
+    /// <inheritdoc cref="HeldLease.LostUnreleased"/>
+    CancellationToken LostUnreleased { get; }
+
+    /// <summary>Reports the lock as lost and stops renewing it. Disposing of it then releases it at once.</summary>
+    void Lose();
+}

@@ -1,0 +1,89 @@
+using System.Text;
+using Akka.Coordination;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+
+namespace Paxi.Coordination;
+
+/// <summary>
+/// An Akka lease on a protocol without a total order: a lock in a single key, with the owner's name as its value.
+/// </summary>
+internal sealed class LeaseRecordKey(KeyLockClient locks, string name, LeaseSettings settings) : ILeaseKey
+{
+    private readonly KeyLock _keys = new(name);
+    private readonly byte[] _owner = Encoding.UTF8.GetBytes(settings.OwnerName);
+    private volatile LockSighting? _seen;
+    private Conditional[] _cleanup = [];
+    private bool _hasWritten;
+
+    public async Task<LeaseRenewal?> TakeAsync(CancellationToken cancellation)
+    {
+        var view = new LockView(_keys, locks.Clock, _seen);
+        var timeToLive = settings.TimeoutSettings.HeartbeatTimeout;
+        var acquisition = new LockAcquisition(view, LeaseRenewer.NewId(), timeToLive, _owner, LockWait.Never)
+        {
+            ReplacesSameValue = true,
+        };
+        try
+        {
+            await locks.RunAsync(acquisition.Steps(), waitsThroughOutages: true, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            (_seen, _cleanup) = (view.Sighting, [.. acquisition.Cleanup]);
+            _hasWritten |= _cleanup.Length > 0;
+        }
+
+        return acquisition.Tenure is { } tenure ? token => RenewAsync(tenure, token) : null;
+    }
+
+    public async Task RevokeAsync(CancellationToken cancellation)
+    {
+        foreach (var command in _cleanup)
+        {
+            await locks.Store.DoWithRetriesAsync<ConditionalResult>(command, cancellation).ConfigureAwait(false);
+        }
+
+        _cleanup = [];
+    }
+
+    public void Abandon() => _ = Task.WhenAll(_cleanup.Select(locks.Store.CleanUpAsync));
+
+    public async Task RemoveLeftoverAsync(CancellationToken cancellation)
+    {
+        if (_hasWritten)
+        {
+            return;
+        }
+
+        var view = new LockView(_keys, locks.Clock);
+        await locks.RunAsync(view.Confirm(), waitsThroughOutages: true, cancellation).ConfigureAwait(false);
+        if (view.Record is { IsHeld: true } left && left.Value.Span.SequenceEqual(_owner))
+        {
+            await locks.Store.DoWithRetriesAsync<ConditionalResult>(_keys.Release(left), cancellation)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>
+    /// Looks at the nearest replica's copy. Only who has seen a record unchanged for its time to live may replace it,
+    /// and the split-brain resolver asks once, with no time to wait for that.
+    /// </summary>
+    public async Task ObserveAsync(CancellationToken cancellation)
+    {
+        var reply = await locks.Store.SendAsync(_keys.ReadState(ReadMode.Any), cancellation).ConfigureAwait(false);
+        if (reply.Store is ConditionalResult result)
+        {
+            var view = new LockView(_keys, locks.Clock, _seen);
+            view.TakeStale(result);
+            _seen = view.Sighting;
+        }
+    }
+
+    private async Task<bool> RenewAsync(LockTenure tenure, CancellationToken cancellation)
+    {
+        var renewal = tenure.Renewal() with { Timeout = settings.TimeoutSettings.OperationTimeout, HasPriority = true };
+        return tenure.IsRenewed(
+            await locks.Store.DoAsync<ConditionalResult>(renewal, cancellation).ConfigureAwait(false));
+    }
+}

@@ -1,0 +1,70 @@
+using Paxi.TestKit.Checks;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>What one user believes about a lock that it has acquired.</summary>
+/// <param name="IsValid">Whether it has neither released the lock nor been told that it is lost.</param>
+internal sealed record LockBelief(string Name, int User, long Fence, Func<bool> IsValid)
+{
+    public override string ToString() => $"user {User} with fence {Fence}";
+}
+
+/// <summary>The guarantees of locks in single keys, in the true time of the world.</summary>
+internal sealed class KeyLockCheck : Check
+{
+    public const string OneHolder = "one holder of a lock";
+    public const string FencesGrow = "fences grow";
+    public const string GuardedWrites = "guarded writes follow the fences";
+    public const string LeaderIsFound = "the leader is reported";
+
+    private const string Sequencers = "Burrows, The Chubby lock service (OSDI 2006), section 2.4: sequencers";
+
+    private readonly Dictionary<string, LockBelief> _latest = [];
+
+    public override string Name => OneHolder;
+
+    public override string Source => "docs/per-object-store.md: a holder's Lost is cancelled before a successor begins";
+
+    /// <summary>Who believes now that it holds the lock; null if nobody does.</summary>
+    public LockBelief? HolderOf(string name) =>
+        _latest.GetValueOrDefault(name) is { } latest && latest.IsValid() ? latest : null;
+
+    /// <summary>The user has acquired or renewed the lock, and relies on it now.</summary>
+    public void Holds(LockBelief belief)
+    {
+        if (_latest.GetValueOrDefault(belief.Name) is { } latest && !ReferenceEquals(latest, belief))
+        {
+            if (latest.IsValid())
+            {
+                Violate($"{belief} holds {belief.Name} while {latest} still does");
+            }
+            else if (latest.Fence >= belief.Fence)
+            {
+                Violate(FencesGrow, Sequencers, $"{belief} holds {belief.Name} after {latest}");
+            }
+        }
+
+        _latest[belief.Name] = belief;
+    }
+
+    /// <summary>A write under the lock has replaced one that was made with that fence.</summary>
+    public void Wrote(LockBelief belief, long replacedFence)
+    {
+        if (replacedFence > belief.Fence)
+        {
+            Violate(GuardedWrites, Sequencers, $"{belief} writes under {belief.Name} after fence {replacedFence} has");
+        }
+    }
+
+    /// <param name="holder">Who held the lock when the read began.</param>
+    /// <param name="fence">What the read found; null for no leader.</param>
+    public void Read(LockBelief? holder, long? fence)
+    {
+        if (holder is not null && holder.IsValid() && fence != holder.Fence)
+        {
+            Violate(LeaderIsFound, "docs/per-object-store.md: LeaderAsync is linearizable",
+                $"{holder} has held {holder.Name} throughout a read that found "
+                    + $"{(fence is null ? "nobody" : $"fence {fence}")}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+using Paxi.TestKit.World;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>A bug that a test plants between the logic of the locks and the store.</summary>
+internal sealed record LockBug
+{
+    public Func<Conditional, Conditional> Command { get; init; } = static command => command;
+
+    public Func<Conditional, Reply, Reply> Reply { get; init; } = static (_, reply) => reply;
+
+    /// <summary>Multiplies the speed of every other user's clock.</summary>
+    public double ClockFactor { get; init; } = 1;
+}
+
+/// <summary>Runs the client's <see cref="LockStep"/>s in virtual time, with clocks of its own.</summary>
+/// <param name="speed">Of its monotonic clock; 1 is exact.</param>
+/// <param name="wallOffset">The error of its wall clock.</param>
+internal sealed class LockProcess(
+    SimulatedWorld world, SimulatedClient client, double speed = 1, TimeSpan wallOffset = default, LockBug? bug = null)
+{
+    public LockClock Clock { get; } =
+        new(() => (long)(world.NowTicks * speed), () => SimulatedWorld.Epoch + world.Now + wallOffset);
+
+    public void After(TimeSpan pause, Action action) => world.ScheduleOnce(pause / speed, action);
+
+    public void Send(Conditional command, Action<Reply> answered) =>
+        client.Send(bug?.Command(command) ?? command, reply => answered(bug?.Reply(command, reply) ?? reply));
+
+    /// <param name="ended">Gets false if it was interrupted.</param>
+    /// <param name="isInterrupted">Asked after each step.</param>
+    public void Run(IEnumerable<LockStep> steps, Action<bool> ended, Func<bool>? isInterrupted = null)
+    {
+        var iterator = steps.GetEnumerator();
+        Next();
+
+        void GoOn()
+        {
+            if (isInterrupted?.Invoke() == true)
+            {
+                ended(false);
+            }
+            else
+            {
+                Next();
+            }
+        }
+
+        void Next()
+        {
+            if (!iterator.MoveNext())
+            {
+                ended(true);
+                return;
+            }
+
+            var step = iterator.Current;
+            var missing = step.Commands.Count;
+            if (missing == 0)
+            {
+                After(step.Pause, GoOn);
+            }
+
+            foreach (var (index, command) in step.Commands.Index())
+            {
+                Send(command, reply =>
+                {
+                    step.Replies[index] = reply;
+                    if (--missing == 0)
+                    {
+                        GoOn();
+                    }
+                });
+            }
+        }
+    }
+}

@@ -1,0 +1,136 @@
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>What the users of locks in one run have in common.</summary>
+/// <param name="MayBegin">Returns false when no further round may begin.</param>
+internal sealed record LockScene(KeyLockCheck Check, Coverage Coverage, TimeSpan TimeToLive, Func<bool> MayBegin);
+
+/// <summary>
+/// Acquires locks with the client's own logic, and reads their leaders. It gives up or dies while it waits, and dies or
+/// stalls beyond the time to live while it holds.
+/// </summary>
+internal sealed class LockUser(LockScene scene, LockProcess process, SeededRandom random, int number) : IRunClient
+{
+    private readonly Dictionary<string, LockSighting?> _seen = [];
+
+    public bool IsDone { get; private set; }
+
+    public int[] Ends { get; } = new int[3];
+
+    public int LargestValues => 0;
+
+    public void Rest() => process.After(Chance(30) ? TimeSpan.Zero : Part(0.5), Begin);
+
+    private bool Chance(int percent) => random.Next(100) < percent;
+
+    /// <summary>A random time of up to so many times to live.</summary>
+    private TimeSpan Part(double most) => scene.TimeToLive * (most * random.NextDouble());
+
+    private void Count(string what, bool happened = true) => scene.Coverage[what] += happened ? 1 : 0;
+
+    private void Begin()
+    {
+        IsDone = !scene.MayBegin();
+        if (IsDone)
+        {
+            return;
+        }
+
+        var name = Chance(75) ? "lock0" : "lock1";
+        var view = new LockView(new KeyLock(name), process.Clock, _seen.GetValueOrDefault(name));
+        if (Chance(20))
+        {
+            ReadLeader(view);
+        }
+        else
+        {
+            Acquire(view);
+        }
+    }
+
+    private void ReadLeader(LockView view)
+    {
+        var (reader, holder) = (new LeaderReader(view), scene.Check.HolderOf(view.Keys.Name));
+        process.Run(reader.Read(), _ =>
+        {
+            scene.Check.Read(holder, reader.Leader?.Fence);
+            Count("leaders read", reader.Leader is not null);
+            Rest();
+        });
+    }
+
+    private void Acquire(LockView view)
+    {
+        var wait = Chance(70) ? LockWait.UntilAcquired : Chance(50) ? LockWait.ForTheDead : LockWait.Never;
+        var acquisition = new LockAcquisition(view, random.NextInt64(), scene.TimeToLive, default, wait);
+        var stopsAt = Chance(15) ? process.Clock.Now + Part(0.5).Ticks : long.MaxValue;
+        var wasHeld = false;
+        process.Run(acquisition.Steps(), isComplete =>
+        {
+            _seen[view.Keys.Name] = view.Sighting;
+            if (acquisition.Tenure is { } tenure)
+            {
+                Count("locks taken");
+                Count("locks taken from dead holders", wasHeld);
+                Hold(new LockHolder(process, scene.Check, number, tenure, acquisition.RenewedAt), random.Next(4));
+            }
+            else if (isComplete || Chance(75))
+            {
+                process.Run(acquisition.Cleanup.Select(LockStep.TrySend), _ => Rest());
+            }
+            else
+            {
+                Die();
+            }
+        }, () =>
+        {
+            wasHeld = view.Record is { IsHeld: true } && (wasHeld || view.IsFree);
+            return process.Clock.Now >= stopsAt;
+        });
+    }
+
+    private void Hold(LockHolder holder, int rounds)
+    {
+        if (rounds == 0 || !holder.IsValid)
+        {
+            End(holder);
+            return;
+        }
+
+        holder.Write(isWritten =>
+        {
+            Count("guarded writes", isWritten == true);
+            process.After(Part(0.2), () => holder.Renew(_ => Hold(holder, rounds - 1)));
+        });
+    }
+
+    private void End(LockHolder holder)
+    {
+        if (Chance(75))
+        {
+            holder.Release(_ => Rest());
+        }
+        else if (Chance(30))
+        {
+            Die();
+        }
+        else
+        {
+            process.After(scene.TimeToLive + Part(1), () => holder.Write(isWritten =>
+            {
+                Count("writes fenced off", isWritten == false);
+                holder.Renew(_ => holder.Release(_ => Rest()));
+            }));
+        }
+    }
+
+    /// <summary>It goes on as a new process, which has seen nothing.</summary>
+    private void Die()
+    {
+        _seen.Clear();
+        Rest();
+    }
+}
