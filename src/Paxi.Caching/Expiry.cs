@@ -9,7 +9,7 @@ namespace Paxi.Caching;
 /// <param name="Sliding">How far a use puts it off; 0 for not at all.</param>
 internal readonly record struct Expiry(long At, long Limit, long Sliding)
 {
-    private const int Bytes = 3 * sizeof(long);
+    public const int Bytes = 3 * sizeof(long);
 
     /// <summary>Anything longer, as <see cref="TimeSpan.MaxValue"/>, means never.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromDays(3650);

@@ -13,7 +13,7 @@ namespace Paxi.Caching;
 /// <remarks>
 /// An entry is the key <c>NAME/value</c> and, if it expires, <c>NAME/expiry</c>, both on a lease of their own. The lease takes
 /// them out of the store, but may be late, so readers go by the time in the second key. That is apart from the value so that
-/// sliding writes only a few bytes.
+/// sliding writes only a few bytes. Where each key has its own log, an entry is the one key <c>NAME/entry</c>.
 /// </remarks>
 public sealed class PaxiCache : IDistributedCache
 {
@@ -27,6 +27,7 @@ public sealed class PaxiCache : IDistributedCache
     private readonly IPaxiClient _client;
     private readonly string _prefix;
     private readonly TimeProvider _clock;
+    private readonly SingleKeyEntries _singleKeys;
 
     /// <exception cref="ArgumentException">The prefix is too long.</exception>
     public PaxiCache(IPaxiClient client, PaxiCacheOptions? options = null)
@@ -35,6 +36,7 @@ public sealed class PaxiCache : IDistributedCache
         options ??= new PaxiCacheOptions();
         ArgumentNullException.ThrowIfNull(options.Clock);
         (_client, _prefix, _clock) = (client, SafeName.CheckPrefix(options.Prefix, nameof(options)), options.Clock);
+        _singleKeys = new SingleKeyEntries(client, _clock, WriteAsync);
     }
 
     /// <inheritdoc/>
@@ -54,6 +56,10 @@ public sealed class PaxiCache : IDistributedCache
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
     {
         var keys = KeysOf(key);
+        if (await HasKeyLogsAsync(token).ConfigureAwait(false))
+        {
+            return await _singleKeys.UseAsync(keys.Entry, needsRoom: false, token).ConfigureAwait(false);
+        }
 
         // The value and its expiry must be of one instant, which ScanPageAsync does not give without a total order.
         var folder = new Scan(KeyRange.Prefix(keys.Folder));
@@ -78,7 +84,11 @@ public sealed class PaxiCache : IDistributedCache
     public async Task RefreshAsync(string key, CancellationToken token = default)
     {
         var keys = KeysOf(key);
-        if (await _client.GetEntryAsync(keys.Expiry, token).ConfigureAwait(false) is { } expiry)
+        if (await HasKeyLogsAsync(token).ConfigureAwait(false))
+        {
+            await _singleKeys.UseAsync(keys.Entry, needsRoom: true, token).ConfigureAwait(false);
+        }
+        else if (await _client.GetEntryAsync(keys.Expiry, token).ConfigureAwait(false) is { } expiry)
         {
             await UseAsync(keys, expiry, token).ConfigureAwait(false);
         }
@@ -91,7 +101,14 @@ public sealed class PaxiCache : IDistributedCache
         ArgumentNullException.ThrowIfNull(value);
         ArgumentNullException.ThrowIfNull(options);
         var (keys, now) = (KeysOf(key), _clock.GetUtcNow());
-        if (Expiry.Of(options, now) is not { } expiry)
+        var wanted = Expiry.Of(options, now);
+        if (await HasKeyLogsAsync(token).ConfigureAwait(false))
+        {
+            await _singleKeys.SetAsync(keys.Entry, value, wanted, now, token).ConfigureAwait(false);
+            return;
+        }
+
+        if (wanted is not { } expiry)
         {
             await ReplaceAsync(DeleteExpiry(keys), new Put(keys.Value, value), token).ConfigureAwait(false);
             return;
@@ -121,6 +138,12 @@ public sealed class PaxiCache : IDistributedCache
     public async Task RemoveAsync(string key, CancellationToken token = default)
     {
         var keys = KeysOf(key);
+        if (await HasKeyLogsAsync(token).ConfigureAwait(false))
+        {
+            await _singleKeys.RemoveAsync(keys.Entry, token).ConfigureAwait(false);
+            return;
+        }
+
         await ReplaceAsync(DeleteExpiry(keys), new DeleteRange(KeyRange.Of(keys.Value)), token).ConfigureAwait(false);
     }
 
@@ -128,11 +151,14 @@ public sealed class PaxiCache : IDistributedCache
 
     private static bool HasEnded(PaxiFailedException fault) => fault.Reply.Store is StoreRefusal { Fault: StoreFault.NoSuchLease };
 
+    private async Task<bool> HasKeyLogsAsync(CancellationToken token) =>
+        await StoreClient.Of(_client).KindAsync(token).ConfigureAwait(false) == StoreKind.PerKey;
+
     private Keys KeysOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
         var folder = $"{_prefix}{SafeName.Of(key)}/";
-        return new Keys(folder, folder + "expiry", folder + "value");
+        return new Keys(folder, folder + "expiry", folder + "value", folder + "entry");
     }
 
     /// <summary>Both keys leave their lease at once, which is then empty for good.</summary>
@@ -236,5 +262,5 @@ public sealed class PaxiCache : IDistributedCache
         throw reply.Outcome == Outcome.Failed ? new PaxiFailedException(reply) : new PaxiUnknownOutcomeException(reply);
     }
 
-    private readonly record struct Keys(string Folder, string Expiry, string Value);
+    private readonly record struct Keys(string Folder, string Expiry, string Value, string Entry);
 }

@@ -202,12 +202,12 @@ public sealed class CacheTests : IClassFixture<ReplicaFixture>
     [Fact]
     public async Task AProtocolThatRefusesGetRefusesSetToo()
     {
-        await using var other = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        await using var other = await InMemoryReplica.StartAsync(ProtocolList.Find("epaxos"));
         var cache = new PaxiCache(other.Client);
         Func<Task>[] uses = [() => cache.SetAsync("k", [1]), () => cache.SetAsync("k", [1], new() { SlidingExpiration = Hour }), () => cache.GetAsync("k")];
         foreach (var use in uses)
         {
-            Assert.Contains("wpaxos has no order", (await Assert.ThrowsAnyAsync<PaxiFailedException>(use)).Message);
+            Assert.Contains("epaxos has no order", (await Assert.ThrowsAnyAsync<PaxiFailedException>(use)).Message);
         }
 
         Assert.Null(await other.Client.GetStringAsync("cache/k/value"));

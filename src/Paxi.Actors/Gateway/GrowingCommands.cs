@@ -34,7 +34,8 @@ internal static class GrowingCommands
     };
 
     private static bool HasPut(StoreCommand command) =>
-        command is Put || (command is Conditional branches && branches.Then.Concat(branches.Else).Any(HasPut));
+        (command is Put put && !KeyLeases.IsRenewal(put))
+        || (command is Conditional branches && branches.Then.Concat(branches.Else).Any(HasPut));
 
     private static bool MayGrowPlain(ReadOnlySpan<byte> command)
     {

@@ -33,6 +33,7 @@ internal sealed class StoreGate(
     /// <summary>The levels for which commands have waited since the queue was last empty.</summary>
     private readonly SortedSet<FeatureLevel> _awaited = [];
     private LeaseClock? _clock;
+    private KeyExpirer[]? _expirers;
     private long _quotaBytes = long.MaxValue;
     private ReplicaId? _leader;
 
@@ -87,6 +88,7 @@ internal sealed class StoreGate(
         if (_hasKeyLogs)
         {
             context.StoreWatch?.Raise(VoterConsent.InJournal(context));
+            StartExpiry();
         }
 
         FollowStore();
@@ -119,6 +121,10 @@ internal sealed class StoreGate(
     {
         Session.Take(reply);
         Trimmer?.Take(reply);
+        foreach (var expirer in _expirers ?? [])
+        {
+            expirer.Take(reply);
+        }
     }
 
     public override void Take(IGateMessage message)
@@ -136,6 +142,10 @@ internal sealed class StoreGate(
         else if (signal == StoreSignal.TrimBegan || signal == StoreSignal.TrimDue)
         {
             Trimmer?.Resume(_quotaBytes);
+        }
+        else if (signal == StoreSignal.ExpiryDue)
+        {
+            ExpireKeys();
         }
         else if (signal == StoreSignal.Ticked)
         {
@@ -188,6 +198,36 @@ internal sealed class StoreGate(
         if (context.StoreWatch is { OldVersionBytes: > 0 } or { IsTrimming: true })
         {
             Trimmer?.Check(_quotaBytes);
+        }
+    }
+
+    private void StartExpiry()
+    {
+        if (context.StoreWatch?.DeadlinesOf(context) is { } deadlines && context.Quorums.IndexOf(context.Self) >= 0)
+        {
+            context.CountTowardsQuota(() => deadlines.Bytes);
+            deadlines.Attach(_self);
+            ScheduleExpiry(deadlines);
+        }
+    }
+
+    private void ExpireKeys()
+    {
+        var deadlines = context.StoreWatch!.DeadlinesOf(context);
+        _expirers ??=
+        [
+            new(context, deadlines, owned: true, _self, Time, Pass),
+            new(context, deadlines, owned: false, _self, Time, Pass),
+        ];
+        Array.ForEach(_expirers, static expirer => expirer.Propose());
+        ScheduleExpiry(deadlines);
+    }
+
+    private void ScheduleExpiry(KeyDeadlines deadlines)
+    {
+        if (!deadlines.IsEmpty)
+        {
+            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, KeyExpirer.Interval);
         }
     }
 
@@ -359,7 +399,8 @@ internal sealed class StoreGate(
         return _hasOneLog || (hasTransactions && StoreBodies.IsOnSingleKeys(command)) ? null : StoreRefusals.Body(StoreFault.NoOrder,
             _hasKeyLogs
             ? $"{protocol.Name} has no order of all commands, which this command needs; it offers revisions and "
-                + "conditions on single keys; docs/per-object-store.md lists what differs"
+                + "conditions on single keys, and a lease for each key (GrantLeaseAsync, paxi put --ttl, paxi lease "
+                + "renew --key); docs/per-object-store.md lists what differs"
             : $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; "
             + "it offers get, set"
             + (hasTransactions ? ", delete, compare-and-set, and transactions with conditions on single keys" : " and delete")

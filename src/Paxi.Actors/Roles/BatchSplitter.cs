@@ -2,6 +2,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.Actors.Clients;
@@ -43,6 +44,12 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
             context.Role(KernelRoles.Gateway).Tell(new Executed(0, Ballot.Zero, 0, answers.ToBlocks()), ActorRefs.NoSender);
         }
     }
+
+    /// <summary>
+    /// Whether the command expires a key. A replica sends it, not a client, so it must not move the key.
+    /// </summary>
+    protected static bool IsExpiry(ReadOnlySpan<byte> body) =>
+        StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) == StoreCode.ExpireKey;
 
     /// <summary>Keeps a command for <see cref="GiveParts"/>; or says how it ends, when nobody else is needed for that.</summary>
     /// <param name="objects">What it reads or writes, ascending; none where it names no object. Good during the call.</param>

@@ -214,6 +214,7 @@ public sealed record ReplicaContext
     {
         StoreWatch = watch,
         StateMachine = () => watch.Attach(StateMachine()),
+        ObjectStates = (machine, limits) => watch.Attach(ObjectStates(machine, limits), this),
     };
 
     /// <summary>Before the roles are stopped for the next epoch.</summary>

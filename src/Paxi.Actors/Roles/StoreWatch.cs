@@ -13,6 +13,7 @@ internal sealed record StoreSignal(string Name) : IGateMessage, INoSerialization
     public static readonly StoreSignal AskDue = new(nameof(AskDue));
     public static readonly StoreSignal BeginDue = new(nameof(BeginDue));
     public static readonly StoreSignal TrimBegan = new(nameof(TrimBegan));
+    public static readonly StoreSignal ExpiryDue = new(nameof(ExpiryDue));
     public static readonly StoreSignal TrimDue = new(nameof(TrimDue));
 }
 
@@ -22,7 +23,14 @@ internal sealed record StoreSignal(string Name) : IGateMessage, INoSerialization
 /// </summary>
 internal sealed class StoreWatch
 {
+    /// <summary>The first replica after a key's owner waits this long before it expires the key.</summary>
+    private static readonly TimeSpan FirstDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>Each further replica waits this much longer.</summary>
+    private static readonly TimeSpan DelayStep = TimeSpan.FromMilliseconds(250);
+
     private readonly Lock _gate = new();
+    private KeyDeadlines? _deadlines;
     private IActorRef? _gateway;
     private StoreNotification _ticked;
     private bool _isSignalled;
@@ -65,6 +73,34 @@ internal sealed class StoreWatch
                 _level = level > _level ? level : _level;
             }
         }
+    }
+
+    public KeyDeadlines DeadlinesOf(ReplicaContext context)
+    {
+        lock (_gate)
+        {
+            return _deadlines ??= new KeyDeadlines(context.Settings.GetInt("lease.max-drift") / 1e6);
+        }
+    }
+
+    /// <summary>Follows the decided states of keys, for their leases.</summary>
+    /// <returns>The same states.</returns>
+    public ObjectStates Attach(ObjectStates states, ReplicaContext context)
+    {
+        var (deadlines, self, members) = (DeadlinesOf(context), context.Self, context.Members);
+        states.Decided = (key, record, owner, now) =>
+        {
+            Raise(FeatureLevel.PerKey);
+            if (record.Facts.Lease != 0 || !deadlines.IsEmpty)
+            {
+                deadlines.Note(key, record, owner == self ? TimeSpan.Zero : DelayAfter(owner), now);
+            }
+        };
+        return states;
+
+        // The owner's zone comes first, so that the key stays there if only the owner has failed.
+        TimeSpan DelayAfter(ReplicaId owner) => FirstDelay + (DelayStep * members.Count(member => member != owner
+            && (member.Zone != owner.Zone, member).CompareTo((self.Zone != owner.Zone, self)) < 0));
     }
 
     /// <returns>The same one.</returns>

@@ -85,11 +85,27 @@ public abstract class ObjectStates
     /// <returns>A new state, or the given array if nothing was dropped or it cannot be read.</returns>
     public virtual byte[] ExpireResults(byte[] state, ResultMark mark) => state;
 
-    /// <summary>The revision of a key of the key-value store; all 0 with any other state machine.</summary>
-    internal virtual KeyFacts RevisionOf(ObjectKey key) => default;
+    /// <summary>
+    /// Tells the replica that an object has a new decided state, after a slot or a restore, so that it can expire keys
+    /// that have a time to live. Never call it for a state that is only tried or borrowed.
+    /// </summary>
+    /// <param name="key">The object.</param>
+    /// <param name="state">What <see cref="WriteObject"/> wrote; null for the state that this instance has.</param>
+    /// <param name="owner">The replica that should expire the key; the others do so later.</param>
+    /// <param name="now">The monotonic clock of the actor system.</param>
+    public void ReportDecided(ObjectKey key, byte[]? state, ReplicaId owner, TimeSpan now)
+    {
+        if (Decided is { } decided && RecordOf(key, state) is { Facts.Mod: > 0 } record)
+        {
+            decided(key, record, owner, now);
+        }
+    }
 
-    /// <summary>The same for a state that <see cref="WriteObject"/> wrote; all 0 if it cannot be read.</summary>
-    internal virtual KeyFacts RevisionOf(byte[] state) => default;
+    /// <summary>Gets what <see cref="ReportDecided"/> is told of keys that have a revision.</summary>
+    internal Action<ObjectKey, KeyRecord, ReplicaId, TimeSpan>? Decided { get; set; }
+
+    /// <summary>All 0 unless the object is a key of the key-value store that has a revision.</summary>
+    internal virtual KeyRecord RecordOf(ObjectKey key, byte[]? state) => default;
 
     /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
     /// <param name="change">In bytes; negative when they are released.</param>

@@ -250,9 +250,10 @@ public sealed class ReplicatedObjects : ObjectStates
 
     public override void CountBytes(long change) => _store?.ObjectBytes += change;
 
-    internal override KeyFacts RevisionOf(ObjectKey key) => _store?.RevisionOf(key) ?? default;
+    internal override KeyRecord RecordOf(ObjectKey key, byte[]? state) =>
+        state is null ? _store?.RecordOf(key) ?? default : RecordIn(state);
 
-    internal override KeyFacts RevisionOf(byte[] state)
+    private KeyRecord RecordIn(byte[] state)
     {
         if (_store is null || state.Length <= ChecksumBytes)
         {
@@ -263,7 +264,7 @@ public sealed class ReplicatedObjects : ObjectStates
         {
             var reader = new WireReader(state.AsMemory(..^ChecksumBytes));
             ObjectSessions.Read(ref reader, _maxSessions);
-            return KeyValueStore.RevisionOf(IWrappedMachine.StateWithin(_machine, reader.Raw(reader.Remaining)));
+            return KeyRevisions.ReadHeader(IWrappedMachine.StateWithin(_machine, reader.Raw(reader.Remaining)), out _);
         }
         catch (WireFormatException)
         {

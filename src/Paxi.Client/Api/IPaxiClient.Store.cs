@@ -100,12 +100,15 @@ public partial interface IPaxiClient
         KeyRange range, WatchOptions options, CancellationToken cancellation = default) =>
         Watch.BatchesAsync(StoreClient.Of(this), range, options, cancellation);
 
-    /// <summary>Creates a lease and renews it until it is disposed of or lost.</summary>
+    /// <summary>
+    /// Creates a lease and renews it until it is disposed of or lost. Where each key has its own log, as in WPaxos, a
+    /// lease has one key, which this client must put.
+    /// </summary>
     /// <exception cref="PaxiUnknownOutcomeException">
     /// No answer arrived. If the lease was granted, it will expire.
     /// </exception>
     Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        StoreClient.Of(this).Leases.GrantAsync(timeToLive, cancellation);
+        StoreClient.Of(this).KeyLeases.GrantAsync(timeToLive, cancellation);
 
     /// <summary>Waits for a lock, in order of arrival and across outages. The lock is not reentrant.</summary>
     /// <remarks>Without a total order, as on <c>wpaxos</c>, the order is approximate, but nobody starves.</remarks>

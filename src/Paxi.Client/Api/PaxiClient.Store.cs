@@ -80,7 +80,7 @@ public sealed partial class PaxiClient
 
     /// <inheritdoc/>
     public Task<ILease> GrantLeaseAsync(TimeSpan timeToLive, CancellationToken cancellation = default) =>
-        Store.Leases.GrantAsync(timeToLive, cancellation);
+        Store.KeyLeases.GrantAsync(timeToLive, cancellation);
 
     /// <inheritdoc/>
     public Task<IHeldLock> AcquireLockAsync(

@@ -35,8 +35,8 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     /// <summary>Renews a lease that is kept in a key.</summary>
     /// <param name="renewedAt">When its time to live began, in ticks of <see cref="StoreClient.Now"/>.</param>
-    public HeldLease Keep(IKeyLease key, TimeSpan timeToLive, long renewedAt) =>
-        Keep(new HeldLease(store, id: 0, timeToLive, key), renewedAt);
+    public HeldLease Keep(IKeyLease key, TimeSpan timeToLive, long renewedAt, long id = 0) =>
+        Keep(new HeldLease(store, id, timeToLive, key), renewedAt);
 
     private HeldLease Keep(HeldLease lease, long sentAt)
     {

@@ -26,6 +26,7 @@ internal sealed class StoreClient
         (_send, Time, _origin) = (send, time, time.GetTimestamp());
         Watches = new WatchChannels(this);
         Leases = new LeaseRenewer(this);
+        KeyLeases = new SingleKeyLeases(this);
         Waiters = new LocalWaiters(time);
         _ranges = new RangeReader(this);
     }
@@ -35,6 +36,8 @@ internal sealed class StoreClient
     public WatchChannels Watches { get; }
 
     public LeaseRenewer Leases { get; }
+
+    public SingleKeyLeases KeyLeases { get; }
 
     public LocalWaiters Waiters { get; }
 
@@ -92,7 +95,7 @@ internal sealed class StoreClient
     public async Task<Reply> SendAsync(StoreCommand command, CancellationToken cancellation)
     {
         var sent = command.Mode is null ? command with { Mode = ReadMode.Log } : command;
-        var reply = await _send(sent, cancellation).ConfigureAwait(false);
+        var reply = await KeyLeases.SendAsync(sent, _send, cancellation).ConfigureAwait(false);
         if (!_hasSeenRevisions && reply.Store is { Revision: > 0 })
         {
             _hasSeenRevisions = true;

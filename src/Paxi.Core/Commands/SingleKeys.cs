@@ -66,7 +66,8 @@ internal static class SingleKeys
     private static bool Add(
         StoreCommand command, bool hasRevisions, SortedDictionary<ObjectKey, bool> keys) => command switch
         {
-            Put { Lease: 0 } put => Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
+            Put put => (hasRevisions || put.Lease == 0) && Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
+            ExpireKey expire => Add(expire.Key.Span, true, keys),
             DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
             Scan { Range.IsSingle: true, Revision: 0 } scan =>
                 (hasRevisions || !FiltersByRevision(scan)) && Add(scan.Range.Start.Span, false, keys),

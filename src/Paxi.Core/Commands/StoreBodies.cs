@@ -36,6 +36,7 @@ internal enum StoreCode : byte
 
     /// <summary>A gateway's wrapper around another command; see <see cref="StoreBodies.Keyed"/>.</summary>
     Keyed = 27,
+    ExpireKey = 28,
 
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
@@ -61,7 +62,7 @@ internal static class StoreBodies
     {
         < StoreCode.Begin => StoreCode.None,
         <= StoreCode.Tick and var code => code,
-        <= StoreCode.Keyed and var code when body[1..].StartsWith(Signature) => code,
+        <= StoreCode.ExpireKey and var code when body[1..].StartsWith(Signature) => code,
         StoreCode.ScanKeys when body[1..].StartsWith(Signature) => StoreCode.ScanKeys,
         _ => StoreCode.None,
     };
@@ -78,7 +79,7 @@ internal static class StoreBodies
     /// <summary>Whether a client may send it. The others are made or marked by a gateway.</summary>
     public static bool IsOfClients(StoreCode code) => code is not (
         StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick
-            or StoreCode.TrimVersions or StoreCode.Keyed);
+            or StoreCode.TrimVersions or StoreCode.Keyed or StoreCode.ExpireKey);
 
     /// <summary>Whether it affects all clients, so that it needs an operator's permission.</summary>
     public static bool IsAdministrative(StoreCode code) => code is StoreCode.SetRetention or StoreCode.BumpRevision;

@@ -59,6 +59,7 @@ internal ref struct StoreCommandReader
             StoreCode.ListLeases => new ListLeases(Number()),
             StoreCode.Status => new GetStoreStatus(),
             StoreCode.Tick => new Tick(Number(), new TimeSpan(Number())) { Allowance = new TimeSpan(Number()) },
+            StoreCode.ExpireKey => new ExpireKey(new ObjectKey(_reader.Bytes().Span), Number(), Number()),
             StoreCode.GetRetention => new GetRetention(),
             StoreCode.SetRetention => new SetRetention
             {

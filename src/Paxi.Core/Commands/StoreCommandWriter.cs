@@ -25,6 +25,7 @@ namespace Paxi.Actors.Revisions;
 /// retention   := signature           trim   := signature, old-version-bytes
 /// set         := signature, history-bytes, versions, old-version-bytes; each plus 1, or 0 to leave it
 /// bump        := signature, revision, expires-leases (0 | 1)
+/// expire-key  := signature, key, revision, renewals
 /// range       := start, end; these, key and value are bytes after their length
 /// </code>
 /// </summary>
@@ -93,6 +94,12 @@ internal static class StoreCommandWriter
                 }
 
                 Numbers(writer, read.FromRevision, read.FromIndex);
+                break;
+            case ExpireKey expire:
+                writer.Byte((byte)StoreCode.ExpireKey);
+                writer.Raw(StoreBodies.Signature);
+                writer.Bytes(expire.Key.Span);
+                Numbers(writer, expire.Revision, expire.Renewals);
                 break;
             case GetLease get:
                 Head(writer, StoreCode.GetLease, get.WantsKeys);

@@ -82,10 +82,10 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             return;
         }
 
-        var facts = KeyRevisions.ReadHeader(state, out var versions);
+        var record = KeyRevisions.ReadHeader(state, out var versions);
         _keys.Replace(key.Span, versions.IsEmpty ? default : ReadVersions(versions));
-        _keyRevisions.Replace(key.Bytes, facts);
-        if (facts.Mod > 0)
+        _keyRevisions.Replace(key.Bytes, record);
+        if (record.Facts.Mod > 0)
         {
             ReportRetention();
         }
@@ -97,12 +97,8 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     /// <summary>Valid until the next command.</summary>
     internal Versions VersionsOf(ObjectKey key) => _keys.Find(key.Span, out var versions) >= 0 ? versions : default;
 
-    /// <summary>The numbers in a state that <see cref="WriteObject"/> wrote.</summary>
-    /// <exception cref="WireFormatException">The bytes are no state of a key.</exception>
-    internal static KeyFacts RevisionOf(ReadOnlyMemory<byte> state) =>
-        KeyRevisions.ReadHeader(state, out _) is var facts && facts.Mod == 0 && !state.IsEmpty
-            ? KeyRevisions.Uncounted
-            : facts;
+    /// <inheritdoc cref="KeyRevisions.RecordOf"/>
+    internal KeyRecord RecordOf(ObjectKey key) => _keyRevisions.RecordOf(key.Span);
 
     /// <summary>Copies of all keys; to be read before the next command.</summary>
     internal IEnumerable<ObjectKey> Keys() => Keys(KeyRange.All);
@@ -131,7 +127,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
     internal (byte[] Value, long Lease) Newest(ObjectKey key)
     {
         var number = _keys.Find(key.Span, out var versions);
-        return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Facts.Lease ?? 0);
+        return (versions.Newest.ToArray(), _mvcc?.StateOf(number).Facts.Lease ?? RecordOf(key).Facts.Lease);
     }
 
     /// <inheritdoc/>

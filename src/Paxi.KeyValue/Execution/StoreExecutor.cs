@@ -12,6 +12,9 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal sealed class StoreExecutor
 {
+    private const string FirstPutRule = "the lease has ended, or has another key, or has none yet, and then only "
+        + "PutAsync or TransactIfAsync of the client that holds it can give it one";
+
     private readonly KeyValueStore _bounds;
     private readonly MvccStore _store;
     private readonly WorkBudget _budget;
@@ -86,6 +89,9 @@ internal sealed class StoreExecutor
             case BumpRevision bump:
                 _maintenance.Bump(bump);
                 break;
+            case ExpireKey expire:
+                Expire(expire);
+                break;
             case GetStoreStatus:
                 _budget.Add(_store.History.Oldest);
                 _budget.Add(_store.Keys.Count);
@@ -153,7 +159,18 @@ internal sealed class StoreExecutor
                 $"the key {Conditions.Shown(key)} is absent, so it has no value or lease to keep");
         }
 
-        if (put.Lease != 0)
+        if (_store.Revision == 0 && KeyLeases.IsRenewal(put))
+        {
+            _store.PerKey.Renew(key);
+            _budget.Result.Bool(false);
+            return;
+        }
+
+        if (put.Lease != 0 && _store.Revision == 0)
+        {
+            put = put with { Lease = LeaseOfKey(put.Lease, before.Facts.Lease, key) };
+        }
+        else if (put.Lease != 0)
         {
             _leases.CheckRoom(put.Lease, hasItAlready: before.Facts.Lease == put.Lease);
         }
@@ -176,6 +193,22 @@ internal sealed class StoreExecutor
 
         _store.Put(number, key, value, put.KeepsLease ? before.Facts.Lease : put.Lease, versionLimit);
         _store.CheckUndoBytes();
+    }
+
+    /// <summary>The lease that a put gives its key; see <see cref="KeyLeases"/>.</summary>
+    private long LeaseOfKey(long asked, long current, ReadOnlySpan<byte> key) =>
+        asked == current ? current
+        : KeyLeases.TimeToLiveOf(unchecked(-asked)) > TimeSpan.Zero ? -asked
+        : throw _store.Refusal(StoreFault.NoSuchLease,
+            $"the key {Conditions.Shown(key)} does not have the lease {asked:x}; {FirstPutRule}");
+
+    private void Expire(ExpireKey expire)
+    {
+        if (_store.PerKey.RecordOf(expire.Key.Span) is { Facts.Lease: not 0 } record
+            && (record.Facts.Mod, record.Renewals) == (expire.Revision, expire.Renewals))
+        {
+            _store.Delete(_store.Keys.Find(expire.Key.Span, out _));
+        }
     }
 
     private void Delete(DeleteRange delete)

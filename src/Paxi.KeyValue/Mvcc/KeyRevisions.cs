@@ -5,11 +5,15 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
+/// <summary>What the store keeps of a counted key besides its versions.</summary>
+/// <param name="Renewals">How often its lease was renewed since its last write.</param>
+internal readonly record struct KeyRecord(KeyFacts Facts, long Renewals = 0);
+
 /// <summary>
 /// The revision of each key, where each key has its own log. A key is counted from its first write in a
 /// <see cref="StoreBodies.Keyed"/> command. From then on every write counts, and its record outlives a delete.
 /// <code>
-/// header := 0, form (1), create revision, mod revision, version, lease; each a varint
+/// header := 0, form (1), create revision, mod revision, version, lease, renewals if it has a lease; varints
 /// </code>
 /// The header precedes the versions in the state of a counted key. An uncounted key's state never begins with 0.
 /// </summary>
@@ -20,8 +24,8 @@ internal sealed class KeyRevisions
     /// <summary>About what a record takes in memory, in addition to its key.</summary>
     private const int RecordBytes = 96;
 
-    private readonly Dictionary<byte[], KeyFacts> _records = new(ByteComparer.Instance);
-    private readonly List<(byte[] Key, KeyFacts Before)> _undo = [];
+    private readonly Dictionary<byte[], KeyRecord> _records = new(ByteComparer.Instance);
+    private readonly List<(byte[] Key, KeyRecord Before)> _undo = [];
 
     /// <summary>The numbers of a key that has a value and is not counted yet.</summary>
     public static KeyFacts Uncounted => new(0, 0, 1, 0);
@@ -34,12 +38,12 @@ internal sealed class KeyRevisions
     /// <summary>About what the records take in memory.</summary>
     public long Bytes { get; private set; }
 
-    private Dictionary<byte[], KeyFacts>.AlternateLookup<ReadOnlySpan<byte>> BySpan =>
+    private Dictionary<byte[], KeyRecord>.AlternateLookup<ReadOnlySpan<byte>> BySpan =>
         _records.GetAlternateLookup<ReadOnlySpan<byte>>();
 
     /// <summary>Splits the state of a key into its numbers, all 0 if it is not counted, and its versions.</summary>
     /// <exception cref="WireFormatException">The header is damaged, or a later version wrote it.</exception>
-    public static KeyFacts ReadHeader(ReadOnlyMemory<byte> state, out ReadOnlyMemory<byte> versions)
+    public static KeyRecord ReadHeader(ReadOnlyMemory<byte> state, out ReadOnlyMemory<byte> versions)
     {
         versions = state;
         if (state.Span is not [0, ..])
@@ -56,22 +60,27 @@ internal sealed class KeyRevisions
 
         var facts = new KeyFacts(
             (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt(), (long)reader.VarUInt());
+        var renewals = facts.Lease == 0 ? 0 : (long)reader.VarUInt();
         versions = reader.Raw(reader.Remaining);
         return facts is { Mod: > 0, Create: >= 0, Version: >= 0 } && facts.Version == 0 == versions.IsEmpty
-            ? facts
+            ? new KeyRecord(facts, renewals)
             : throw new WireFormatException("the revision in the state of a key does not match its versions");
     }
 
     /// <summary>A deleted key has version 0 and the revision of its delete.</summary>
     public KeyFacts Of(ReadOnlySpan<byte> key, bool isPresent) =>
-        !IsEmpty && BySpan.TryGetValue(key, out var facts) ? facts : isPresent ? Uncounted : default;
+        RecordOf(key).Facts is { Mod: > 0 } facts ? facts : isPresent ? Uncounted : default;
+
+    /// <summary>All 0 for a key that is not counted.</summary>
+    public KeyRecord RecordOf(ReadOnlySpan<byte> key) =>
+        !IsEmpty && BySpan.TryGetValue(key, out var record) ? record : default;
 
     /// <summary>Gives a key that has a value revision 1, unless it is counted already.</summary>
     public void Start(ReadOnlySpan<byte> key)
     {
         if (!BySpan.ContainsKey(key))
         {
-            Change(key, default, KeyFacts.First);
+            Change(key, new KeyRecord(KeyFacts.First));
         }
     }
 
@@ -81,7 +90,8 @@ internal sealed class KeyRevisions
         {
             var last = Counted(before, wasPresent);
             var revision = last.Mod + 1;
-            Change(key, before, new KeyFacts(wasPresent ? last.Create : revision, revision, last.Version + 1, lease));
+            var created = wasPresent ? last.Create : revision;
+            Change(key, new KeyRecord(new KeyFacts(created, revision, last.Version + 1, lease)));
         }
     }
 
@@ -90,7 +100,16 @@ internal sealed class KeyRevisions
     {
         if (Counts(key, out var before))
         {
-            Change(key, before, new KeyFacts(0, Counted(before, isPresent: true).Mod + 1, 0, 0));
+            Change(key, new KeyRecord(new KeyFacts(0, Counted(before, isPresent: true).Mod + 1, 0, 0)));
+        }
+    }
+
+    /// <summary>Counts a renewal, which makes earlier expiries void. Does nothing for a key without a lease.</summary>
+    public void Renew(ReadOnlySpan<byte> key)
+    {
+        if (RecordOf(key) is { Facts.Lease: not 0 } record)
+        {
+            Change(key, record with { Renewals = record.Renewals + 1 });
         }
     }
 
@@ -109,20 +128,24 @@ internal sealed class KeyRevisions
     /// <summary>Writes nothing for a key that is not counted.</summary>
     public void WriteHeader(ReadOnlySpan<byte> key, IBufferWriter<byte> state)
     {
-        if (Of(key, isPresent: false) is { Mod: > 0 } facts)
+        if (RecordOf(key) is { Facts.Mod: > 0 } record)
         {
             state.Write<byte>([0, Form]);
-            facts.Write(state);
+            record.Facts.Write(state);
+            if (record.Facts.Lease != 0)
+            {
+                state.WriteVarUInt((ulong)record.Renewals);
+            }
         }
     }
 
     /// <param name="key">Is kept, so it must not change.</param>
-    /// <param name="facts">All 0 for a key that is not counted.</param>
-    public void Replace(byte[] key, in KeyFacts facts)
+    /// <param name="record">All 0 for a key that is not counted.</param>
+    public void Replace(byte[] key, in KeyRecord record)
     {
-        if (facts.Mod > 0)
+        if (record.Facts.Mod > 0)
         {
-            CollectionsMarshal.GetValueRefOrAddDefault(_records, key, out var exists) = facts;
+            CollectionsMarshal.GetValueRefOrAddDefault(_records, key, out var exists) = record;
             Bytes += exists ? 0 : RecordBytes + key.Length;
         }
         else if (!IsEmpty && _records.Remove(key))
@@ -138,9 +161,9 @@ internal sealed class KeyRevisions
     private bool Counts(ReadOnlySpan<byte> key, out KeyFacts facts) =>
         (facts = Of(key, isPresent: false)).Mod > 0 || StartsCounting;
 
-    private void Change(ReadOnlySpan<byte> key, in KeyFacts before, in KeyFacts after)
+    private void Change(ReadOnlySpan<byte> key, in KeyRecord after)
     {
-        var name = BySpan.TryGetValue(key, out var known, out _) ? known : key.ToArray();
+        var name = BySpan.TryGetValue(key, out var known, out var before) ? known : key.ToArray();
         _undo.Add((name, before));
         Replace(name, after);
     }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Export;
@@ -20,6 +21,7 @@ internal sealed class ListedKeys : IDisposable
 
     private readonly KeyList[] _all;
     private KeyList[] _enough = [];
+    private volatile bool _mayHaveLeases = true;
 
     private ListedKeys(PaxiSettings settings) => _all = [.. settings.Replicas.Select(static replica => new KeyList(replica))];
 
@@ -80,11 +82,18 @@ internal sealed class ListedKeys : IDisposable
 
     public void Dispose() => Array.ForEach(_all, static list => list.Dispose());
 
-    private static async Task<ExportedKey?> ReadAsync(IPaxiClient client, Get get, CancellationToken cancellation)
+    private async Task<ExportedKey?> ReadAsync(IPaxiClient client, Get get, CancellationToken cancellation)
     {
         for (var attempt = 1; ; attempt++)
         {
-            var reply = await client.SendAsync(get, cancellation);
+            var reply = await SendAsync(client, get, cancellation);
+            if (reply.Store is ConditionalResult { Results: [ScanResult scan] })
+            {
+                return scan.Entries is [var entry]
+                    ? new ExportedKey(get.Key, entry.Value.ToArray(), entry.Lease != 0) { Lease = entry.Lease }
+                    : null;
+            }
+
             if (reply.Outcome == Outcome.Done)
             {
                 return reply.Value is { } value ? new ExportedKey(get.Key, value.ToArray(), IsLeased: false) : null;
@@ -96,6 +105,24 @@ internal sealed class ListedKeys : IDisposable
                 throw new PaxiFailedException(new Reply { Outcome = Outcome.Failed, Error = $"key '{get.Key}' was not read: {reply.Error}" });
             }
         }
+    }
+
+    /// <summary>A get does not tell a key's lease. A store that refuses the transaction has no leases.</summary>
+    private async Task<Reply> SendAsync(IPaxiClient client, Get get, CancellationToken cancellation)
+    {
+        if (_mayHaveLeases)
+        {
+            var read = new Conditional([], [new Scan(KeyRange.Of(get.Key))], []);
+            var reply = await client.SendAsync(read with { Mode = get.Mode, Timeout = get.Timeout }, cancellation);
+            if (reply.Store is not StoreRefusal)
+            {
+                return reply;
+            }
+
+            _mayHaveLeases = false;
+        }
+
+        return await client.SendAsync(get, cancellation);
     }
 
     /// <summary>Until enough have answered, so that one which stands still holds up nothing.</summary>

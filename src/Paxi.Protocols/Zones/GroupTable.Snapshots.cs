@@ -127,6 +127,7 @@ internal sealed partial class GroupTable
             (table._byKey, table._entries, table._sorted) = (_byKey, _entries, _sorted);
             _entries.ForEach(table.Count);
             _entries.ForEach(table.NoteResults);
+            _entries.ForEach(table.Report);
             table._tell(new RowsRestored(table._group, _rows));
         }
 

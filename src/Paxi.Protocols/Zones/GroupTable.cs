@@ -46,6 +46,12 @@ internal sealed partial class GroupTable : IPartedStateMachine
     /// <summary>About what the entries take in memory, without their names and states.</summary>
     public long OverheadBytes => 256L * _entries.Count;
 
+    /// <summary>
+    /// Is told each decided state of an object: its bytes, or null if the state machine has it, and the group that
+    /// serves it as far as this one knows.
+    /// </summary>
+    public Action<ObjectKey, byte[]?, int>? Decided { get; init; }
+
     public Row this[ObjectKey key] => _byKey.GetValueOrDefault(key)?.Row ?? _rules.FirstRow(_group);
 
     /// <summary>Those of <see cref="Keys"/> from this one on, ascending.</summary>
@@ -83,6 +89,7 @@ internal sealed partial class GroupTable : IPartedStateMachine
         entry.Take(row);
         Count(entry);
         NoteResults(entry);
+        Report(entry);
         _changed.Add((entry.Key, entry.Row));
     }
 
@@ -98,6 +105,10 @@ internal sealed partial class GroupTable : IPartedStateMachine
         if (!isRead)
         {
             NoteResults(_byKey[keys[0]]);
+            foreach (var key in keys)
+            {
+                Report(_byKey[key]);
+            }
         }
     }
 
@@ -233,6 +244,9 @@ internal sealed partial class GroupTable : IPartedStateMachine
 
     private void NoteResults(Entry entry) => _expiry?.Note(
         entry.Key, entry.Encoded is { } state ? _objects.ResultBytes(state) : _objects.ResultBytes(entry.Key));
+
+    private void Report(Entry entry) =>
+        Decided?.Invoke(entry.Key, entry.Encoded, entry.Row.Serves ? _group : entry.Row.Zone);
 
     private void Count(Entry entry)
     {

@@ -56,11 +56,11 @@ internal sealed class Router(
     {
         foreach (var (command, objects, until, waitedIn) in waiters)
         {
-            var (group, isOver) = (GroupFor(objects, command.Asked), until <= now);
+            var (group, isOver) = (GroupFor(objects, FirstBody(command).Span, command.Asked), until <= now);
             if (group.IsLedHere && IsServedBy(group.Zone))
             {
                 group.Serve(command);
-                Hit(group, command.Asked, now);
+                Hit(group, FirstBody(command).Span, command.Asked, now);
             }
             else if (!group.IsLedHere)
             {
@@ -102,6 +102,18 @@ internal sealed class Router(
         _parts.Clear();
     }
 
+    private static ReadOnlyMemory<byte> FirstBody(Batch batch)
+    {
+        var reader = new BatchReader(batch);
+        return reader.NextBlock() && reader.NextCommand() ? reader.Body : default;
+    }
+
+    /// <summary>
+    /// The zone for which a command asks. An expiry asks for the zone that has the key, so that it recalls no token.
+    /// </summary>
+    private int ZoneOf(ReadOnlySpan<byte> command, ReplicaId asked) =>
+        IsExpiry(command) && _views[0].Wide.Zone != ZoneRules.Wide ? _views[0].Wide.Zone : asked.Zone;
+
     private ReplicaId? AskedBy(ulong session)
     {
         if (_arrival.Asked is { } asked)
@@ -118,7 +130,7 @@ internal sealed class Router(
         var (_, hops, now) = _arrival;
         foreach (var (sequence, body, objects) in _block)
         {
-            var group = GroupFor(objects, asked);
+            var group = GroupFor(objects, body.Span, asked);
             if (Mode == ReadMode.Any && GroupWithCopies() is { } near)
             {
                 Part(near, isStale: true).Add((sequence, body));
@@ -126,7 +138,7 @@ internal sealed class Router(
             else if (group.IsLedHere ? IsServedBy(group.Zone) : hops < HopsBeforePause)
             {
                 Part(group.Zone, isStale: false).Add((sequence, body));
-                Hit(group, asked, now);
+                Hit(group, body.Span, asked, now);
             }
             else
             {
@@ -153,7 +165,7 @@ internal sealed class Router(
         _parts.TryGetValue((group, isStale), out var part) ? part : _parts[(group, isStale)] = [];
 
     /// <summary>Also makes these the objects that the methods below are about.</summary>
-    private ZoneGroup GroupFor(IReadOnlyList<ObjectKey> objects, ReplicaId asked)
+    private ZoneGroup GroupFor(IReadOnlyList<ObjectKey> objects, ReadOnlySpan<byte> command, ReplicaId asked)
     {
         _views.Clear();
         for (var index = 0; index < objects.Count; index++)
@@ -161,7 +173,7 @@ internal sealed class Router(
             _views.Add(views[objects[index]]);
         }
 
-        return groups[_rules.GroupFor(_views, asked.Zone)];
+        return groups[_rules.GroupFor(_views, ZoneOf(command, asked))];
     }
 
     private bool IsServedBy(int group) => _views.TrueForAll(view => view.In(group).Serves);
@@ -178,9 +190,9 @@ internal sealed class Router(
     }
 
     /// <summary>An object stays while a transaction gathers others around it, and goes to no zone without a leader.</summary>
-    private void Hit(ZoneGroup group, ReplicaId asked, TimeSpan now)
+    private void Hit(ZoneGroup group, ReadOnlySpan<byte> command, ReplicaId asked, TimeSpan now)
     {
-        if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone))
+        if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone) || IsExpiry(command))
         {
             return;
         }

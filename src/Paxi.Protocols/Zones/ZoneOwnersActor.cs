@@ -173,9 +173,26 @@ internal sealed class ZoneOwnersActor : RoleActor
         var objects = (IObjectStateMachine)machine;
         var states = _context.ObjectStates(objects, limits);
         var table = new GroupTable(
-            zone, _options.Rules, states, owners.Tell, _options.ResultRetention, static () => Now);
+            zone, _options.Rules, states, owners.Tell, _options.ResultRetention, static () => Now)
+        {
+            Decided = (key, state, group) => states.ReportDecided(key, state, FirstOf(group), Now),
+        };
         _context.CountTowardsQuota(() => table.OverheadBytes);
         return new GroupState(table, objects, limits, owners.Tell);
+    }
+
+    /// <summary>The replica that expires the keys of a group. It need not lead, so this needs no election.</summary>
+    private ReplicaId FirstOf(int group)
+    {
+        foreach (var member in _context.Members)
+        {
+            if (member.Zone == group)
+            {
+                return member;
+            }
+        }
+
+        return _context.Members[0];
     }
 
     private bool IsSane(Steps steps) =>

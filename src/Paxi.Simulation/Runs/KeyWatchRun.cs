@@ -7,7 +7,7 @@ using Paxi.TestKit.StoreRuns;
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// The part of <see cref="WorkloadKind.Store"/> that watches the keys of <see cref="KeyRevisionRun"/>.
+/// The part of <see cref="WorkloadKind.Store"/> that watches the keys of <see cref="KeyRevisionClient"/>.
 /// </summary>
 internal sealed class KeyWatchRun
 {

@@ -58,6 +58,7 @@ public sealed partial class SimulationRun
             || !(_workload.Own is { } own ? InvokeEverywhere(own) : StoreServes())
             || !LeasesEnd()
             || !KeyWatchesCatchUp()
+            || !KeyLeasesEnd()
             || !Reach(() => !_cluster.Epochs.Newest.IsJoint, _options.LivenessBound, () =>
                 $"the members are still being changed: {_cluster.Epochs.Newest}")
             || !Reach(() => _cluster.HasConverged(_broken), _options.LivenessBound, () =>

@@ -215,8 +215,7 @@ public sealed partial class SimulationRun : IDisposable
 
         if (_options.Workload == WorkloadKind.Store && _cluster.Protocol.Promises.HasKeyLogs)
         {
-            _clients.AddRange(
-                KeyRevisionRun.Start(_workload, _cluster, actors, random.Fork("revisions"), MayBegin, WatchKeys));
+            StartKeyClients(actors, random.Fork("revisions"));
         }
 
         if (_options.Workload == WorkloadKind.Locks)

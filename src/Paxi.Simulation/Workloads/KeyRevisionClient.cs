@@ -14,6 +14,8 @@ namespace Paxi.TestKit.StoreRuns;
 internal sealed record KeyScene(Workload Workload, SimulatedCluster Cluster, Func<bool> MayBegin, TimeSpan BeginsAt)
 {
     public KeyRevisionCheck Revisions { get; } = new();
+
+    public KeyExpiryCheck Expiry { get; } = new();
 }
 
 /// <summary>A sequential client that writes a few keys in every way, and reports the revisions that it sees.</summary>

@@ -43,7 +43,6 @@ public sealed class KeyRevisionsTests
         _store.ReadObject(Key, Convert.FromHexString(state));
 
         Assert.Equal(new KeyFacts(create, mod, version, 0), _store.RevisionOf(Key));
-        Assert.Equal(_store.RevisionOf(Key), KeyValueStore.RevisionOf(Convert.FromHexString(state)));
         Assert.Equal(state, State());
         Assert.Equal(mod == 0, _store.HeldBytes == _store.ContentBytes);
     }
@@ -61,6 +60,32 @@ public sealed class KeyRevisionsTests
         Assert.Throws<WireFormatException>(() => _store.ReadObject(Key, Convert.FromHexString(state)));
         Assert.Equal(before, State());
     }
+
+    [Fact]
+    public void A_renewal_is_in_the_state_and_makes_an_earlier_expiry_void()
+    {
+        var lease = KeyLeases.NewId(TimeSpan.FromSeconds(0.5), 7);
+        Execute(KeyLeases.Starting(new Put("k", Value), lease));
+        Execute(KeyLeases.Renewal("k", lease));
+        Assert.Equal("0001020201" + "87808080A080808040" + "01" + "010176", State());
+        _store.ReadObject(Key, Convert.FromHexString(State()));
+
+        Assert.Equal(2, Execute(new ExpireKey(Key, 2, 0)).Store!.Revision);
+        Assert.Equal(lease, _store.Newest(Key).Lease);
+        Assert.Equal(3, Execute(new ExpireKey(Key, 2, 1)).Store!.Revision);
+        Assert.Equal(3, Execute(new ExpireKey(Key, 3, 0)).Store!.Revision);
+        Assert.Equal("000100030000", State());
+    }
+
+    [Theory]
+    [InlineData(7)]
+    [InlineData(-7)]
+    [InlineData(long.MinValue)]
+    [InlineData(long.MaxValue)]
+    public void A_number_that_is_no_lease_of_the_key_is_refused(long lease) => Assert.Contains(
+        "does not have the lease",
+        Assert.Throws<InvalidCommandException>(() => Execute(new Put("k", Value) { Lease = lease })).Message,
+        StringComparison.Ordinal);
 
     [Fact]
     public void A_refused_transaction_leaves_no_revision()

@@ -27,11 +27,14 @@ public sealed class KeyRevisionRunTests
         }
 
         Assert.True(coverage["conditions on a key's revision that held"] > 0);
+        Assert.True(coverage["keys renewed"] > 0);
     }
 
     [Theory]
     [InlineData(KeyBug.DeleteForgetsRevision, KeyRevisionCheck.Title)]
     [InlineData(KeyBug.PlainWriteKeepsRevision, KeyRevisionCheck.Title)]
+    [InlineData(KeyBug.ExpiryIgnoresRenewals, KeyExpiryCheck.Title)]
+    [InlineData(KeyBug.RenewedKeysNeverExpire, SimulationRun.KeysExpire)]
     public void A_planted_bug_is_found(KeyBug bug, string check) =>
         Assert.Equal(check, Runs("wpaxos", bug).First(static report => !report.Passed).Violation!.Check);
 

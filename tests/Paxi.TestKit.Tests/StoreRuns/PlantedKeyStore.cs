@@ -1,6 +1,7 @@
 using System.Buffers;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 
 namespace Paxi.TestKit.Tests.StoreRuns;
 
@@ -9,6 +10,8 @@ public enum KeyBug
     None,
     DeleteForgetsRevision,
     PlainWriteKeepsRevision,
+    ExpiryIgnoresRenewals,
+    RenewedKeysNeverExpire,
 }
 
 /// <summary>The store of a per-object protocol with one defect, which is the same on every replica.</summary>
@@ -22,7 +25,7 @@ internal sealed class PlantedKeyStore(KeyValueStore store, KeyBug bug) : IObject
         store.ListObjects(command, keys);
         var (key, inner) = (keys[0], StoreBodies.Unwrapped(command)[0]);
         var before = store.RevisionOf(key);
-        store.Execute(command, result);
+        store.Execute(inner == (byte)StoreCode.ExpireKey ? Twisted(command) : command, result);
         if (bug == KeyBug.DeleteForgetsRevision && store.RevisionOf(key).Version == 0)
         {
             store.ReadObject(key, default);
@@ -51,13 +54,27 @@ internal sealed class PlantedKeyStore(KeyValueStore store, KeyBug bug) : IObject
 
     public void OrderEachObject() => store.OrderEachObject();
 
+    private byte[] Twisted(ReadOnlySpan<byte> command)
+    {
+        var expire = (ExpireKey)StoreCommandReader.Read(StoreBodies.Unwrapped(command).ToArray());
+        var renewals = bug switch
+        {
+            KeyBug.ExpiryIgnoresRenewals => store.RecordOf(expire.Key).Renewals,
+            KeyBug.RenewedKeysNeverExpire => 0,
+            _ => expire.Renewals,
+        };
+        var body = new WireWriter();
+        StoreCommandWriter.Write(expire with { Renewals = renewals }, body);
+        return StoreBodies.Keyed(body.WrittenSpan);
+    }
+
     private void Replace(ObjectKey key, KeyFacts facts)
     {
         var (state, changed) = (new ArrayBufferWriter<byte>(), new ArrayBufferWriter<byte>());
         store.WriteObject(key, state);
         KeyRevisions.ReadHeader(state.WrittenMemory, out var versions);
         var header = new KeyRevisions();
-        header.Replace(key.Bytes, facts);
+        header.Replace(key.Bytes, new KeyRecord(facts));
         header.WriteHeader(key.Span, changed);
         changed.Write(versions.Span);
         store.ReadObject(key, changed.WrittenMemory);

@@ -1,6 +1,8 @@
 using System.CommandLine.Completions;
 using System.Text.Json;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli.Coordination;
@@ -15,6 +17,7 @@ internal static class LeaseVerb
         var action = Inputs.Text("ACTION", Inputs.OneOf(Actions));
         action.CompletionSources.Add(static _ => Actions.Select(static word => new CompletionItem(word)));
         var what = Inputs.OptionalText("WHAT", "for grant the time to live in seconds; for renew, revoke and show the id");
+        var key = Inputs.Word("--key", "KEY", "for renew and revoke where each key has its own log: the lease's key");
         var common = new CommonOptions();
         var verb = new Verb("lease", VerbGroup.Store, "Leases, with which keys end", "paxi lease grant 60")
         {
@@ -22,15 +25,17 @@ internal static class LeaseVerb
             [
                 "grant prints the id, for put --lease. renew begins the time to live anew, once. revoke deletes the keys now.",
                 "show prints the time that is left and the keys, list all ids.",
+                "In wpaxos and its relatives a lease has one key: put --ttl starts it, renew and revoke need --key.",
                 StoreVerbs.Outcomes,
             ],
         };
         verb.Add(action);
         verb.Add(what);
-        common.AddTo(verb);
+        common.AddTo(verb, key);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) =>
             StoreCall.RunAsync(
-                context, common, parsed, cluster, Choose(parsed.GetRequiredValue(action), parsed.GetValue(what)), cancellation));
+                context, common, parsed, cluster,
+                Choose(parsed.GetRequiredValue(action), parsed.GetValue(what), parsed.GetValue(key)), cancellation));
         return verb;
     }
 
@@ -43,6 +48,11 @@ internal static class LeaseVerb
             {
                 put = put with { Lease = (await call.DoAsync<LeaseResult>(new GrantLease(time))).Id };
             }
+            catch (PaxiFailedException refused) when (refused.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+            {
+                // A protocol that has no leases of single keys either refuses the put as well.
+                put = KeyLeases.Starting(put, KeyLeases.NewId(time, Random.Shared.NextInt64()));
+            }
             catch (PaxiUnknownOutcomeException fault)
             {
                 // The key was not written, and a lease without keys ends unnoticed.
@@ -51,19 +61,25 @@ internal static class LeaseVerb
         }
 
         var result = await call.DoAsync<PutResult>(put);
-        return call.Done(timeToLive is null ? "ok" : $"ok, lease {LeaseText.Show(put.Lease)}", json =>
+        var lease = LeaseText.Show(timeToLive is null ? put.Lease : Math.Abs(put.Lease));
+        return call.Done(timeToLive is null ? "ok" : $"ok, lease {lease}", json =>
         {
             json.WriteString("key", put.Key);
             json.WriteNumber("revision", result.Revision);
-            json.WriteString("lease", LeaseText.Show(put.Lease));
+            json.WriteString("lease", lease);
         });
     }
 
-    private static Func<StoreCall, Task<int>> Choose(string action, string? what)
+    private static Func<StoreCall, Task<int>> Choose(string action, string? what, string? key)
     {
         if (!Actions.Contains(action))
         {
             throw new UsageException($"ACTION must be {Inputs.OneOf(Actions)}; got {Inputs.Quote(action)}");
+        }
+
+        if (key is not null && action is not ("renew" or "revoke"))
+        {
+            throw new UsageException($"--key is for renew and revoke, not for {action}");
         }
 
         if (action == "list")
@@ -79,7 +95,7 @@ internal static class LeaseVerb
         }
 
         var id = LeaseText.TryId(what ?? "", out var given) ? given : throw Wrong(LeaseText.Id);
-        return call =>
+        return call => key is not null ? OnKeyAsync(call, action == "renew", key, id) :
             action switch { "renew" => RenewAsync(call, id), "revoke" => RevokeAsync(call, id), _ => ShowAsync(call, id) };
 
         UsageException Wrong(string mayBe) => new($"{action} needs {mayBe}{(what is null ? "" : $"; got {Inputs.Quote(what)}")}");
@@ -108,6 +124,27 @@ internal static class LeaseVerb
             json.WriteString("lease", LeaseText.Show(id));
             json.WriteNumber("revision", result.Revision);
         });
+    }
+
+    private static async Task<int> OnKeyAsync(StoreCall call, bool renews, string key, long id)
+    {
+        var status = await call.Client.SendAsync(new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout });
+        if (status.Store is not StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            return status.Outcome == Outcome.Done
+                ? throw new UsageException("this protocol has one log, so a lease may have many keys; leave out --key")
+                : call.NotDone(status);
+        }
+
+        var result = await call.DoAsync<ConditionalResult>(
+            renews ? KeyLeases.Renewal(key, id) : KeyLeases.Revocation(key, id));
+        var ended = $"the lease {LeaseText.Show(id)} has ended, or is not that of this key";
+        return !result.Succeeded ? call.NotDone(new Reply { Outcome = Outcome.Failed, Error = ended })
+            : call.Done("ok", json =>
+            {
+                WriteLease(json, id, KeyLeases.TimeToLiveOf(id));
+                json.WriteNumber("revision", result.Revision);
+            });
     }
 
     private static async Task<int> ShowAsync(StoreCall call, long id)

@@ -79,6 +79,7 @@ internal sealed partial class LearnerActor : RoleActor
             _table.Advance(place, isDirty: false);
             ObserveRestored(place);
             _expiry.Note(place.Object, _states.ResultBytes(place.Object));
+            _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, Now);
             LimitResults();
         }
 
@@ -268,6 +269,7 @@ internal sealed partial class LearnerActor : RoleActor
         _checkpointer.OnExecuted(place, bytes);
         _changes.After(place.Object);
         _expiry.Note(place.Object, _states.ResultBytes(place.Object));
+        _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, Now);
         _fetch.Reached(place.Object, place.Slot);
         _ties.OnExecuted(place);
         if (_waiting.Count > 0 && _waiting.IsWaiting(place.Object))

@@ -26,7 +26,12 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="Hops">How often they were passed on.</param>
 /// <param name="IsRead">None of them changes anything.</param>
 /// <param name="Losses">How often this replica has lost the object while it had them.</param>
-internal readonly record struct OwnedRequest(Batch Batch, ReplicaId Asked, byte Hops, bool IsRead = false, byte Losses = 0);
+internal readonly record struct OwnedRequest(
+    Batch Batch, ReplicaId Asked, byte Hops, bool IsRead = false, byte Losses = 0)
+{
+    /// <summary>It expires the key, which is no reason to move it.</summary>
+    public bool IsExpiry { get; init; }
+}
 
 /// <summary>What an owner actor may do for a request when it does not own the object.</summary>
 internal enum ServeMode : byte

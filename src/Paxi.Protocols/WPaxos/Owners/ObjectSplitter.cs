@@ -73,7 +73,10 @@ internal sealed class ObjectSplitter(ReplicaContext context, IObjectStateMachine
         foreach (var part in _parts)
         {
             var own = isWhole && part.Commands.Count == batch.Count ? batch : BatchWriter.Block(session, lowest, part.Commands);
-            take(part, new OwnedRequest(own, _propose!.Asked, _propose.Hops, part.IsRead));
+            take(part, new OwnedRequest(own, _propose!.Asked, _propose.Hops, part.IsRead)
+            {
+                IsExpiry = IsExpiry(part.Commands[0].Body.Span),
+            });
         }
 
         _parts.Clear();

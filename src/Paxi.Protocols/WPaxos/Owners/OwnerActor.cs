@@ -151,7 +151,7 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         if (request.IsRead && CanRead)
         {
             AskRead(request);
-            Follow(request.Asked, now, serve.Weight);
+            Follow(request, now, serve.Weight);
             return;
         }
 
@@ -174,7 +174,7 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         {
             case State.Owning:
                 FillNowOrQueue();
-                Follow(request.Asked, now, serve.Weight);
+                Follow(request, now, serve.Weight);
                 break;
             case State.Idle:
                 AskAfterBackOff();
@@ -185,11 +185,11 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
     }
 
     /// <summary>The object goes where its requests come from.</summary>
-    private void Follow(ReplicaId asked, TimeSpan now, double weight)
+    private void Follow(OwnedRequest request, TimeSpan now, double weight)
     {
-        if (_policy is { } policy && IsBetterOffAt(asked, policy, now, weight))
+        if (_policy is { } policy && !request.IsExpiry && IsBetterOffAt(request.Asked, policy, now, weight))
         {
-            Context.Parent.Tell(new Move(_object, asked), Self);
+            Context.Parent.Tell(new Move(_object, request.Asked), Self);
         }
     }
 

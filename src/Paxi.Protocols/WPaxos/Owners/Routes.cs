@@ -58,7 +58,8 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         {
             owners.Give(key, request, ServeMode.IfOwned);
         }
-        else if (active is not { IsPreparing: true } && mayPass && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || IsNew(row)))
+        else if (active is not { IsPreparing: true } && mayPass
+            && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || request.IsExpiry || IsNew(row)))
         {
             PassOn(row.Ballot.Owner, request);
             CorrectRoute(key, row.Ballot.Owner, request);
@@ -71,7 +72,8 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         else
         {
             // Without quorums only an owner can serve it, and the acceptor may know one.
-            var asksFirst = row.Ballot.IsZero && mayPass && (router.Options.IsAdaptive || !router.Neighbours.HasQuorums);
+            var asksFirst = row.Ballot.IsZero && mayPass
+                && (router.Options.IsAdaptive || request.IsExpiry || !router.Neighbours.HasQuorums);
             owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
         }
     }

@@ -1,0 +1,109 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.StoreGates;
+
+/// <summary>
+/// Proposes the expiry of the keys in one queue of <see cref="KeyDeadlines"/>, one block at a time. After a restart no
+/// key has an owner, so the size of a block also limits the phases 1 that expiries start at once.
+/// </summary>
+/// <param name="owned">Whether it serves the keys that this replica owns, or all others.</param>
+/// <param name="gateway">Stands for the client; answers to it come to <see cref="Take"/>.</param>
+/// <param name="pass">Takes a block on its way to the log.</param>
+internal sealed class KeyExpirer(
+    ReplicaContext context, KeyDeadlines deadlines, bool owned, IActorRef gateway, ITimeProvider clock,
+    Action<IncomingBatch> pass)
+{
+    /// <summary>How often the gateway calls <see cref="Propose"/> while there are keys with a lease.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
+
+    private const int MaxKeysPerBlock = 128;
+
+    /// <summary>The next block is sent after this time, and what is unanswered is due again.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    private readonly int _blockSize = Math.Min(MaxKeysPerBlock, context.Settings.GetInt("sessions.max-outstanding"));
+    private readonly Random _random = context.Random(owned ? "expiry of owned keys" : "expiry of other keys");
+    private readonly Dictionary<long, ExpireKey> _unanswered = [];
+    private readonly WireWriter _writer = new();
+    private TimeSpan _sentAt;
+    private ulong? _session;
+    private ulong _floor;
+    private long _sequence;
+
+    /// <summary>Sends the keys that are due, unless the last block is still under way.</summary>
+    public void Propose()
+    {
+        var now = clock.MonotonicClock;
+        if ((_unanswered.Count > 0 && now < _sentAt + Timeout)
+            || deadlines.TakeDue(owned, _blockSize, now, Timeout) is not [_, ..] due || !TryOpen(out var session))
+        {
+            return;
+        }
+
+        _unanswered.Clear();
+        _sentAt = now;
+        var (lowest, commands) = (_sequence + 1, new List<(long, ReadOnlyMemory<byte>)>(due.Count));
+        foreach (var expire in due)
+        {
+            _writer.Clear();
+            StoreCommandWriter.Write(expire, _writer);
+            _unanswered.Add(++_sequence, expire);
+            commands.Add((_sequence, StoreBodies.Keyed(_writer.WrittenSpan)));
+        }
+
+        var block = BatchWriter.Block(session, lowest, commands);
+        pass(new IncomingBatch(block, session, _sequence, ReadMode.Log, Origin.Of(gateway), 0));
+    }
+
+    public void Take(IClientReply reply)
+    {
+        if (reply is not ClientReplies replies || replies.Session != _session)
+        {
+            return;
+        }
+
+        try
+        {
+            for (var reader = new ResultReader(replies); reader.Next();)
+            {
+                if (reader.Status == CommandStatus.SessionExpired)
+                {
+                    // An expiry may be executed twice, so it is simply sent again in a new session.
+                    (_session, _floor) = (null, Math.Max(_floor, reader.Floor));
+                    _unanswered.Clear();
+                }
+                else if (_unanswered.Remove(reader.Sequence, out var expire) && reader.Status == CommandStatus.Done)
+                {
+                    deadlines.Forget(expire);
+                }
+            }
+        }
+        catch (WireFormatException)
+        {
+            // A malformed answer of a peer counts as lost.
+        }
+
+        Propose();
+    }
+
+    private bool TryOpen(out ulong session)
+    {
+        try
+        {
+            session = _session ??= SessionIds.Choose(clock.Now, _random, _floor);
+            return true;
+        }
+        catch (InvalidOperationException)
+        {
+            // One key has no session ID left. The others must still expire.
+            (session, _floor) = (0, 0);
+            return false;
+        }
+    }
+}

@@ -1,0 +1,146 @@
+using System.Collections.Concurrent;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// The leases of a client where each key has its own log (<see cref="KeyLeases"/>). Granting one writes nothing. The
+/// first put with its ID gives it its key, and from then on the <see cref="LeaseRenewer"/> renews that key.
+/// </summary>
+internal sealed class SingleKeyLeases(StoreClient store)
+{
+    private readonly ConcurrentDictionary<long, Binding> _held = [];
+    private volatile bool _isUsed;
+
+    /// <summary>Grants a lease of the store where it has one log, else one for a single key.</summary>
+    public async Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        try
+        {
+            if (!_isUsed)
+            {
+                return await store.Leases.GrantAsync(timeToLive, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (StoreRefusedException refused) when (refused.Fault == StoreFault.NoOrder)
+        {
+            if (await store.KindAsync(cancellation).ConfigureAwait(false) != StoreKind.PerKey)
+            {
+                throw;
+            }
+
+            _isUsed = true;
+        }
+
+        store.ThrowIfEnded(cancellation);
+        Binding binding;
+        do
+        {
+            binding = new Binding(KeyLeases.NewId(timeToLive, LeaseRenewer.NewId()));
+        }
+        while (!_held.TryAdd(binding.Id, binding));
+
+        var lease = store.Leases.Keep(binding, KeyLeases.TimeToLiveOf(binding.Id), store.Now, binding.Id);
+        binding.Lease = lease;
+        lease.Lost.UnsafeRegister(_ => _held.TryRemove(binding.Id, out var _), null);
+        return lease;
+    }
+
+    /// <summary>Sends a command. A put with a lease of this client starts that lease on its key.</summary>
+    public Task<Reply> SendAsync(
+        StoreCommand command, Func<Command, CancellationToken, Task<Reply>> send, CancellationToken cancellation) =>
+        !_held.IsEmpty && command is StoreOperation operation && PutsOf(operation).Any(IsOwn)
+            ? SendStartingAsync(operation, send, cancellation)
+            : send(command, cancellation);
+
+    private static IEnumerable<Put> PutsOf(StoreOperation operation) => operation switch
+    {
+        Put put => [put],
+        Conditional conditional => conditional.Then.Concat(conditional.Else).SelectMany(PutsOf),
+        _ => [],
+    };
+
+    private static IEnumerable<Put> PutsDone(StoreOperation operation, StoreResult result) => (operation, result) switch
+    {
+        (Put put, _) => [put],
+        (Conditional conditional, ConditionalResult parts) => (parts.Succeeded ? conditional.Then : conditional.Else)
+            .Zip(parts.Results).SelectMany(static part => PutsDone(part.First, part.Second)),
+        _ => [],
+    };
+
+    private async Task<Reply> SendStartingAsync(
+        StoreOperation operation, Func<Command, CancellationToken, Task<Reply>> send, CancellationToken cancellation)
+    {
+        foreach (var put in PutsOf(operation))
+        {
+            if (_held.TryGetValue(put.Lease, out var binding) && !binding.TryBind(put.Key))
+            {
+                return Replies.Failed(KeyLeases.OneKeyRule) with { Store = new StoreRefusal(StoreFault.NoOrder, 0) };
+            }
+        }
+
+        var reply = await send(Starting(operation), cancellation).ConfigureAwait(false);
+        foreach (var put in reply.Outcome == Outcome.Done ? PutsDone(operation, reply.Store!) : [])
+        {
+            _held.GetValueOrDefault(put.Lease)?.IsWritten = true;
+        }
+
+        return reply;
+    }
+
+    /// <summary>Reading <see cref="ILease.Lost"/> checks the clock, so a lease that is over starts nothing.</summary>
+    private bool IsOwn(Put put) =>
+        _held.TryGetValue(put.Lease, out var binding) && binding.Lease is { Lost.IsCancellationRequested: false };
+
+    private StoreOperation Starting(StoreOperation operation) => operation switch
+    {
+        Put put when IsOwn(put) => KeyLeases.Starting(put, put.Lease),
+        Conditional conditional => conditional with
+        {
+            Then = [.. conditional.Then.Select(Starting)],
+            Else = [.. conditional.Else.Select(Starting)],
+        },
+        _ => operation,
+    };
+
+    /// <summary>
+    /// A renewal before the key is written finds nothing and still counts: the write is executed later, and the time
+    /// to live starts then.
+    /// </summary>
+    private sealed class Binding(long id) : IKeyLease
+    {
+        private static readonly Conditional Nothing =
+            new([], [new Scan(KeyRange.Of("revisions")) { CountOnly = true }], []) { Mode = ReadMode.Any };
+
+        private string? _key;
+        private volatile bool _isWritten;
+        private volatile bool _expectsKey;
+
+        public long Id => id;
+
+        public ILease? Lease { get; set; }
+
+        /// <summary>Whether a put with this lease is known to be done.</summary>
+        public bool IsWritten
+        {
+            get => _isWritten;
+            set => _isWritten = value;
+        }
+
+        /// <summary>False if the lease has another key.</summary>
+        public bool TryBind(string key) => (Interlocked.CompareExchange(ref _key, key, null) ?? key) == key;
+
+        public Conditional Renewal()
+        {
+            _expectsKey = IsWritten;
+            return Volatile.Read(ref _key) is { } key ? KeyLeases.Renewal(key, id) : Nothing;
+        }
+
+        public bool IsRenewed(ConditionalResult result) => result.Succeeded || !_expectsKey;
+
+        public Conditional Release() => Volatile.Read(ref _key) is { } key ? KeyLeases.Revocation(key, id) : Nothing;
+    }
+}

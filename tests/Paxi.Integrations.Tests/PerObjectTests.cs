@@ -1,0 +1,87 @@
+using Microsoft.Extensions.Caching.Distributed;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.Caching;
+using Paxi.Protocols;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Integrations.Tests;
+
+/// <summary>The real client's leases, and the cache, on a protocol in which each key has its own log.</summary>
+[Trait("Category", "processes")]
+public sealed class PerObjectTests
+{
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+    private static readonly byte[] Value = [1];
+
+    [Fact]
+    public async Task ALeaseHasOneKeyAndDeletesItWhenItIsDisposedOf()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        var client = replica.Client;
+        var lease = await client.GrantLeaseAsync(Hour);
+        var put = new Put("service", Value) { Lease = lease.Id };
+        Assert.Equal(StoreFault.NoSuchLease, ((await client.SendAsync(put)).Store as StoreRefusal)?.Fault);
+
+        Assert.True((await client.TransactIfAsync([Condition.Absent("service")], [put])).Succeeded);
+        Assert.Equal((lease.Id, Hour), ((await client.GetEntryAsync("service"))!.Lease, lease.TimeToLive));
+        var second = await Assert.ThrowsAsync<StoreRefusedException>(() => client.PutAsync(put with { Key = "other" }));
+        Assert.Contains("a lease has one key", second.Message, StringComparison.Ordinal);
+
+        await lease.DisposeAsync();
+        Assert.Null(await client.GetEntryAsync("service"));
+        var late = await Assert.ThrowsAsync<StoreRefusedException>(() => client.PutAsync(put));
+        Assert.Equal(StoreFault.NoSuchLease, late.Fault);
+    }
+
+    [Fact]
+    public async Task ALeaseIsRenewedWithoutANewRevisionAndIsLostWithItsKey()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        var line = new Line(replica.Client);
+        IPaxiClient client = line;
+        await using var lease = await client.GrantLeaseAsync(TimeSpan.FromSeconds(6));
+        var written = await client.PutAsync(new Put("service", Value) { Lease = lease.Id });
+
+        await Eventually.TrueAsync(() => Task.FromResult(
+            line.Replies.Any(static reply => reply.Store is ConditionalResult { Results: [PutResult] })));
+        Assert.Equal(written.Revision, (await client.GetEntryAsync("service"))!.ModRevision);
+
+        await replica.Client.DeleteAsync("service");
+        await Eventually.TrueAsync(() => Task.FromResult(lease.Lost.IsCancellationRequested));
+    }
+
+    [Fact]
+    public async Task TheCacheSlidesAndExpiresItsEntries()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        var clock = new Clock();
+        var cache = new PaxiCache(replica.Client, new() { Clock = clock });
+        await cache.SetAsync("kept", [2]);
+        await cache.SetAsync("short", Value, new() { AbsoluteExpirationRelativeToNow = TimeSpan.FromSeconds(1) });
+        await cache.SetAsync(
+            "sliding", Value, new() { SlidingExpiration = Hour, AbsoluteExpirationRelativeToNow = 2 * Hour });
+
+        clock.Now += Hour * 0.9;
+        await cache.RefreshAsync("sliding");
+        clock.Now += Hour * 0.9;
+        Assert.Equal(Value, await cache.GetAsync("sliding"));
+        Assert.Null(await cache.GetAsync("short"));
+        clock.Now += Hour * 0.2;
+        Assert.Null(await cache.GetAsync("sliding"));
+        Assert.Equal([2], await cache.GetAsync("kept"));
+
+        await cache.RemoveAsync("kept");
+        Assert.Null(await cache.GetAsync("kept"));
+        Assert.NotNull(await replica.Client.GetEntryAsync("cache/sliding/entry"));
+        await Eventually.TrueAsync(async () => await replica.Client.GetEntryAsync("cache/short/entry") is null);
+    }
+
+    private sealed class Clock : TimeProvider
+    {
+        public DateTimeOffset Now { get; set; } = DateTimeOffset.UnixEpoch.AddYears(50);
+
+        public override DateTimeOffset GetUtcNow() => Now;
+    }
+}
