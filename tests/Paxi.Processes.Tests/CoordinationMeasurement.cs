@@ -63,7 +63,7 @@ public sealed class CoordinationMeasurement(ITestOutputHelper output)
     [MeasurementFact]
     public async Task Ten_thousand_watchers_over_a_million_keys_of_wpaxos()
     {
-        await using var cluster = new ProcessCluster(1, algorithm: "wpaxos");
+        await using var cluster = new ProcessCluster(1, "client.timeout = 120s", algorithm: "wpaxos");
         await cluster.StartAllAsync();
         var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
         await using var client = PaxiClient.Connect(settings);
