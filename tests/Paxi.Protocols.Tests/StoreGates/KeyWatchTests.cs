@@ -79,6 +79,22 @@ public sealed class KeyWatchTests
         Assert.Empty(new Listener(store, KeyRange.Of("k"), fromRevision: 5).Heard);
     }
 
+    [Fact]
+    public void A_position_outlasts_a_long_scan()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        var (client, cursor) = (store.Cluster.AddClient([s_serving]), new KeyCursor(KeyRange.All, 0));
+        for (var step = 0; step < 4; step++)
+        {
+            var reply = client.Execute(cursor.Next(WatchHold.AtOnce));
+            Assert.True(reply.Outcome == Outcome.Done, reply.Error);
+            cursor.Take(reply);
+            store.Advance(4);
+        }
+
+        Assert.True(cursor.IsUpToDate);
+    }
+
     [Theory]
     [InlineData("vpaxos")]
     [InlineData("epaxos")]
