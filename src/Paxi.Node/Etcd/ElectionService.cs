@@ -28,6 +28,7 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
 
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
+        locks.RefuseKeyLogs();
         var name = Requests.Key(request.Name);
         var oldest = new Scan(KeyRange.Prefix(name + '/')) { SortBy = EntryField.CreateRevision, Limit = 1 };
         var result = await backend.ReadAsync<ScanResult>(oldest, context);
@@ -47,6 +48,7 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
         LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>
         {
+            locks.RefuseKeyLogs();
             await foreach (var leader in backend.Client.ObserveLeaderAsync(Requests.Key(request.Name), cancellation))
             {
                 await responseStream.WriteAsync(
@@ -57,6 +59,7 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
     private Task<ConditionalResult> AsLeaderAsync(LeaderKey? leader, Func<string, StoreOperation> operation, ServerCallContext call)
     {
         guard.Require(call, Rights.Read);
+        locks.RefuseKeyLogs();
         var key = Requests.Key(leader?.Key ?? throw Errors.Of(StatusCode.Unknown, "\"leader\" field must be provided"));
         return backend.WriteAsync<ConditionalResult>(
             new Conditional([Condition.Present(key), Condition.CreatedAt(key, leader.Revision)], [operation(key)], []), call);

@@ -23,14 +23,29 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
 
     public override async Task<HeaderResponse> Unlock(UnlockRequest request, ServerCallContext context)
     {
+        RefuseKeyLogs();
         var delete = new DeleteRange(Requests.Range(request.Key, Google.Protobuf.ByteString.Empty));
         return backend.HeaderAlone((await backend.WriteAsync<DeleteResult>(delete, context)).Revision);
+    }
+
+    /// <summary>
+    /// Where each key has its own log, the store would accept some commands of locks and elections, and would raise the
+    /// feature level for them. But etcd's clients compare the revisions of different keys.
+    /// </summary>
+    /// <exception cref="RpcException">Each key has its own log.</exception>
+    public void RefuseKeyLogs()
+    {
+        if (backend.HasKeyLogs)
+        {
+            throw SingleKeys.NotOffered(backend.Protocol);
+        }
     }
 
     /// <returns>The caller's entry, once it is the first of that name.</returns>
     public async Task<StoreEntry> WaitAsync(string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
     {
         guard.Require(call, Rights.Read);
+        RefuseKeyLogs();
         if (lease != 0)
         {
             return await QueueAsync(name, lease, value, call);

@@ -38,8 +38,9 @@ internal static class SingleKeys
 
     /// <summary>The refusal of a request that needs revisions, where each key has its own.</summary>
     public static RpcException NotOffered(string protocol) => new(new Status(StatusCode.Unimplemented,
-        $"{protocol} has no order of all commands, which etcd's revisions, ranges and leases need; it offers "
-        + "single keys, and transactions that compare their values; docs/store.md lists the protocols that offer all"));
+        $"{protocol} has no order of all commands, which etcd's revisions, ranges, leases and locks need; "
+        + "it offers single keys, and transactions that compare their values; docs/store.md lists the protocols that "
+        + "offer all"));
 
     /// <summary>The result with revision 0 and version 1 throughout, as <see cref="Result"/> reports them.</summary>
     public static StoreResult WithoutRevisions(StoreResult result) => result switch

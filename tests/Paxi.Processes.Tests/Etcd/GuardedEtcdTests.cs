@@ -66,6 +66,7 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
         await NoMethodIsOpenAsync(channel);
         await RightsHoldAsync(new KV.KVClient(channel));
         await SingleKeysWorkAsync();
+        await LocksAndElectionsAreRefusedAsync(channel);
         var login = await Assert.ThrowsAsync<RpcException>(() =>
             new Auth.AuthClient(channel).AuthenticateAsync(new AuthenticateRequest { Password = new string('x', 5000) })
                 .ResponseAsync);
@@ -153,6 +154,35 @@ public sealed class GuardedEtcdTests : IAsyncLifetime
             Assert.Equal(StatusCode.Unimplemented, fault.StatusCode);
             Assert.Contains("wpaxos", fault.Status.Detail);
         }
+    }
+
+    private static async Task LocksAndElectionsAreRefusedAsync(GrpcChannel channel)
+    {
+        var locks = new V3Lockpb.Lock.LockClient(channel);
+        var election = new V3Electionpb.Election.ElectionClient(channel);
+        var (key, user) = (Bytes("k"), As("both"));
+        var leader = new V3Electionpb.LeaderKey { Name = key, Key = key, Rev = 1 };
+        using var observed = election.Observe(new() { Name = key }, user);
+        Task[] calls =
+        [
+            locks.LockAsync(new() { Name = key }, user).ResponseAsync,
+            locks.LockAsync(new() { Name = key, Lease = 7 }, user).ResponseAsync,
+            locks.UnlockAsync(new() { Key = key }, user).ResponseAsync,
+            election.CampaignAsync(new() { Name = key, Lease = 7 }, user).ResponseAsync,
+            election.ProclaimAsync(new() { Leader = leader, Value = key }, user).ResponseAsync,
+            election.ResignAsync(new() { Leader = leader }, user).ResponseAsync,
+            election.LeaderAsync(new() { Name = key }, user).ResponseAsync,
+            observed.ResponseStream.MoveNext(),
+        ];
+        foreach (var call in calls)
+        {
+            var fault = await Assert.ThrowsAsync<RpcException>(() => call);
+            Assert.Equal(StatusCode.Unimplemented, fault.StatusCode);
+            Assert.Contains("wpaxos", fault.Status.Detail);
+        }
+
+        var found = await new KV.KVClient(channel).RangeAsync(new RangeRequest { Key = key }, user);
+        Assert.Equal(Bytes("2"), Assert.Single(found.Kvs).Value);
     }
 
     private async Task<(int Status, string Output)> EtcdctlAsync(params string[] credentials)
