@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
 
@@ -172,7 +173,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
         else if (!query.NeedsPeers && RangePages.Local(query.Report!) is { } result)
         {
-            End(page, result.WrittenSpan);
+            Answer(page, result);
         }
         else
         {
@@ -196,8 +197,15 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     {
         if (page.HasAnswerOf(context.Self) && page.Query!.AreEnough([.. page.Answers.Select(answer => answer.From)]))
         {
-            End(page, RangePages.Complete(page.Answers, page.Query.Logs, page.Scan.Limit).WrittenSpan);
+            Answer(page, RangePages.Complete(page.Answers, page.Query.Logs, page.Scan.Limit));
         }
+    }
+
+    /// <summary>Appends <see cref="KeyPage.HasKeyRevisions"/> to the result, and sends it.</summary>
+    private void Answer(Page page, WireWriter result)
+    {
+        result.Bool(context.StoreWatch?.Level >= FeatureLevel.PerKey);
+        End(page, result.WrittenSpan);
     }
 
     private void End(Page page, ReadOnlySpan<byte> result)

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.Store;
@@ -121,7 +122,7 @@ internal sealed class RangeReader(StoreClient store)
             if (listed is null && read.Count == 0)
             {
                 var reads = Enumerable.Range(0, Math.Min(ReadsAtOnce, unread.Count))
-                    .Select(_ => ReadKeyAsync(scan, unread.Dequeue(), cancellation));
+                    .Select(_ => ReadKeyAsync(scan, unread.Dequeue(), page.HasKeyRevisions, cancellation));
                 read = new Queue<StoreEntry?>(await Task.WhenAll(reads).ConfigureAwait(false));
             }
 
@@ -132,8 +133,18 @@ internal sealed class RangeReader(StoreClient store)
         }
     }
 
-    private async Task<StoreEntry?> ReadKeyAsync(Scan scan, string key, CancellationToken cancellation)
+    /// <summary>Only a transaction returns a revision, but it needs a feature level, which a get does not.</summary>
+    private async Task<StoreEntry?> ReadKeyAsync(
+        Scan scan, string key, bool hasRevisions, CancellationToken cancellation)
     {
+        if (!hasRevisions)
+        {
+            var plain = new Get(key) { Mode = scan.Mode ?? ReadMode.Log, Timeout = scan.Timeout };
+            return await store.GetAsync(plain, cancellation).ConfigureAwait(false) is { } value
+                ? new StoreEntry(key, scan.KeysOnly ? default : value, 0, 0, 1, 0)
+                : null;
+        }
+
         var get = new Scan(KeyRange.Of(key)) { KeysOnly = scan.KeysOnly };
         var command = new Conditional([], [get], []) { Mode = scan.Mode, Timeout = scan.Timeout };
         var result = await store.DoAsync<ConditionalResult>(command, cancellation).ConfigureAwait(false);

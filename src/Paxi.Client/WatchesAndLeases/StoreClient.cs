@@ -117,6 +117,16 @@ internal sealed class StoreClient
         return reply.Outcome == Outcome.Done ? (T)reply.Store! : throw Ending(command, reply, cancellation);
     }
 
+    /// <summary>Sends a plain read once, and throws as the typed methods do. Null if the key is absent.</summary>
+    public async Task<ReadOnlyMemory<byte>?> GetAsync(Get get, CancellationToken cancellation)
+    {
+        var reply = await _send(get, cancellation).ConfigureAwait(false);
+        return reply.Outcome == Outcome.Done ? reply.Value
+            : throw (cancellation.IsCancellationRequested
+                ? new OperationCanceledException(reply.Error, Fault(reply), cancellation)
+                : (Exception)Fault(reply));
+    }
+
     /// <summary>Sends an idempotent command with priority, and retries until it succeeds or is refused.</summary>
     /// <param name="onUnknownOutcome">
     /// Called for each attempt whose outcome is unknown. A later refusal says nothing about those.

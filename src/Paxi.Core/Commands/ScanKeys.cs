@@ -28,4 +28,8 @@ internal readonly record struct PageKey(string Key, StoreEntry? Entry);
 /// <summary>The result of <see cref="ScanKeys"/>. A page may be empty although more follow.</summary>
 /// <param name="Keys">In ascending order. A key of the page's part of the range that is not listed is absent.</param>
 /// <param name="Rest">The part of the range that follows the page; null after the last page.</param>
-internal sealed record KeyPage(IReadOnlyList<PageKey> Keys, KeyRange? Rest) : StoreResult;
+internal sealed record KeyPage(IReadOnlyList<PageKey> Keys, KeyRange? Rest) : StoreResult
+{
+    /// <summary>Whether the voters have agreed on <see cref="FeatureLevel.PerKey"/>, as the gateway knows it.</summary>
+    public bool HasKeyRevisions { get; init; }
+}

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Revisions;
 /// put         := 0 | 1 entry
 /// delete      := deleted, (1 entry)*, 0
 /// scan        := count, (1 entry)*, 0, more (0 | 1)
-/// scan-keys   := (1 key, 0 | 1 state)*, 0, 0 | 1 start of the rest
+/// scan-keys   := (1 key, 0 | 1 state)*, 0, 0 | 1 start of the rest, has key revisions (0 | 1)
 /// conditional := succeeded (0 | 1), what each operation of that branch gave
 /// changes     := count, (revision, key, 0 | 1 state, 0 | 1 previous state){count}, next revision, next index
 /// grant, get  := id, time-to-live, remaining, count, key{count}
@@ -49,7 +49,8 @@ internal ref struct StoreResultReader
         DeleteRange => new DeleteResult(Number(), Entries()) { Revision = _revision },
         Scan => new ScanResult(Count: Number(), Entries: Entries(), HasMore: _reader.Bool()) { Revision = _revision },
         ScanKeys scan =>
-            new KeyPage(PageKeys(), _reader.Bool() ? scan.Range with { Start = _reader.Bytes().ToArray() } : null),
+            new KeyPage(PageKeys(), _reader.Bool() ? scan.Range with { Start = _reader.Bytes().ToArray() } : null)
+            { HasKeyRevisions = _reader.Bool() },
         Conditional conditional => Branch(conditional, _reader.Bool()),
         ReadChanges => new ChangesResult(Changes(), Number(), (int)Number()) { Revision = _revision },
         GrantLease or GetLease => new LeaseResult(Number(), Time(), Time(), Keys()) { Revision = _revision },

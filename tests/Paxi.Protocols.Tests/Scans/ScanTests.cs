@@ -131,6 +131,36 @@ public sealed class ScanTests
     }
 
     [Theory]
+    [MemberData(nameof(Protocols))]
+    public async Task A_key_that_is_read_by_itself_has_the_same_entry(string algorithm, string settings)
+    {
+        using var store = Filled(algorithm, settings);
+        var (reader, unsettled) = (Reader(store), ReaderOfUnsettledKeys(ClientIn(store, Asked.Zone)));
+        await CompareAsync();
+        if (store.Cluster.Protocol.Promises.HasKeyLogs)
+        {
+            store.Do<PutResult>(new Put(Job(1), "counted"u8.ToArray()));
+            store.Advance(2);
+            Assert.Equal(2, (await unsettled.ScanPageAsync(new Scan(Jobs), default)).Entries[1].ModRevision);
+            await CompareAsync();
+        }
+
+        async Task CompareAsync()
+        {
+            foreach (var scan in new Scan[] { new(Jobs), new(Jobs) { KeysOnly = true, Mode = ReadMode.Any } })
+            {
+                Assert.Equal(await EntriesAsync(reader, scan), await EntriesAsync(unsettled, scan));
+            }
+        }
+
+        static async Task<(string, string, long, long)[]> EntriesAsync(StoreClient client, Scan scan) =>
+        [
+            .. (await client.ScanPageAsync(scan, default)).Entries
+                .Select(static entry => (entry.Key, entry.Text, entry.ModRevision, entry.Version)),
+        ];
+    }
+
+    [Theory]
     [InlineData("wpaxos")]
     [InlineData("vpaxos")]
     [InlineData("epaxos")]
@@ -212,6 +242,16 @@ public sealed class ScanTests
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
             Assert.InRange(report.Coverage["complete pages"], 1, long.MaxValue);
         }
+    }
+
+    /// <summary>Gets pages that only name their keys, as if each key were being written.</summary>
+    internal static StoreClient ReaderOfUnsettledKeys(SimulatedClient client)
+    {
+        return new((command, _) => Task.FromResult(Unsettled(client.Execute(command))), TimeProvider.System);
+
+        static Reply Unsettled(Reply reply) => reply.Store is KeyPage page
+            ? reply with { Store = page with { Keys = [.. page.Keys.Select(static key => key with { Entry = null })] } }
+            : reply;
     }
 
     private static string Job(int number) => FormattableString.Invariant($"jobs/{number:00}");

@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Store;
+using Paxi.Protocols.Tests.Scans;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -159,6 +160,28 @@ public sealed class FirstUseTests
         Assert.Equal("1", Assert.Single(Assert.IsType<ScanResult>(Assert.Single(again.Results)).Entries).Text);
         third.Start();
         store.AssertSound();
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("epaxos")]
+    public async Task A_scan_that_reads_keys_one_by_one_is_no_first_use(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, New, static cluster =>
+        {
+            KeepJournalsWithoutId(cluster);
+            cluster.Start();
+        });
+        store.Advance(10);
+        Assert.Equal(Outcome.Done, store.Client.Execute(new Set("a", "1"u8.ToArray())).Outcome);
+        store.Advance(2);
+        var reader = ScanTests.ReaderOfUnsettledKeys(store.Client);
+        Assert.Equal("1", Assert.Single((await reader.ScanPageAsync(All, default)).Entries).Text);
+
+        store.Cluster.Node("1.3").Crash();
+        store.Advance(3);
+        Assert.Equal("1", Assert.Single((await reader.ScanPageAsync(All, default)).Entries).Text);
+        store.Refused(Create, StoreFault.NotBegun);
     }
 
     [Fact]
