@@ -90,6 +90,48 @@ public sealed class KeyRevisionTests
         store.AssertSound();
     }
 
+    /// <summary>The list in docs/upgrading.md. With a voter down, a command that asks for the level names it.</summary>
+    [Fact]
+    public void Only_commands_that_use_the_revision_of_a_key_ask_for_the_level()
+    {
+        using var store = new StoreCluster("m2paxos", new ClusterOptions { IsNew = true });
+        store.Cluster.Node("1.3").Crash();
+        store.Advance(10);
+
+        StoreCommand[] asking =
+        [
+            new Put("k", Value), Read, new DeleteRange(Read.Range), PutIf(Condition.ModifiedAt("k", 0)),
+            PutIf(Condition.CreatedAt("k", 0)), new Conditional([], [Read with { MinModRevision = 1 }], []),
+            PutIf(new Condition(Read.Range, EntryField.Version, Relation.Equal) { Number = 1 }),
+            PutIf(new Condition(Read.Range, EntryField.Lease, Relation.Equal)),
+        ];
+        Array.ForEach(asking, command => store.Refused(command, StoreFault.NotBegun));
+
+        store.Do<ConditionalResult>(new Conditional([Condition.Absent("k")], [new Put("k", Value), Read], []));
+        store.Refused(Read with { Revision = 1 }, StoreFault.NoOrder);
+        store.Refused(new DeleteRange(KeyRange.All), StoreFault.NoOrder);
+    }
+
+    /// <summary>That cache grants a lease before it writes an entry that expires, and fails without it.</summary>
+    [Theory]
+    [MemberData(nameof(Protocols))]
+    public void The_cache_of_0_2_0_stores_no_entry_that_should_expire(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm);
+        var revisions = KeyRange.Of("revisions");
+        var guard = new Condition(revisions, EntryField.ModRevision, Relation.Less) { Number = long.MaxValue };
+        var grant = new GrantLease(TimeSpan.FromSeconds(5));
+        store.Refused(grant, StoreFault.NoOrder);
+
+        // An entry without an expiration raises the level, which must not change the answer.
+        Assert.True(store.Do<ConditionalResult>(new Conditional([guard], [new Put("lasting", Value)], [])).Succeeded);
+        store.Refused(grant, StoreFault.NoOrder);
+
+        var leased = store.Client.Execute(new Conditional([guard], [new Put("k", Value) { Lease = 7 }], []));
+        Assert.Equal(Outcome.Failed, leased.Outcome);
+        Assert.Empty(store.Do<ScanResult>(Read).Entries);
+    }
+
     [Fact]
     public void A_client_cannot_send_the_wrapper_of_a_gateway()
     {

@@ -35,6 +35,19 @@ public sealed class KeyWatchTests
         Assert.Equal([s_serving], watcher.Replicas);
     }
 
+    /// <summary>This is why the delete leaves a record, although that counts towards the quota.</summary>
+    [Fact]
+    public void The_delete_of_a_key_without_a_revision_reaches_a_watch_from_a_revision()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        store.Client.Execute(Set("k", "old"));
+        store.Advance(1);
+        var watcher = new Listener(store, KeyRange.Of("k"), fromRevision: 1);
+        store.Client.Execute(new Delete("k"));
+        store.Advance(1);
+        Assert.Equal(["k 2 "], watcher.Heard);
+    }
+
     [Fact]
     public void A_value_that_a_delete_in_the_same_slot_has_erased_is_reported_as_a_gap()
     {
