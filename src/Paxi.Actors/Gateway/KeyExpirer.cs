@@ -9,8 +9,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StoreGates;
 
 /// <summary>
-/// Proposes the expiry of the keys in one queue of <see cref="KeyDeadlines"/>, one block at a time. After a restart no
-/// key has an owner, so the size of a block also limits the phases 1 that expiries start at once.
+/// Proposes the expiry of the keys in one queue of <see cref="KeyDeadlines"/>, one block at a time, or one block a
+/// second while answers are missing. After a restart no key has an owner, so this also limits the rate at which
+/// expiries start phase 1.
 /// </summary>
 /// <param name="owned">Whether it serves the keys that this replica owns, or all others.</param>
 /// <param name="gateway">Stands for the client; answers to it come to <see cref="Take"/>.</param>

@@ -29,7 +29,17 @@ internal sealed class KeyDeadlines(double maxDrift)
     /// <summary>About what the tables take in memory.</summary>
     public long Bytes { get; private set; }
 
-    public bool IsEmpty => Bytes == 0;
+    /// <summary>Takes the lock, because <see cref="Note"/> removes a renewed key before it adds it again.</summary>
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _entries.Count == 0;
+            }
+        }
+    }
 
     /// <param name="gateway">Gets <see cref="StoreSignal.ExpiryDue"/> when the first key is added.</param>
     public void Attach(IActorRef gateway)

@@ -74,18 +74,41 @@ internal sealed class SingleKeyLeases(StoreClient store)
     private async Task<Reply> SendStartingAsync(
         StoreOperation operation, Func<Command, CancellationToken, Task<Reply>> send, CancellationToken cancellation)
     {
+        var bound = new List<Binding>();
         foreach (var put in PutsOf(operation))
         {
-            if (_held.TryGetValue(put.Lease, out var binding) && !binding.TryBind(put.Key))
+            if (!_held.TryGetValue(put.Lease, out var binding))
             {
+                continue;
+            }
+
+            if (!binding.TryBind(put.Key))
+            {
+                bound.ForEach(static earlier => earlier.Unbind());
                 return Replies.Failed(KeyLeases.OneKeyRule) with { Store = new StoreRefusal(StoreFault.NoOrder, 0) };
             }
+
+            bound.Add(binding);
         }
 
         var reply = await send(Starting(operation), cancellation).ConfigureAwait(false);
-        foreach (var put in reply.Outcome == Outcome.Done ? PutsDone(operation, reply.Store!) : [])
+        if (reply.Outcome == Outcome.Unknown)
         {
-            _held.GetValueOrDefault(put.Lease)?.IsWritten = true;
+            return reply;
+        }
+
+        var done = reply.Outcome == Outcome.Done ? PutsDone(operation, reply.Store!) : [];
+        var written = done.Select(static put => put.Lease).ToHashSet();
+        foreach (var binding in bound)
+        {
+            if (written.Contains(binding.Id))
+            {
+                binding.IsWritten = true;
+            }
+            else
+            {
+                binding.Unbind();
+            }
         }
 
         return reply;
@@ -95,9 +118,11 @@ internal sealed class SingleKeyLeases(StoreClient store)
     private bool IsOwn(Put put) =>
         _held.TryGetValue(put.Lease, out var binding) && binding.Lease is { Lost.IsCancellationRequested: false };
 
+    /// <summary>The store accepts a start unconditionally, so only a lease that has no key yet is started.</summary>
     private StoreOperation Starting(StoreOperation operation) => operation switch
     {
-        Put put when IsOwn(put) => KeyLeases.Starting(put, put.Lease),
+        Put put when IsOwn(put) && _held.GetValueOrDefault(put.Lease) is { IsWritten: false } =>
+            KeyLeases.Starting(put, put.Lease),
         Conditional conditional => conditional with
         {
             Then = [.. conditional.Then.Select(Starting)],
@@ -115,7 +140,11 @@ internal sealed class SingleKeyLeases(StoreClient store)
         private static readonly Conditional Nothing =
             new([], [new Scan(KeyRange.Of("revisions")) { CountOnly = true }], []) { Mode = ReadMode.Any };
 
+        private readonly Lock _gate = new();
         private string? _key;
+
+        /// <summary>The puts that are pending, done, or of unknown outcome.</summary>
+        private long _puts;
         private volatile bool _isWritten;
         private volatile bool _expectsKey;
 
@@ -131,7 +160,31 @@ internal sealed class SingleKeyLeases(StoreClient store)
         }
 
         /// <summary>False if the lease has another key.</summary>
-        public bool TryBind(string key) => (Interlocked.CompareExchange(ref _key, key, null) ?? key) == key;
+        public bool TryBind(string key)
+        {
+            lock (_gate)
+            {
+                if ((_key ??= key) != key)
+                {
+                    return false;
+                }
+
+                _puts++;
+                return true;
+            }
+        }
+
+        /// <summary>Undoes one <see cref="TryBind"/>, whose put will never be executed.</summary>
+        public void Unbind()
+        {
+            lock (_gate)
+            {
+                if (--_puts == 0)
+                {
+                    _key = null;
+                }
+            }
+        }
 
         public Conditional Renewal()
         {
@@ -139,7 +192,16 @@ internal sealed class SingleKeyLeases(StoreClient store)
             return Volatile.Read(ref _key) is { } key ? KeyLeases.Renewal(key, id) : Nothing;
         }
 
-        public bool IsRenewed(ConditionalResult result) => result.Succeeded || !_expectsKey;
+        public bool IsRenewed(ConditionalResult result)
+        {
+            // The key has the lease, so a put of unknown outcome was executed.
+            if (result.Results is [PutResult])
+            {
+                IsWritten = true;
+            }
+
+            return result.Succeeded || !_expectsKey;
+        }
 
         public Conditional Release() => Volatile.Read(ref _key) is { } key ? KeyLeases.Revocation(key, id) : Nothing;
     }

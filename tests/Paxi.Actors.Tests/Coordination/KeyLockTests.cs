@@ -202,6 +202,17 @@ public sealed class KeyLockTests : IDisposable
     }
 
     [Theory]
+    [InlineData("other", true)]
+    [InlineData("paxi-lock/1 0000000000000000007 held 0000000000000001 0000000000000000001 1000 0 1 ", true)]
+    [InlineData("text", false)]
+    public async Task After_an_overwrite_the_guard_holds_if_the_value_is_smaller(string content, bool holds)
+    {
+        var held = await AcquireAsync();
+        _store.Put(State, content);
+        Assert.Equal(holds, await HoldsAsync(held));
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("text")]
     [InlineData("paxi-lock/2 0000000000000000007 held 0000000000000001 0000000000000000001 1000 0 1 ")]
