@@ -6,7 +6,6 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
-using Paxi.Actors.Quotas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
@@ -19,6 +18,9 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class WPaxosWireTests : IDisposable
 {
     private const byte FirstTag = 64;
+
+    /// <summary>The kernel's newer messages take the highest tags, and have tests of their own.</summary>
+    private const byte FirstHighKernelTag = 252;
     private static readonly ReplicaId s_from = new(2, 3);
     private static readonly WireRegistry s_registry = WireRegistry.Of(WPaxosProtocol.WPaxos);
     private readonly ActorSystem _system = ActorSystem.Create("wire", Reference.Whole);
@@ -30,7 +32,7 @@ public sealed class WPaxosWireTests : IDisposable
     /// <summary>A type that is registered and has no sample here has no test.</summary>
     [Fact]
     public void Every_registered_message_has_a_sample() => Assert.Equal(
-        s_registry.Types.Where(static entry => entry.Tag >= FirstTag && entry.Type != typeof(QuotaNote))
+        s_registry.Types.Where(static entry => entry.Tag is >= FirstTag and < FirstHighKernelTag)
             .Select(static entry => entry.Type.Name).Order(StringComparer.Ordinal),
         Samples().Select(static message => message.GetType().Name).Distinct().Order(StringComparer.Ordinal));
 
