@@ -225,8 +225,11 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         _replies.Send(batch.Origin, new ClientReplies(batch.Session, next, 0, _ballot, 0, refusals.Count, refusals.Results));
     }
 
-    private void TakeScan(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command) =>
+    private void TakeScan(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
+    {
+        _watches?.KeepOpen();
         Scans.Take(batch, sequence, command);
+    }
 
     private bool Offers(ReadMode mode)
     {

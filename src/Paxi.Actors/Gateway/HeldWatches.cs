@@ -14,7 +14,7 @@ namespace Paxi.Actors.StoreGates;
 /// Pushes changes to watchers. It holds each read that has a <see cref="WatchHold"/> until the replica executes a
 /// change in one of its ranges, and then passes it on as an ordinary local read. A read for which there is no room
 /// is passed on at once. Where each key has its own log, <see cref="KeyChangePages"/> answers instead.
-/// While nobody watches, this has no timer and sends nothing.
+/// While the feed is closed, this has no timer and sends nothing.
 /// </summary>
 /// <param name="actor">The gateway's.</param>
 /// <param name="pass">Takes a read that is to be executed now.</param>
@@ -27,6 +27,12 @@ internal sealed class HeldWatches(
 
     /// <summary>The feed is closed after so many ticks without a read.</summary>
     private const int IdleTicks = 50;
+
+    /// <summary>
+    /// The same where each key has its own log. There is no history then, so a watch whose feed closes while its
+    /// listener is busy has to scan its range again.
+    /// </summary>
+    private const int IdleTicksPerKey = 1200;
 
     private static readonly TimeSpan s_tick = WatchHold.Longest / 5;
 
@@ -73,10 +79,19 @@ internal sealed class HeldWatches(
 
         _lastReadAt = _ticks;
         Open();
+        if (_peers!.IsStale)
+        {
+            Redirect(batch);
+            return null;
+        }
+
         Follow();
         reads.ForEach(Take);
         return reads.Count == batch.Count ? null : Without(reads, batch);
     }
+
+    /// <summary>A watch may be scanning its range, after which it continues from its position in the feed.</summary>
+    public void KeepOpen() => _lastReadAt = _ticks;
 
     /// <inheritdoc cref="PeerProgress.TryTake"/>
     public bool TryTake(ClientReplies answer) => _peers?.TryTake(answer) == true;
@@ -230,7 +245,8 @@ internal sealed class HeldWatches(
 
     private void Tick()
     {
-        if (++_ticks - _lastReadAt > IdleTicks && _held.Count == 0)
+        // A stale replica must remember that it is, or it would take back the clients that probe it.
+        if (++_ticks - _lastReadAt > (hasOneLog ? IdleTicks : IdleTicksPerKey) && _held.Count == 0 && !_peers!.IsStale)
         {
             gateway.Timers.Cancel(WatchSignal.Due);
             Close();

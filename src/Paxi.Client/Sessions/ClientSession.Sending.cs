@@ -72,6 +72,20 @@ internal sealed partial class ClientSession
             return;
         }
 
+        if (refusal.Reason == RefusalReason.NoLeader
+            && refused.TrueForAll(command => command.IsHeld && command.Copies >= _settings.Replicas.Length))
+        {
+            // No address is left to try. The watch falls back to a linearizable read, which any replica forwards.
+            foreach (var command in refused)
+            {
+                _window.Remove(command);
+                End(command, Replies.Failed(Replies.NotHeld));
+            }
+
+            Flush(now);
+            return;
+        }
+
         // Held reads are refused one by one, and only the first of them is a reason to ask another replica.
         if (refused[0].Lane != ClientLane.Held || refused[0].Target == _target)
         {
@@ -239,7 +253,9 @@ internal sealed partial class ClientSession
     {
         while (TakeBlock())
         {
-            SendBlock(NextProbeTarget(now) ?? _target, now);
+            // A stale replica refuses held reads but answers the scans of a watch, so those are no probes.
+            var mayProbe = _block[0].Lane != ClientLane.Held || _block.Exists(static command => command.IsHeld);
+            SendBlock((mayProbe ? NextProbeTarget(now) : null) ?? _target, now);
         }
     }
 

@@ -11,6 +11,9 @@ namespace Paxi.Actors.Clients;
 internal static class Replies
 {
     public const string Overloaded = SiblingsCodec.NoRoom;
+
+    /// <summary>Why a held read fails when the client has tried all its addresses.</summary>
+    public const string NotHeld = "no replica holds the watch; those that answered are stale or have no vote";
     public const string Stopped = "the client stopped";
     public const string CancelledUnsent = "cancelled before it was sent";
 

@@ -62,6 +62,7 @@ internal sealed class StoreClient
         { Outcome: Outcome.Failed, Store: null, Error: { } error } =>
             error.StartsWith("timed out", StringComparison.Ordinal)
                 || error.StartsWith(Replies.Overloaded, StringComparison.Ordinal)
+                || error.StartsWith(Replies.NotHeld, StringComparison.Ordinal)
                 || error.StartsWith("cancelled", StringComparison.Ordinal)
                 || error.StartsWith("no session", StringComparison.Ordinal),
         _ => false,

@@ -251,6 +251,16 @@ public sealed class WatchTests : IDisposable
     }
 
     [Fact]
+    public async Task A_watch_polls_while_no_replica_holds_its_reads()
+    {
+        _store.Network = (command, execute) =>
+            Task.FromResult(command.Mode == ReadMode.Any ? Replies.Failed(Replies.NotHeld) : execute());
+        await using var watch = await BeginAsync(KeyRange.All);
+        await UnsteadyClient.UntilAsync(() => _store.Sent.Count(static command => command.Mode == ReadMode.Any) > 2);
+        Assert.Equal(_store.Put("k"), Assert.Single((await NextAsync(watch)).Changes).Revision);
+    }
+
+    [Fact]
     public async Task A_new_watch_and_a_request_for_progress_do_not_wait_for_the_held_read()
     {
         var held = new TaskCompletionSource();

@@ -10,6 +10,7 @@ using Paxi.Actors.Hosting;
 using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -85,6 +86,44 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
             var reply = await client.SendAsync(write with { Timeout = SecureNode.Patience });
             Assert.Contains("reader lacks the right write", reply.Error, StringComparison.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    [Trait("Category", "processes")]
+    public async Task Watches_and_scans_need_the_permission_to_read_and_no_other(string protocol)
+    {
+        using var timeout = new CancellationTokenSource(SecureNode.Patience);
+        await using var node = new SecureNode(Authority.Issue("replica"), RuledReplica.Rules).WithReplica(protocol);
+        await using var reader = node.Connect(Authority.Issue("any"), "of-reader");
+        await using var feeder = node.Connect(Authority.Issue("any"), "of-feeder");
+        var (range, token) = (KeyRange.Prefix("a/"), timeout.Token);
+
+        await using var watch = reader.WatchBatchesAsync(range, new WatchOptions(), token).GetAsyncEnumerator(token);
+        Assert.True(await watch.MoveNextAsync());
+        Assert.Null((await PaxiExtension.Get(node.System).Client.SendAsync(new Set("a/1", new byte[1]))).Error);
+        Assert.True(await watch.MoveNextAsync());
+        Assert.Equal("a/1", Assert.Single(watch.Current.Changes).Key);
+        Assert.Equal("a/1", Assert.Single((await reader.ScanPageAsync(new Scan(range), token)).Entries).Key);
+
+        // A watch that is refused falls back to other reads, so its own commands are also sent one by one.
+        StoreCommand[] commands =
+        [
+            WatchHold.Of(new ReadChanges([range], 0), WatchHold.AtOnce),
+            protocol == "paxos" ? new Scan(range) : new ScanKeys(range) { Mode = ReadMode.Any },
+        ];
+        foreach (var command in commands)
+        {
+            Assert.Null((await reader.SendAsync(command)).Error);
+            Assert.StartsWith("denied: feeder", (await feeder.SendAsync(command)).Error, StringComparison.Ordinal);
+        }
+
+        await using var denied = feeder.WatchBatchesAsync(range, new WatchOptions(), token).GetAsyncEnumerator(token);
+        var failure = await Assert.ThrowsAnyAsync<PaxiFailedException>(async () => await denied.MoveNextAsync());
+        Assert.Contains("denied: feeder", failure.Message, StringComparison.Ordinal);
+        failure = await Assert.ThrowsAnyAsync<PaxiFailedException>(() => feeder.ScanPageAsync(new Scan(range), token));
+        Assert.Contains("denied: feeder", failure.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -65,6 +65,7 @@ public sealed class HeldWatchTests
         Assert.Equal(2, watcher.Answers);
 
         watcher.IsStopped = true;
+        Isolate(store, s_serving, isCut: false);
         store.Advance(15);
         Assert.Null(Status(store, "watch_reads"));
     }
@@ -128,6 +129,62 @@ public sealed class HeldWatchTests
     }
 
     [Fact]
+    public void A_replica_that_is_cut_off_sends_away_a_client_whose_reads_never_time_out()
+    {
+        using var store = new StoreCluster("paxos");
+        var next = store.Do<PutResult>(new Put("old", default)).Revision + 1;
+        store.Advance(1);
+        Isolate(store, s_serving);
+        store.Do<PutResult>(new Put("k", default));
+        var (client, hasHeard) = (store.Cluster.AddClient(store.Cluster.Replicas.Reverse()), false);
+        for (var read = 0; read < 20; read++)
+        {
+            client.Send(
+                WatchHold.Of(new ReadChanges([KeyRange.All], next), channel: 1),
+                reply => hasHeard |= reply.Store is ChangesResult { Changes.Count: 1 });
+            store.Advance(0.2);
+        }
+
+        Assert.True(hasHeard);
+    }
+
+    [Fact]
+    public void A_client_returns_to_its_own_replica_only_when_that_is_no_longer_stale()
+    {
+        using var store = new StoreCluster("paxos");
+        var watcher = new Listener(store, own: 1, [KeyRange.All]);
+        Isolate(store, s_serving);
+        store.Advance(4);
+        watcher.Replicas.Clear();
+        store.Advance(20);
+        Assert.NotEqual(s_serving, Assert.Single(watcher.Replicas));
+
+        Isolate(store, s_serving, isCut: false);
+        store.Advance(10);
+        Assert.Contains(s_serving, watcher.Replicas);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_held_read_fails_at_once_if_the_only_address_is_stale_or_has_no_vote(bool hasVote)
+    {
+        using var store = new StoreCluster("paxos", new ClusterOptions { SpareZones = 1 });
+        store.Cluster.StartSpares();
+        _ = new Listener(store, KeyRange.All);
+        Isolate(store, s_serving);
+        store.Advance(4);
+
+        Reply? reply = null;
+        store.Cluster.AddClient([hasVote ? s_serving : store.Cluster.Spares[0]])
+            .Send(WatchHold.Of(new ReadChanges([KeyRange.All], 2), channel: 1), answer => reply = answer);
+        store.Advance(0.05);
+
+        Assert.Equal(Outcome.Failed, reply?.Outcome);
+        Assert.StartsWith("no replica holds the watch", reply!.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_election_neither_ends_a_watch_nor_moves_it()
     {
         using var store = new StoreCluster("paxos");
@@ -150,12 +207,12 @@ public sealed class HeldWatchTests
         Assert.True(watcher.Failure?.Store is StoreRefusal { Fault: StoreFault.Compacted, IsReset: true });
     }
 
-    private static void Isolate(StoreCluster store, ReplicaId replica)
+    private static void Isolate(StoreCluster store, ReplicaId replica, bool isCut = true)
     {
         foreach (var other in store.Cluster.Replicas.Where(other => other != replica))
         {
-            store.Cluster.Network.Link(replica, other).IsCut = true;
-            store.Cluster.Network.Link(other, replica).IsCut = true;
+            store.Cluster.Network.Link(replica, other).IsCut = isCut;
+            store.Cluster.Network.Link(other, replica).IsCut = isCut;
         }
     }
 
@@ -171,10 +228,16 @@ public sealed class HeldWatchTests
         private readonly SimulatedClient _client;
 
         public Listener(StoreCluster store, params KeyRange[] ranges)
+            : this(store, own: null, ranges)
+        {
+        }
+
+        public Listener(StoreCluster store, int? own, KeyRange[] ranges)
         {
             var revision = store.Do<ScanResult>(new Scan(KeyRange.All)).Revision;
             store.Advance(1);
-            _client = store.Cluster.AddClient(store.Cluster.Replicas.OrderBy(static id => id != s_serving));
+            _client = store.Cluster.AddClient(
+                store.Cluster.Replicas.OrderBy(static id => id != s_serving), settings => settings with { Own = own });
             Read(new ReadChanges(ranges, revision + 1));
             store.Advance(0.01);
         }

@@ -65,12 +65,7 @@ public sealed class KeyWatchTests
         Array.ForEach(["deleted", "same", "twice"], key => store.Do<PutResult>(new Put(key, default)));
         store.Advance(1);
         var watcher = new Listener(store, KeyRange.All);
-        foreach (var other in store.Cluster.Replicas.Where(static other => other != s_serving))
-        {
-            store.Cluster.Network.Link(s_serving, other).IsCut = true;
-            store.Cluster.Network.Link(other, s_serving).IsCut = true;
-        }
-
+        Isolate(store);
         foreach (var command in new Command[] { new Delete("deleted"), Set("twice", "1"), Set("twice", "2") })
         {
             store.Client.Execute(command);
@@ -79,6 +74,29 @@ public sealed class KeyWatchTests
         store.Advance(5);
         Assert.Equal(["gap", "twice 4 2 gap", "deleted 3 "], watcher.Heard);
         Assert.All(watcher.Replicas, static replica => Assert.True(replica?.Zone == 2));
+    }
+
+    [Theory]
+    [InlineData(6)]
+    [InlineData(70)]
+    [Trait("Category", "swarm")]
+    public void A_slow_watch_keeps_its_position_while_it_scans(int secondsPerStep)
+    {
+        using var store = new StoreCluster("wpaxos");
+        Assert.True(CatchesUp(store, store.Cluster.AddClient(), secondsPerStep));
+    }
+
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void A_slow_scan_does_not_take_a_client_back_to_its_own_stale_replica()
+    {
+        using var store = new StoreCluster("wpaxos", s_twoZones);
+        _ = new Listener(store, KeyRange.All);
+        Isolate(store);
+        store.Advance(4);
+        var client = store.Cluster.AddClient(
+            store.Cluster.Replicas.Reverse(), static settings => settings with { Own = 1 }, zone: 2);
+        Assert.True(CatchesUp(store, client, secondsPerStep: 6));
     }
 
     [Fact]
@@ -118,6 +136,31 @@ public sealed class KeyWatchTests
     }
 
     private static Set Set(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
+
+    private static void Isolate(StoreCluster store)
+    {
+        foreach (var other in store.Cluster.Replicas.Where(static other => other != s_serving))
+        {
+            store.Cluster.Network.Link(s_serving, other).IsCut = true;
+            store.Cluster.Network.Link(other, s_serving).IsCut = true;
+        }
+    }
+
+    /// <summary>Whether a watch that pauses before it scans, and before it follows, gets by with one scan.</summary>
+    private static bool CatchesUp(StoreCluster store, SimulatedClient client, int secondsPerStep)
+    {
+        var cursor = new KeyCursor(KeyRange.All, fromRevision: 0);
+        foreach (var seconds in new[] { 0, 0, secondsPerStep, secondsPerStep })
+        {
+            store.Advance(seconds);
+            Reply? reply = null;
+            client.Send(cursor.Next(WatchHold.AtOnce), answer => reply = answer);
+            store.Cluster.World.Run(() => reply is not null, TimeSpan.FromSeconds(20));
+            cursor.Take(reply!);
+        }
+
+        return cursor.IsUpToDate;
+    }
 
     private sealed class Listener
     {
