@@ -59,12 +59,6 @@ internal sealed class HeldWatches(
     /// <returns>The other commands; null if there are none.</returns>
     public IncomingBatch? Take(IncomingBatch batch)
     {
-        if (_pages is not null && batch.Mode == ReadMode.Any && batch.Origin.Client is not null)
-        {
-            // It may be a watcher that scans its range, and then continues at its position in the feed.
-            _lastReadAt = _ticks;
-        }
-
         if (batch.Mode != ReadMode.Any || batch.Origin.Client is null || ReadsOf(batch) is not { } reads)
         {
             return batch;
