@@ -6,7 +6,11 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -18,9 +22,6 @@ namespace Paxi.Protocols.Tests.WPaxos;
 public sealed class WPaxosWireTests : IDisposable
 {
     private const byte FirstTag = 64;
-
-    /// <summary>The kernel's newer messages take the highest tags, and have tests of their own.</summary>
-    private const byte FirstHighKernelTag = 252;
     private static readonly ReplicaId s_from = new(2, 3);
     private static readonly WireRegistry s_registry = WireRegistry.Of(WPaxosProtocol.WPaxos);
     private readonly ActorSystem _system = ActorSystem.Create("wire", Reference.Whole);
@@ -32,7 +33,7 @@ public sealed class WPaxosWireTests : IDisposable
     /// <summary>A type that is registered and has no sample here has no test.</summary>
     [Fact]
     public void Every_registered_message_has_a_sample() => Assert.Equal(
-        s_registry.Types.Where(static entry => entry.Tag is >= FirstTag and < FirstHighKernelTag)
+        s_registry.Types.Where(static entry => entry.Tag >= FirstTag && entry.Type != typeof(QuotaNote))
             .Select(static entry => entry.Type.Name).Order(StringComparer.Ordinal),
         Samples().Select(static message => message.GetType().Name).Distinct().Order(StringComparer.Ordinal));
 
@@ -121,6 +122,8 @@ public sealed class WPaxosWireTests : IDisposable
             new Beat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
             new Demand(s_from, PerSecond: 70_000),
+            new RangeQuestion(s_from, ulong.MaxValue, new ScanKeys(KeyRange.Prefix("x")) { Limit = 7, KeysOnly = true }),
+            new RangeAnswer(s_from, ulong.MaxValue, 3, [new(key, 0, null), new(other, 2, [4]) { Digest = 5 }], other),
             new TableRequest(s_from, -1, default),
             new TableRequest(s_from, WPaxosWire.Buckets - 1, other),
             new TableDigests(s_from, [1, ulong.MaxValue]),
@@ -166,7 +169,7 @@ public sealed class WPaxosWireTests : IDisposable
         ObjectKey key => key.ToString(),
         Batch batch => $"{batch.Count}:{Convert.ToHexString(batch.Payload.Span)}",
         IEnumerable list and not string => $"[{string.Join(",", list.Cast<object?>().Select(Text))}]",
-        Ballot or ReplicaId => value.ToString()!,
+        Ballot or ReplicaId or ScanKeys => value.ToString()!,
         _ when value.GetType() is { IsPrimitive: false, IsEnum: false } type && type.Namespace!.StartsWith("Paxi", StringComparison.Ordinal) =>
             $"{type.Name}({string.Join(",", type.GetProperties().Select(property => $"{property.Name}={Text(property.GetValue(value))}"))})",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
