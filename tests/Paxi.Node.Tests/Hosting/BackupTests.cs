@@ -180,6 +180,24 @@ public sealed class BackupTests
         Assert.Equal("0 1", (await RunAsync(cluster, "get", "", "--prefix", "--count")).Trim());
     }
 
+    /// <summary>This protocol refuses a transaction on keys of several groups.</summary>
+    [Fact]
+    [Trait("Category", "processes")]
+    public async Task Without_a_total_order_an_import_writes_each_key_by_itself()
+    {
+        await using var cluster = new TestCluster(3, "algorithm = paxos_groups\nclient.timeout = 30s\njournal = memory");
+        var path = Path.Combine(cluster.Directory, "keys");
+        await using (var file = File.Create(path))
+        {
+            var keys = Enumerable.Range(0, 200).Select(static n => new ExportedKey($"k{n}", [1], false));
+            await ExportFile.WriteAsync(keys.ToAsyncEnumerable(), file, isSealed: false, CancellationToken.None);
+        }
+
+        await cluster.StartAsync(1, 2, 3);
+        Assert.Equal("0 imported 200\n", await RunAsync(cluster, "import", path));
+        Assert.Equal("0 200", (await RunAsync(cluster, "get", "k", "--prefix", "--count")).Trim());
+    }
+
     [Fact]
     [Trait("Category", "processes")]
     public async Task Without_enough_replicas_the_earlier_file_stays()

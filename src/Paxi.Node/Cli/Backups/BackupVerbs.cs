@@ -87,7 +87,7 @@ internal static class BackupVerbs
             Notes =
             [
                 "Format and checksum are checked before anything is written. Keys that had a lease are left out.",
-                "Revisions and fences continue above those of the old cluster, and every running watch fails.",
+                "With one log, revisions and fences continue above the old ones, and every running watch fails.",
                 "Exit status: 0 done, 1 failed or it has keys, 2 the file is cut or damaged, 3 unknown whether the last keys were written.",
             ],
         };

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Node.Export;
 
@@ -75,7 +76,8 @@ internal static class ExportVerbs
                 using var source = await Files.LoadAsync(() => ExportSource.Open(path, context.Input), cancellation);
                 var summary = await Files.LoadAsync(source.Check, cancellation);
                 return await StoreCall.RunAsync(
-                    context, common, parsed, cluster, call => ImportAsync(call, source, summary), cancellation);
+                    context, common, parsed, cluster, call => ImportAsync(call, source, summary, cancellation),
+                    cancellation);
             }
             catch (Exception problem) when (problem is InvalidDataException || Files.IsOfThePath(problem))
             {
@@ -123,15 +125,26 @@ internal static class ExportVerbs
         }
     }
 
-    private static async Task<int> ImportAsync(StoreCall call, ExportSource source, ExportSummary summary)
+    private static async Task<int> ImportAsync(
+        StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
     {
         var written = 0L;
         try
         {
+            // Without one log, a transaction takes its keys over one after the other, which is slow between regions.
+            var status = await call.Client.SendAsync(
+                new GetStoreStatus { Mode = ReadMode.Any, Timeout = call.Timeout }, cancellation);
+            var keysInCommand = status.Store is StoreRefusal { Fault: StoreFault.NoOrder } ? 1 : KeysOfBatch;
             foreach (var batch in Batches(source.Entries().Where(static entry => !entry.IsLeased)))
             {
-                await call.DoAsync<ConditionalResult>(
-                    new Conditional([], [.. batch.Select(static entry => new Put(entry.Key, entry.Value))], []));
+                var writes = batch.Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
+                    .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))).ToArray();
+                Task all = Task.WhenAll(writes);
+                await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+                // An unknown outcome is reported before a failure.
+                await (writes.FirstOrDefault(static write =>
+                    write.Exception?.InnerException is PaxiUnknownOutcomeException) ?? all);
                 written += batch.Length;
             }
         }

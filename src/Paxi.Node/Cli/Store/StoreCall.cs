@@ -132,7 +132,8 @@ internal sealed class StoreCall
     }
 
     /// <summary>The reply's error, with a way out where the protocol lacks what the verb needs. An export has its own.</summary>
-    public string? Why(Reply reply) => reply.Store is StoreRefusal { Fault: StoreFault.NoOrder } && _verb != "export"
+    public string? Why(Reply reply) => reply.Store is StoreRefusal { Fault: StoreFault.NoOrder }
+        && _verb is not ("export" or "lease")
         ? $"{reply.Error}; try paxi up --algorithm paxos --data data-paxos"
         : reply.Error;
 
