@@ -32,6 +32,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private readonly IActorRef _links;
     private readonly SeededRandom _random;
     private readonly MemberChangeAccess _changes;
+    private readonly StopState _stop;
     private readonly List<IActorRef> _children = [];
     private readonly List<IActorRef> _roles = [];
     private readonly ILoggingAdapter _log = Context.GetLogger();
@@ -60,9 +61,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         _epoch = start.FirstEpoch;
         _random = new SeededRandom(start.Seed);
         _changes = MemberChanges.Read(start.Settings);
+        _stop = new StopState(Self, start.Protocol);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private ReplicaContext? RunningRoles => _state == ReplicaState.Running ? _context : null;
 
     public static Props Props(ReplicaStart start, IActorRef links) => Akka.Actor.Props.Create(() => new ReplicaActor(start, links));
 
@@ -148,18 +152,20 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case TransferLeadership when !_start.Protocol.TransfersLeadership:
                 Sender.Tell(new TransferResult(TransferOutcome.NotSupported, null));
                 break;
-            case TransferLeadership or HandOver when _state == ReplicaState.Running
-                && (message is TransferLeadership || _start.Protocol.HandsOver):
+            case TransferLeadership when _state == ReplicaState.Running:
                 _context!.Role(_start.Protocol.ProposerRole).Forward(message);
                 break;
             case TransferLeadership:
                 Sender.Tell(new TransferResult(TransferOutcome.NotLeader, null));
                 break;
             case HandOver:
-                Sender.Tell(HandedOver.Instance);
+                _stop.OnHandOver(Sender, RunningRoles, isChangingEpoch: _next is not null);
+                break;
+            case HandedOver:
+                _stop.OnHandedOver();
                 break;
             case GatewayActor.RedirectClients:
-                Context.Child(KernelRoles.Gateway).Tell(message);
+                _stop.RedirectClients(RunningRoles);
                 break;
             case KeysQuery keys:
                 ListKeys(keys);
@@ -451,6 +457,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             }
         }
 
+        _stop.OnRolesStarted(context);
         _links.Tell(new LinksActor.AttachRoles(context));
         _state = ReplicaState.Running;
     }
