@@ -16,7 +16,7 @@ internal static class EmbeddedTurns
     };
 
     /// <param name="run">Runs a system once, writes its JSON report, and returns the exit status.</param>
-    /// <exception cref="BenchException">A run failed.</exception>
+    /// <exception cref="BenchException">A run failed, or not all of its operations succeeded.</exception>
     public static async Task<int> RunAsync(
         string[] systems, int turns, RunFolder folder, TextWriter? json,
         Func<string, RunFolder, TextWriter, Task<int>> run)
@@ -27,7 +27,7 @@ internal static class EmbeddedTurns
             var place = folder.Inside($"turn-{(runs++ / systems.Length) + 1}-{system}");
             using var report = new StringWriter();
             return await run(system, place, report) == ExitStatus.Good
-                ? JsonElement.Parse(report.ToString()).GetProperty("ops_per_second").GetDouble()
+                ? RateOf(system, JsonElement.Parse(report.ToString()), place)
                 : throw new BenchException($"a run of {system} failed; its results are in {place.Path}");
         });
         var rates = systems.Zip(all, static (system, own) => new { System = system, PerSecond = Spread.Of(own) })
@@ -42,5 +42,15 @@ internal static class EmbeddedTurns
         Console.Out.WriteLine($"  {$"{systems[0]} / {systems[1]}",-16} {ratio.Show("0.00")}");
         json?.WriteLine(JsonSerializer.Serialize(new { Turns = turns, Systems = rates, Ratio = ratio }, Json));
         return ExitStatus.Good;
+    }
+
+    /// <summary>A system that broke during a run would otherwise count as a slow one.</summary>
+    private static double RateOf(string system, JsonElement report, RunFolder place)
+    {
+        var unsuccessful = report.GetProperty("errors").GetInt64() + report.GetProperty("unknown").GetInt64();
+        return unsuccessful == 0
+            ? report.GetProperty("ops_per_second").GetDouble()
+            : throw new BenchException($"{unsuccessful:N0} operations of {system} failed or have an unknown outcome, "
+                + $"so the rates cannot be compared; see {place.Path}, and try fewer --seconds or --clients");
     }
 }
