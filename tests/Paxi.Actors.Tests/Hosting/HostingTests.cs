@@ -65,6 +65,7 @@ public sealed class CounterHosts : IAsyncLifetime
           actor.provider = remote
           remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{port}}, maximum-frame-size = 4m }
           remote.retry-gate-closed-for = 250ms
+          coordinated-shutdown.phases.service-unbind.timeout = 60s
         }
         """));
 
@@ -170,6 +171,22 @@ public sealed class HostingTests(CounterHosts counters) : IClassFixture<CounterH
     {
         var system = Create("plain", CounterHosts.Remoting(0).WithFallback(new PaxiClientOptions { Addresses = counters.Addresses }.ToHocon()));
         await AssertReachesTheReplicasAsync(PaxiExtension.Get(system).Client, 3);
+    }
+
+    [Fact]
+    public async Task An_application_can_select_the_transport_dispatchers_and_scheduler_of_Paxi()
+    {
+        var tuned = ConfigurationFactory.ParseString("""
+            akka.remote {
+              dot-netty.tcp.transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Remoting"
+              default-remote-dispatcher.type = "Paxi.Actors.Scheduling.RemotingDispatcherConfigurator, Paxi.Remoting"
+            }
+            akka.scheduler.implementation = "Paxi.Actors.Scheduling.DeadlineScheduler, Paxi.Remoting"
+            paxi.client.dispatcher.type = "Paxi.Actors.Scheduling.ClientDispatcherConfigurator, Paxi.Remoting"
+            """);
+        var addresses = new PaxiClientOptions { Addresses = counters.Addresses }.ToHocon();
+        var system = Create("tuned", tuned.WithFallback(CounterHosts.Remoting(0)).WithFallback(addresses));
+        await AssertReachesTheReplicasAsync(PaxiExtension.Get(system).Client, 5);
     }
 
     [Fact]

@@ -1,8 +1,10 @@
+using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Store;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;
@@ -52,5 +54,43 @@ public sealed class StoppingReplicaTests
         Assert.Equal(Outcome.Done, (await connected.SendAsync(new Get("k"), ReadMode.Any)).Outcome);
         await using var late = PaxiClient.Connect(settings, TestCluster.Id(1));
         Assert.Equal(Outcome.Done, (await late.SendAsync(new Get("k"), ReadMode.Any)).Outcome);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task A_lock_and_a_watch_survive_a_rolling_restart(string algorithm)
+    {
+        await using var cluster = new TestCluster(3, $"algorithm = {algorithm}, client.timeout = 100s");
+        await cluster.StartAsync(1, 2, 3);
+        await using var holder = PaxiClient.Connect(cluster.Settings, TestCluster.Id(1));
+        await using var rival = PaxiClient.Connect(cluster.Settings, TestCluster.Id(2));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var options = new LockOptions { TimeToLive = TimeSpan.FromMinutes(1) };
+        var held = await holder.AcquireLockAsync("lock", options, timeout.Token);
+        var waiting = rival.AcquireLockAsync("lock", options, timeout.Token);
+        await using var changes =
+            holder.WatchAsync(KeyRange.Of("key"), fromRevision: 1, timeout.Token).GetAsyncEnumerator();
+
+        for (var node = 1; node <= 3; node++)
+        {
+            await WriteAndWatchAsync($"before {node}");
+            await cluster.StopAsync(node);
+            await WriteAndWatchAsync($"without {node}");
+            await cluster.StartAsync(node);
+        }
+
+        Assert.False(held.Lost.IsCancellationRequested);
+        Assert.False(waiting.IsCompleted);
+        await held.DisposeAsync();
+        await using var next = await waiting;
+        Assert.True(next.Fence > held.Fence);
+
+        async Task WriteAndWatchAsync(string value)
+        {
+            await rival.PutAsync(new Put("key", Encoding.UTF8.GetBytes(value)), timeout.Token);
+            Assert.True(await changes.MoveNextAsync());
+            Assert.Equal(value, Encoding.UTF8.GetString(changes.Current.Entry!.Value.Span));
+        }
     }
 }
