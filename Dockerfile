@@ -4,7 +4,7 @@ ARG RUNTIME_IMAGE
 
 FROM ${SDK_IMAGE} AS build
 # The history of git, which gives the version elsewhere, is not in the context.
-ARG VERSION=0.3.0-image
+ARG VERSION=0.4.0-image
 WORKDIR /source
 COPY . .
 RUN dotnet publish src/Paxi.Node -c Release -o /opt/paxi --use-current-runtime --no-self-contained \

@@ -27,6 +27,7 @@ public sealed class RestTests
             "PUT /status x", "PATCH /k x", "POST /members?add=x", "GET /members?with=configuration",
         "HEAD /status", "HEAD /health", "HEAD /metrics", "HEAD /members", "HEAD /owner?key=k", "HEAD /history?key=k",
         "GET /_paxi/keys", "GET /_paxi/keys?of=1.1,1.2", "GET /_paxi/keys?of=1.1",
+        "POST /members?leader=x", "POST /_paxi/quota?size=64m&version=1", "POST /_paxi/quota?size=32m&version=1",
         "GET / | Accept: text/html", "GET /_paxi/live.js", "GET /_paxi/live.css", PageState,
         "POST /_paxi/fault?at=1.2&kind=slow&id=1.3&ms=1&t=0.01", "POST /drop?id=1.2&t=0.01",
             "POST /slow?id=1.2&ms=1&t=0.01", "POST /flaky?id=1.2&p=0.1&t=0.01", "POST /partition?ids=1.1&t=0.01",
