@@ -89,6 +89,12 @@ groups:
         annotations:
           summary: "One sync in a hundred takes more than 100 ms at replica {{ $labels.replica }}."
 
+      - alert: PaxiDiskStalled
+        expr: paxi_journal_sync_age_seconds > 10
+        labels: { severity: critical }
+        annotations:
+          summary: "Replica {{ $labels.replica }} cannot vote, because a sync has been running for more than 10 s."
+
       - alert: PaxiDiskFull
         expr: paxi_disk_free_bytes < 0.1 * paxi_disk_size_bytes
         for: 5m

@@ -199,11 +199,7 @@ public sealed class DivergenceTests
     {
         using var cluster = Started(algorithm);
         cluster.Node(s_three).Crash();
-        cluster.Node(s_two).Crash();
-        var original = cluster.Node(s_two).Disk.TakeImage();
-        cluster.Addresses[s_two] = "elsewhere";
-        cluster.Joining.Add(s_two);
-        cluster.Node(s_two).Start();
+        var original = BeginMove(cluster, s_two);
         Run(cluster, 3);
         cluster.Node(s_two).Restart();
         Run(cluster, 3);
@@ -235,6 +231,117 @@ public sealed class DivergenceTests
         Run(cluster, 12);
         AssertStopped(cluster, s_two, "old or duplicate copy");
         Assert.Equal("new", Read(cluster, s_three));
+    }
+
+    [Theory]
+    [InlineData("paxos", "down")]
+    [InlineData("raft", "down")]
+    [InlineData("wpaxos", "down")]
+    [InlineData("paxos", "hung")]
+    [InlineData("paxos", "failed")]
+    public void The_original_serves_again_after_an_abandoned_move(string algorithm, string third)
+    {
+        using var cluster = Started(algorithm);
+        switch (third)
+        {
+            case "down":
+                cluster.Node(s_three).Crash();
+                break;
+            case "hung":
+                cluster.Node(s_three).Disk.Stall(TimeSpan.FromHours(1));
+                break;
+            default:
+                cluster.Node(s_three).Disk.IsFailing = true;
+                break;
+        }
+
+        Write(cluster, "new");
+        var original = BeginMove(cluster, s_two);
+        Run(cluster, 3);
+        cluster.Node(s_two).Restart();
+        Run(cluster, 3);
+        Assert.StartsWith("has moved from", cluster.StatusOf(s_two)!.Reason, StringComparison.Ordinal);
+
+        AbandonMove(cluster, s_two, original);
+        Run(cluster, 3);
+        Assert.Equal("new", Read(cluster, s_two));
+        cluster.Node(s_three).Restart();
+        Run(cluster, 12);
+        AssertRun(cluster, s_one, s_two);
+    }
+
+    [Fact]
+    public void An_abandoned_copy_that_starts_again_stops_and_leaves_the_original_valid()
+    {
+        using var cluster = Started("paxos");
+        cluster.Node(s_three).Crash();
+        var original = BeginMove(cluster, s_two);
+        Run(cluster, 3);
+        var copy = cluster.Node(s_two).Disk.TakeImage();
+        AbandonMove(cluster, s_two, original);
+        Run(cluster, 3);
+        Write(cluster, "new");
+
+        // 1.3 has no evidence against the copy, so it would record the move.
+        original = BeginMove(cluster, s_two);
+        Restore(cluster, s_two, copy);
+        cluster.Start();
+        Run(cluster, 5);
+        AssertStopped(cluster, s_two, "old or duplicate copy");
+
+        AbandonMove(cluster, s_two, original);
+        Run(cluster, 12);
+        AssertRun(cluster, s_one, s_two, s_three);
+    }
+
+    [Fact]
+    public void Two_replicas_can_move_at_once()
+    {
+        using var cluster = Started("paxos");
+        BeginMove(cluster, s_two);
+        BeginMove(cluster, s_three);
+        Run(cluster, 5);
+        AssertRun(cluster, s_one, s_two, s_three);
+        Assert.Equal("old", Read(cluster, s_three));
+    }
+
+    [Fact]
+    public void A_dead_voter_does_not_help_to_stop_a_replica_for_good()
+    {
+        using var cluster = Started("paxos");
+        var copy = cluster.Node(s_two).Disk.TakeImage();
+        cluster.Node(s_three).Crash();
+        Write(cluster, "new");
+        Restore(cluster, s_two, copy);
+        cluster.Node(s_two).Start();
+        Run(cluster, 5);
+        Assert.StartsWith("may have diverged", cluster.StatusOf(s_two)!.Reason, StringComparison.Ordinal);
+        Assert.Null(Read(cluster, s_two, ReadMode.Any));
+
+        cluster.Start();
+        Run(cluster, 5);
+        AssertStopped(cluster, s_two, "old or duplicate copy");
+    }
+
+    [Fact]
+    public void An_old_copy_that_has_stopped_does_not_help_to_outvote_a_current_replica()
+    {
+        using var cluster = Started("paxos");
+        var (two, three) = (cluster.Node(s_two).Disk.TakeImage(), cluster.Node(s_three).Disk.TakeImage());
+        Write(cluster, "new");
+        Restore(cluster, s_two, two);
+        cluster.Start();
+        Run(cluster, 12);
+        var current = cluster.Node(s_three).Disk.TakeImage();
+        Restore(cluster, s_three, three);
+        cluster.Start();
+        Run(cluster, 5);
+
+        Restore(cluster, s_three, current);
+        cluster.Start();
+        Run(cluster, 5);
+        AssertRun(cluster, s_one, s_three);
+        Assert.Equal("new", Read(cluster, s_one));
     }
 
     [Fact]
@@ -352,6 +459,25 @@ public sealed class DivergenceTests
     {
         cluster.Node(id).Crash();
         cluster.Node(id).Disk.Restore(image);
+    }
+
+    /// <returns>The original disk.</returns>
+    private static DiskImage BeginMove(SimulatedCluster cluster, ReplicaId id)
+    {
+        cluster.Node(id).Crash();
+        var original = cluster.Node(id).Disk.TakeImage();
+        cluster.Addresses[id] = "elsewhere";
+        cluster.Joining.Add(id);
+        cluster.Node(id).Start();
+        return original;
+    }
+
+    private static void AbandonMove(SimulatedCluster cluster, ReplicaId id, DiskImage original)
+    {
+        cluster.Addresses.Remove(id);
+        cluster.Joining.Remove(id);
+        Restore(cluster, id, original);
+        cluster.Node(id).Start();
     }
 
     private static void CrashAll(SimulatedCluster cluster) =>

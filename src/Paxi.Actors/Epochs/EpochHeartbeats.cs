@@ -93,8 +93,7 @@ internal sealed class EpochHeartbeats(
 
     /// <summary>This is for the status only. It tolerates the loss of one idle heartbeat.</summary>
     public bool WasHeardRecently(ReplicaId voter) => voter == state.Self
-        || peers.IsHeardSince(
-            voter, host.Now - (((2 * EpochOptions.IdleHeartbeatIntervals) + 1) * options.BeatInterval));
+        || peers.IsHeardSince(voter, host.Now - options.MaxSilence);
 
     private bool TryNotify(ReplicaId peer, long number) =>
         peers.TryTell(peer, number, host.Now, options.BeatInterval / NoticesPerInterval);

@@ -46,6 +46,9 @@ public sealed record EpochOptions
     /// <summary>Leases are asked for this often.</summary>
     public TimeSpan LeaseInterval { get; init; }
 
+    /// <summary>How long an idle voter may be silent. This tolerates the loss of one idle heartbeat.</summary>
+    internal TimeSpan MaxSilence => ((2 * IdleHeartbeatIntervals) + 1) * BeatInterval;
+
     /// <summary>Whether the epochs maintain an in-sync set (<see cref="Lineup"/>) for the protocol.</summary>
     internal bool HasInSyncSet => LeavesOutAfter > TimeSpan.Zero;
 

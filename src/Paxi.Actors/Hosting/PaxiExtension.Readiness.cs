@@ -11,8 +11,8 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
     private static readonly TimeSpan ReadinessInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Null while the replica is ready: it has read its journal, runs, and knows a leader where its protocol needs one.
-    /// Else one line that says what is missing. Takes 3 s at most.
+    /// Null while the replica is ready: it runs, its disk responds, it has not diverged, and it has a quorum and a
+    /// leader where its protocol needs one. Else one line that says what is missing. Takes 3 s at most.
     /// </summary>
     public async Task<string?> WhyNotReadyAsync(CancellationToken cancellation = default) =>
         WhyNotReady(await StatusAsync(cancellation).ConfigureAwait(false));

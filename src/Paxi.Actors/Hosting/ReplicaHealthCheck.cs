@@ -16,20 +16,12 @@ internal static class ReplicaHealthCheck
             return new HealthCheckResult(failure, fault);
         }
 
-        if (status?.Find(KernelRoles.Machine, MachineActor.Astray) is { } astray and not "no")
-        {
-            // It passes commands on to the others meanwhile.
-            return HealthCheckResult.Degraded($"the state machine may have diverged (astray: {astray})");
-        }
-
         if (status?.Find(KernelRoles.Machine, MachineActor.Differs) is not ({ } peers and not "none"))
         {
             return HealthCheckResult.Healthy();
         }
 
         // One replica that has diverged must not take those that agree out of service.
-        var isOutvoted = status.Find(KernelRoles.Machine, MachineActor.Outvoted) == "yes";
-        return new HealthCheckResult(
-            isOutvoted ? failure : HealthStatus.Degraded, $"the state machine differs from that of {peers}");
+        return HealthCheckResult.Degraded($"the state machine differs from that of {peers}");
     }
 }

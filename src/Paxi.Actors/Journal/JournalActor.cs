@@ -15,6 +15,9 @@ public sealed class JournalActor : UntypedActor
     /// <summary>The size of keys and values at which a commit takes no further request.</summary>
     public const long BytesPerCommit = 4 * 1024 * 1024;
 
+    /// <summary>Status key: how long the current commit has been running.</summary>
+    internal const string SyncAge = "sync_age_ms";
+
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IJournalStore _store;
     private readonly IActorRef _replica;
@@ -75,12 +78,7 @@ public sealed class JournalActor : UntypedActor
         {
             var writes = Gather();
             var call = new CommitCall(Self, ++_call);
-            if (writes.Count > 0)
-            {
-                // A commit without writes needs no sync, so it says nothing about the disk.
-                _timer?.Begin();
-            }
-
+            _timer?.Begin(hasWrites: writes.Count > 0);
             try
             {
                 _store.Commit(writes, call.Done);
@@ -172,6 +170,7 @@ public sealed class JournalActor : UntypedActor
             new("records_per_commit", mean.ToString("0.0", CultureInfo.InvariantCulture)),
             new("bytes", _bytes.ToString(CultureInfo.InvariantCulture)),
             new("waiting", (_waiting.Count + _inFlight.Count).ToString(CultureInfo.InvariantCulture)),
+            new(SyncAge, ((long)(_timer?.Age.TotalMilliseconds ?? 0)).ToString(CultureInfo.InvariantCulture)),
             new("fault", _fault?.Message ?? "none"),
         ]);
     }

@@ -14,6 +14,7 @@ internal sealed class SyncTimer(ITimeProvider clock)
     private const int Lifetime = 8;
 
     private long _beganAt = Idle;
+    private long _runsSince = Idle;
     private long _last;
     private long _lastExpiresAt;
 
@@ -30,11 +31,22 @@ internal sealed class SyncTimer(ITimeProvider clock)
         }
     }
 
-    public void Begin() => Volatile.Write(ref _beganAt, clock.MonotonicClock.Ticks);
+    /// <summary>The age of the running commit, with or without writes; zero if there is none.</summary>
+    public TimeSpan Age => TimeSpan.FromTicks(Math.Max(0, clock.MonotonicClock.Ticks - Volatile.Read(ref _runsSince)));
 
-    /// <summary>Does nothing unless a commit is being measured.</summary>
+    /// <param name="hasWrites">
+    /// A commit without writes usually needs no sync, so it does not count for <see cref="Current"/>. It can still
+    /// hang, and then blocks all later commits.
+    /// </param>
+    public void Begin(bool hasWrites = true)
+    {
+        Volatile.Write(ref _runsSince, clock.MonotonicClock.Ticks);
+        Volatile.Write(ref _beganAt, hasWrites ? _runsSince : Idle);
+    }
+
     public void End()
     {
+        Volatile.Write(ref _runsSince, Idle);
         if (_beganAt != Idle)
         {
             var now = clock.MonotonicClock.Ticks;

@@ -22,6 +22,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>An envelope is cut when it would grow past this; a frame of Akka.Remote holds four times as much.</summary>
     public const int MaxEnvelopeBytes = FrameSize.EnvelopeBytes;
 
+    /// <summary>Status key: the voters that are silent or cannot vote. It is absent if there are none.</summary>
+    internal const string Unavailable = "unavailable";
+
     private const int MaxPeers = 1024;
 
     /// <summary>Requests that wait between two epochs.</summary>
@@ -515,6 +518,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         new("refused", (_refused + WireExtension.Get(Context.System).Refusals.Count).ToString(CultureInfo.InvariantCulture)),
         new("missed", _missed.ToString(CultureInfo.InvariantCulture)),
         .. _guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
+        .. _guard?.Unavailable(Context.System.Scheduler.MonotonicClock) is [_, ..] voters
+            ? (KeyValuePair<string, string>[])[new(Unavailable, string.Join(' ', voters))]
+            : [],
         .. _links.SelectMany(link => (IEnumerable<KeyValuePair<string, string>>)
         [
             new($"sent.{link.Peer}", link.Sent.ToString(CultureInfo.InvariantCulture)),

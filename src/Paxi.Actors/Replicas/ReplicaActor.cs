@@ -28,6 +28,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private readonly RepairFlag _underRepair = new();
     private readonly HashedLogs _hashedLogs = new();
     private readonly TrackedJournal _tracked;
+    private readonly DiskWatch _disk;
     private readonly ReplicaStart _start;
     private readonly IActorRef _links;
     private readonly SeededRandom _random;
@@ -42,7 +43,6 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>Continues a start that waits until the other voters have recorded a move.</summary>
     private Action? _afterMove;
     private IActorRef? _journal;
-    private SyncTimer? _syncTimer;
     private IActorRef? _epochs;
     private ReplicaContext? _context;
     private Epoch _epoch;
@@ -58,6 +58,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         _start = start;
         _links = links;
         _tracked = new TrackedJournal(start.Store);
+        _disk = new DiskWatch(start.Self, start.Settings.GetTimeSpan("election-timeout"), _log);
         _epoch = start.FirstEpoch;
         _random = new SeededRandom(start.Seed);
         _changes = MemberChanges.Read(start.Settings);
@@ -84,7 +85,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         var self = Self;
-        _guard = new DivergenceGuard(_start.Self, _tracked, _hashedLogs, found => self.Tell(found));
+        _guard = new DivergenceGuard(_start.Self, _tracked, _hashedLogs, found => self.Tell(found))
+        {
+            CanStore = _disk.CanStore,
+            StartedAt = Context.System.Scheduler.MonotonicClock,
+            MaxSilence = EpochOptions.Create(_start.Settings).MaxSilence,
+        };
         AwaitStore();
     }
 
@@ -200,10 +206,13 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 AwaitStore();
                 break;
             case StatusRequest:
-                var (state, reason) = _state == ReplicaState.Running && _guard!.Objection is { } objection
+                var (state, reason) = (_state == ReplicaState.Running || _afterMove is not null)
+                    && _guard!.Objection is { } objection
                     ? (ReplicaState.Starting, objection)
                     : (_state, _reason);
-                Context.ActorOf(StatusCollector.Props(_start.Self, state, reason, [_links, .. _children], Sender)
+                var health = state == ReplicaState.Running ? new HealthRules(_start.Protocol, _context!, _disk) : null;
+                Context.ActorOf(StatusCollector
+                    .Props(_start.Self, state, reason, [_links, .. _children], Sender, health)
                     .WithDispatcher(Dispatchers.Roles));
                 break;
             default:
@@ -230,6 +239,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case GuardEvent.CommitWanted when _children.Contains(_journal!):
                 _journal.Tell(new Persist([], found));
+                break;
+            case GuardEvent.MoveAnnounced when _afterMove is not null:
+                _reason = "is announcing its move to the other voters. From now on, only this data directory is valid";
+                _log.Info("Replica {0} {1}.", _start.Self, _reason);
                 break;
             case GuardEvent.MoveRecorded when _afterMove is { } goOn:
                 (_afterMove, _isWaiting) = (null, false);
@@ -312,8 +325,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             return;
         }
 
-        _syncTimer = new SyncTimer(Context.System.Scheduler);
-        _journal = Child(JournalActor.Props(_tracked, Self, _syncTimer), KernelRoles.Journal);
+        _disk.Timer = new SyncTimer(Context.System.Scheduler);
+        _journal = Child(JournalActor.Props(_tracked, Self, _disk.Timer), KernelRoles.Journal);
         if (_tracked.MovedFrom is not { } address)
         {
             StartInEpoch(known, acts);
@@ -321,8 +334,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         (_isWaiting, _afterMove) = (true, () => StartInEpoch(known, acts));
-        _reason = $"has moved from {address}, and waits until the other voters have recorded that. "
-            + "Start those that are down";
+        _reason = $"has moved from {address}, and waits until enough voters can record that. Start those that are "
+            + "down, or stop this node and start the original again. Keep this data directory until one of them serves";
         _log.Info("Replica {0} {1}.", _start.Self, _reason);
         StartLinksWithoutRoles(known, _start.FirstEpoch.Number > _epoch.Number ? _start.FirstEpoch : _epoch);
     }
@@ -480,7 +493,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         Links = links,
         Store = _start.Store,
         Journal = _journal!,
-        SyncTimer = _syncTimer,
+        SyncTimer = _disk.Timer,
         Settings = _start.Settings,
         StateMachine = () => _start.Usage.Attach(_start.StateMachine()),
         StateMachineOf = _start.StateMachineOf is { } ofLog ? log => _start.Usage.Attach(ofLog(log)) : null!,
@@ -570,7 +583,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         (_state, _reason, _startAfter, _next, _isWaiting) = (state, reason, startAfter, null, false);
-        _afterMove = null;
+        (_afterMove, _disk.Timer) = (null, null);
         _links.Tell(LinksActor.DetachRoles.Instance);
         foreach (var child in _children)
         {

@@ -13,19 +13,22 @@ internal sealed class StatusCollector : UntypedActor
     private readonly IReadOnlyList<IActorRef> _asked;
     private readonly RoleStatus?[] _answers;
     private readonly IActorRef _asker;
+    private readonly HealthRules? _health;
     private int _missing;
 
     public StatusCollector(
-        ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker)
+        ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker,
+        HealthRules? health)
     {
-        (_id, _state, _reason, _asked, _asker) = (id, state, reason, asked, asker);
+        (_id, _state, _reason, _asked, _asker, _health) = (id, state, reason, asked, asker, health);
         _answers = new RoleStatus?[asked.Count];
         _missing = asked.Count;
     }
 
     public static Props Props(
-        ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker) =>
-        Akka.Actor.Props.Create(() => new StatusCollector(id, state, reason, asked, asker));
+        ReplicaId id, ReplicaState state, string reason, IReadOnlyList<IActorRef> asked, IActorRef asker,
+        HealthRules? health) =>
+        Akka.Actor.Props.Create(() => new StatusCollector(id, state, reason, asked, asker, health));
 
     protected override void PreStart()
     {
@@ -69,7 +72,8 @@ internal sealed class StatusCollector : UntypedActor
 
     private void Finish()
     {
-        _asker.Tell(new ReplicaStatus(_id, _state, _reason, [.. _answers.OfType<RoleStatus>()]));
+        var status = new ReplicaStatus(_id, _state, _reason, [.. _answers.OfType<RoleStatus>()]);
+        _asker.Tell(_health?.FindProblem(status) is { } problem ? status with { Reason = problem } : status);
         Context.Stop(Self);
     }
 }

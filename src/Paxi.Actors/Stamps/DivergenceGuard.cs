@@ -25,10 +25,21 @@ internal sealed class DivergenceGuard(
     private ImmutableArray<ReplicaId> _voters = [];
     private Func<ReplicaId, ulong>? _journalOf;
     private ulong _cluster;
-    private bool _hasDisputeWithVoter;
+    private PendingMove? _move = journal.MovedFrom is null ? null : new PendingMove(self, journal);
+    private TimeSpan _lastCheck;
+    private bool _hasTroubledVoter;
     private bool _rejects;
     private bool _isStopped = journal.StopReason is not null;
     private volatile string? _objection;
+
+    /// <summary>Whether this replica's journal runs and its disk responds.</summary>
+    public Func<bool> CanStore { get; init; } = static () => true;
+
+    /// <summary>When the replica started. The silence of a voter that was never heard counts from then.</summary>
+    public TimeSpan StartedAt { get; init; }
+
+    /// <summary>How long an idle voter may be silent while it is not asked.</summary>
+    public TimeSpan MaxSilence { get; init; }
 
     /// <summary>Why the replica serves no clients until more voters are heard; otherwise null. Thread-safe.</summary>
     public string? Objection => _objection;
@@ -37,7 +48,7 @@ internal sealed class DivergenceGuard(
     public bool IsDiverged => _isStopped || _objection is not null;
 
     /// <summary>Whether <see cref="ToAsk"/> has any.</summary>
-    public bool HasQuestions => !_isStopped && (_hasDisputeWithVoter || journal.MovedFrom is not null);
+    public bool HasQuestions => !_isStopped && (_hasTroubledVoter || _move is not null);
 
     /// <summary>The peers that must get a stamp even if no message is sent to them.</summary>
     /// <remarks>A peer without a vote may be gone for good. If it runs, it asks by itself.</remarks>
@@ -57,6 +68,10 @@ internal sealed class DivergenceGuard(
         Decide();
     }
 
+    /// <summary>The voters that are silent or cannot vote. Empty at a non-voter, to which they need not send.</summary>
+    public ReplicaId[] Unavailable(TimeSpan now) =>
+        _voters.Contains(self) ? [.. _voters.Where(voter => voter != self && IsUnavailable(voter, now))] : [];
+
     /// <summary>The stamp for an envelope that leaves now; null if none is due.</summary>
     /// <param name="isUrgent">The envelope is sent for the sake of the stamp.</param>
     /// <param name="asks">The peer shall answer at once.</param>
@@ -73,10 +88,15 @@ internal sealed class DivergenceGuard(
         }
 
         peer.NextStamp = now + Interval;
-        var lineage = journal.Lineage;
+        peer.AskedAt ??= asks ? now : null;
+
+        // A witness records nothing of a stamp that admits an old copy, and needs the journal's ID to reject it.
+        var isProbe = _move is { IsAnnounced: false } && !peer.IsWitness;
+        var lineage = isProbe ? journal.Lineage with { Journal = 0 } : journal.Lineage;
         var flags = (asks ? StampFlags.Asks : 0)
-            | (journal.MovedFrom is null ? 0 : StampFlags.IsMoving)
-            | (journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
+            | (_move is null ? 0 : StampFlags.IsMoving)
+            | (_move is not { IsAnnounced: false } && journal.HasStoredRunOf(to) ? StampFlags.HasStored : 0)
+            | (CanStore() ? 0 : StampFlags.CannotStore)
             | (peer.IsWitness ? StampFlags.Admits : 0)
             | (peer.IsStale && _rejects ? StampFlags.Rejects : 0);
         lineage = peer.HasConfirmed && !isUrgent ? lineage with { Runs = [lineage.Runs[^1]] } : lineage;
@@ -89,7 +109,7 @@ internal sealed class DivergenceGuard(
     public bool Accepts(ReplicaId from, TimeSpan now)
     {
         var peer = Peer(from);
-        peer.LastHeard = now;
+        peer.OnHeard(now);
         peer.Envelopes = Math.Min(peer.Envelopes + 1, EnvelopesWithoutStamp);
         return !_isStopped && !peer.IsWitness && !peer.Differs;
     }
@@ -102,6 +122,15 @@ internal sealed class DivergenceGuard(
         if (_isStopped || (stamp.Cluster != _cluster && stamp.Cluster != 0 && _cluster != 0))
         {
             return (Accepts(from, now), false);
+        }
+
+        _lastCheck = now;
+        if (stamp.IsProbe)
+        {
+            // Two replicas that move at once must not wait for each other.
+            _move?.OnAnswer(from, stamp, now);
+            Decide();
+            return (false, stamp.Has(StampFlags.Asks));
         }
 
         var peer = Peer(from);
@@ -117,8 +146,14 @@ internal sealed class DivergenceGuard(
         }
 
         var wasDisputed = peer.IsDisputed;
-        (peer.LastHeard, peer.IsDuplicated) = (now, isDuplicated);
+        peer.OnHeard(now);
+        peer.IsDuplicated = isDuplicated;
         var isCurrent = CheckPeerJournal(from, peer, stamp);
+        if (isCurrent)
+        {
+            (peer.LastCurrent, peer.CannotStore) = (now, stamp.Has(StampFlags.CannotStore));
+            _move?.OnAnswer(from, stamp, now);
+        }
 
         // All that an old copy knows beyond the current one, it may have heard from an old copy of this replica.
         if (isCurrent || peer.Lineage is null)
@@ -151,6 +186,18 @@ internal sealed class DivergenceGuard(
     /// </summary>
     private bool IsSubstitute(ReplicaId peer, ulong id) =>
         journal.PositionOf(peer) is { } known && known.Journal != id && known.Journal == _journalOf?.Invoke(peer);
+
+    private bool IsUnavailable(ReplicaId voter, TimeSpan now)
+    {
+        var peer = Peer(voter);
+        var isSilent = !peer.IsPresent(now) && now > peer.LastHeard + MaxSilence && now > StartedAt + MaxSilence;
+
+        // A release without stamps answers no questions.
+        var isLate = HasQuestions && journal.PositionOf(voter) is not null
+            && now > peer.AskedAt + PeerHistory.AnswerTimeout;
+        return isSilent || isLate || peer.CannotStore || (peer.IsDisputed && !peer.IsAlly(now))
+            || (peer.Journal != 0 && IsSubstitute(voter, peer.Journal));
+    }
 
     private bool SendsSnapshot(ReplicaId to)
     {
@@ -260,20 +307,21 @@ internal sealed class DivergenceGuard(
 
     private void Decide()
     {
-        if (!_isStopped && journal.MovedFrom is not null && IsMoveRecorded())
+        if (!_isStopped && _move is { } move)
         {
-            journal.CompleteMove();
-            report(new GuardEvent.MoveRecorded());
+            Advance(move);
         }
 
-        _hasDisputeWithVoter = _voters.Any(voter => _peers.GetValueOrDefault(voter) is { IsDisputed: true });
+        // A voter with a stalled disk keeps its leader in office, so only questions reveal a lost quorum quickly.
+        _hasTroubledVoter = _voters.Any(voter => _peers.GetValueOrDefault(voter) is { } peer
+            && (peer.IsDisputed || (peer.CannotStore && peer.IsPresent(_lastCheck))));
         if (!_peers.Values.Any(static peer => peer.IsDisputed))
         {
             _objection = null;
             return;
         }
 
-        var verdict = new Verdict(self, _peers);
+        var verdict = new Verdict(self, _peers, _lastCheck);
         _rejects = verdict.MayReject(_voters);
         ReplicaId? disputedVoter = null;
         foreach (var log in logs.All.Prepend(null))
@@ -292,15 +340,21 @@ internal sealed class DivergenceGuard(
             : $"may have diverged: {Describe(other)}, and no majority confirms this replica. Start the other voters";
     }
 
-    /// <summary>
-    /// Whether the original cannot find a majority that does not know of the move. A voter that has never sent a stamp
-    /// may run an earlier release, and is not waited for.
-    /// </summary>
-    private bool IsMoveRecorded()
+    private void Advance(PendingMove move)
     {
-        var unaware = _voters.Count(
-            voter => voter != self && journal.PositionOf(voter) is not null && !Peer(voter).HasStored);
-        return unaware == 0 || !_voters.Contains(self) || 2 * (unaware + 1) <= _voters.Length;
+        // If an old copy announced itself, voters without evidence would take the current journal for the old one.
+        if (!_voters.Any(voter => _peers.GetValueOrDefault(voter) is { IsWitness: true })
+            && move.TryAnnounce(_voters, _lastCheck))
+        {
+            report(new GuardEvent.MoveAnnounced());
+        }
+
+        if (move.IsAnnounced && move.AreEnough(_voters, voter => Peer(voter).HasStored))
+        {
+            _move = null;
+            journal.CompleteMove();
+            report(new GuardEvent.MoveRecorded());
+        }
     }
 
     private string Describe(ReplicaId id)

@@ -14,6 +14,9 @@ internal abstract record GuardEvent : INoSerializationVerificationNeeded
     /// <summary>A peer waits until its position is on this disk, so a commit is needed.</summary>
     public sealed record CommitWanted : GuardEvent;
 
+    /// <summary>The moved replica begins to announce its run, which invalidates the original journal.</summary>
+    public sealed record MoveAnnounced : GuardEvent;
+
     /// <summary>Enough voters have stored the run of the moved replica, so its roles may start.</summary>
     public sealed record MoveRecorded : GuardEvent;
 }

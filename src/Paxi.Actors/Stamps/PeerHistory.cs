@@ -3,6 +3,9 @@ namespace Paxi.Actors.Stamps;
 /// <summary>What the stamps of one peer, with one journal, have shown since this replica started.</summary>
 internal sealed class PeerHistory(ulong journal)
 {
+    /// <summary>A peer that is asked continuously counts as absent after this long without an answer.</summary>
+    public static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(3);
+
     private readonly Dictionary<HashedLog, LogComparison> _logs = [];
     private bool _hasDiffered;
 
@@ -43,11 +46,28 @@ internal sealed class PeerHistory(ulong journal)
     /// <summary>Envelopes that came from it; counted only up to a limit.</summary>
     public int Envelopes { get; set; }
 
-    public TimeSpan LastHeard { get; set; } = TimeSpan.MinValue;
+    /// <summary>Its last stamp had <see cref="StampFlags.CannotStore"/>.</summary>
+    public bool CannotStore { get; set; }
+
+    public TimeSpan LastHeard { get; private set; } = TimeSpan.MinValue;
+
+    /// <summary>When a stamp last came from the current copy of its journal.</summary>
+    public TimeSpan LastCurrent { get; set; } = TimeSpan.MinValue;
+
+    /// <summary>When it was first asked since it was last heard; null if it was not.</summary>
+    public TimeSpan? AskedAt { get; set; }
 
     public TimeSpan NextStamp { get; set; } = TimeSpan.MinValue;
 
     public TimeSpan NextQuestion { get; set; } = TimeSpan.MinValue;
+
+    public void OnHeard(TimeSpan now) => (LastHeard, AskedAt) = (now, null);
+
+    public bool IsPresent(TimeSpan now) => now <= LastHeard + AnswerTimeout;
+
+    /// <summary>Whether it answers and shares this replica's history, even if an old copy of it runs as well.</summary>
+    public bool IsAlly(TimeSpan now) =>
+        now <= LastCurrent + AnswerTimeout && (Agrees || (IsStale && IsDuplicated && !IsWitness && !Differs));
 
     /// <summary>Whether the position is of a run that preceded its latest one.</summary>
     public bool IsEarlierRun(JournalPosition position) => Lineage is { } latest

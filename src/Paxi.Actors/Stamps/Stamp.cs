@@ -12,12 +12,13 @@ namespace Paxi.Actors.Stamps;
 //     | lineage ------------------> |   the position that it knows is not in the lineage: the envelope is dropped
 //     | <----------------- position |
 //     | Admits -------------------> |   only the owner can tell this from a delayed envelope of an earlier run
-//     | <------------------ Rejects |   once at least half of the voters are known to share the witness's history
+//     | <------------------ Rejects |   once at least half of the voters answer and share the witness's history
 //   stops for good
 //
 // A replica stops for good if it is rejected, or if more than half of the voters have another history than its own:
 // their journals are old copies, or their hashes differ. While it has a dispute with a voter and no majority on its
-// side, it serves no clients. Two replicas that have a dispute take no messages from each other.
+// side, it serves no clients. Two replicas that have a dispute take no messages from each other. Only voters
+// that still answer count towards a stop, because it is permanent. PendingMove.cs describes a change of the address.
 
 /// <summary>What a <see cref="Stamp"/> says about its sender and its receiver.</summary>
 [Flags]
@@ -39,6 +40,9 @@ internal enum StampFlags : byte
 
     /// <summary>The receiver has admitted that, and must stop.</summary>
     Rejects = 16,
+
+    /// <summary>The sender's journal is stopped or its disk has stalled, so it can neither vote nor record.</summary>
+    CannotStore = 32,
 }
 
 /// <summary>Which slot a hash in a <see cref="Stamp"/> is of.</summary>
@@ -62,6 +66,9 @@ internal sealed record Stamp(
     ulong Cluster, StampFlags Flags, JournalLineage Lineage, JournalPosition? Seen, IReadOnlyList<StampedHash> Hashes)
 {
     private const int MinHashBytes = 12;
+
+    /// <summary>The first step of a <see cref="PendingMove"/>.</summary>
+    public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
 
     public bool Has(StampFlags flag) => (Flags & flag) != 0;
 

@@ -1,22 +1,22 @@
 namespace Paxi.Actors.Stamps;
 
 /// <summary>Decides, from what the peers' stamps have shown, whose history is the cluster's.</summary>
-internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers)
+internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers, TimeSpan now)
 {
     /// <summary>
     /// Whether a peer that has admitted an old journal must stop. If most voters were restored together and have gone
     /// on, it is this replica that must stop instead.
     /// </summary>
     public bool MayReject(IReadOnlyCollection<ReplicaId> voters) =>
-        2 * voters.Count(voter => voter == self || Of(voter) is { Agrees: true }) >= voters.Count;
+        2 * voters.Count(voter => voter == self || Of(voter)?.IsAlly(now) == true) >= voters.Count;
 
-    /// <summary>The voters with another history, if they are a majority; otherwise empty.</summary>
+    /// <summary>The present voters with another history, if they are a majority; otherwise empty.</summary>
     /// <param name="log">Null to consider only the journals.</param>
     public ReplicaId[] Outvoting(IReadOnlyCollection<ReplicaId> voters, HashedLog? log)
     {
         // An old copy does not speak for a voter whose current copy may be running too.
-        ReplicaId[] against = [.. voters.Where(voter =>
-            Of(voter) is { IsStale: true, IsDuplicated: false } || DiffersAt(voter, log) is not null)];
+        ReplicaId[] against = [.. voters.Where(voter => Of(voter) is { } peer && peer.IsPresent(now)
+            && (peer is { IsStale: true, IsDuplicated: false } || DiffersAt(voter, log) is not null))];
         return 2 * against.Length > voters.Count ? against : [];
     }
 
@@ -28,7 +28,7 @@ internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, Pee
         var disputed = voters.Where(voter => DiffersAt(voter, log) is not null
             || (log is null && Of(voter) is { } peer && (peer.IsWitness || (peer.IsStale && !rejects)))).ToList();
 
-        // A voter that lags agrees with both sides.
+        // A voter that lags agrees with both sides. A silent one still counts, because this stops nobody.
         var slot = disputed.Max(voter => DiffersAt(voter, log));
         var allies = voters.Count(voter => voter == self
             || (Of(voter) is { Agrees: true } peer && (slot is null || peer.Find(log!)?.AgreesAt >= slot)));

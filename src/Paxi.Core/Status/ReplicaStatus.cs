@@ -30,7 +30,7 @@ public sealed record StatusRequest : IColdMessage
 /// <summary>The status of a replica and its roles.</summary>
 /// <param name="Id">The ID of the replica.</param>
 /// <param name="State">Whether the replica is running.</param>
-/// <param name="Reason">Why the replica is not running, or an empty string if it is.</param>
+/// <param name="Reason">Why the replica is not running, or runs but is unhealthy; otherwise an empty string.</param>
 /// <param name="Roles">
 /// The status of links, journal, epochs, gateway and then the protocol's roles. Roles that did not answer within a
 /// second are left out.
@@ -38,6 +38,9 @@ public sealed record StatusRequest : IColdMessage
 public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reason, IReadOnlyList<RoleStatus> Roles)
     : IColdMessage
 {
+    /// <summary>Begins the <see cref="Reason"/> of a replica that can vote, but lacks other voters.</summary>
+    internal const string NoQuorum = "no quorum";
+
     /// <summary>The value of a role's status key, or null if there is none.</summary>
     public string? Find(string role, string name)
     {
@@ -55,16 +58,25 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
         return null;
     }
 
-    /// <summary>Returns null if the replica accepts requests, and otherwise the reason in one line.</summary>
+    /// <summary>Returns null if the replica is healthy, and otherwise the reason in one line.</summary>
     /// <param name="needsLeader">
     /// The protocol's <c>IProtocol.NeedsLeader</c>. If true, a replica that knows no leader is not ready.
     /// </param>
     public string? WhyNotReady(bool needsLeader)
     {
-        var leader = Find(KernelRoles.Gateway, "leader") ?? "none";
-        return State == ReplicaState.Running && (leader != "none" || !needsLeader)
-            ? null
-            : $"{State.ToString().ToLowerInvariant()}, "
-                + $"leader {leader}{(string.IsNullOrEmpty(Reason) ? "" : "; ")}{Reason}";
+        if (!AcceptsRequests(needsLeader))
+        {
+            return $"{State.ToString().ToLowerInvariant()}, leader {Find(KernelRoles.Gateway, "leader") ?? "none"}"
+                + $"{(string.IsNullOrEmpty(Reason) ? "" : "; ")}{Reason}";
+        }
+
+        // Fetching a few slots does not count, because that is normal under load.
+        return !string.IsNullOrEmpty(Reason) ? Reason : Roles.SelectMany(static role => role.Values)
+            .Where(static pair => pair.Key == "catch_up" && pair.Value.StartsWith("snapshot", StringComparison.Ordinal))
+            .Select(static pair => $"catching up: {pair.Value}").FirstOrDefault();
     }
+
+    /// <summary>Whether the replica runs and knows where to send requests, which an unhealthy one may too.</summary>
+    internal bool AcceptsRequests(bool needsLeader) =>
+        State == ReplicaState.Running && (!needsLeader || Find(KernelRoles.Gateway, "leader") is not (null or "none"));
 }

@@ -87,5 +87,5 @@ internal sealed class LeaderProbe(ReplicaAccess access)
     }
 
     private async Task<bool> IsReadyAsync() =>
-        await StatusAsync() is { } status && status.WhyNotReady(!access.ProposesAnywhere) is null;
+        await StatusAsync() is { } status && status.AcceptsRequests(!access.ProposesAnywhere);
 }

@@ -55,9 +55,13 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
             Quota = long.Parse(replica.Find(KernelRoles.Gateway, "quota") ?? "0", CultureInfo.InvariantCulture),
             DowngradeInfo = new Nothing(),
         };
-        if (replica.WhyNotReady(!backend.Access.ProposesAnywhere) is not null)
+        if (!replica.AcceptsRequests(!backend.Access.ProposesAnywhere))
         {
             response.Errors.Add(Errors.NoLeader.Status.Detail);
+        }
+        else if (replica.WhyNotReady(needsLeader: false) is { } problem)
+        {
+            response.Errors.Add($"paxi: {problem}");
         }
 
         if (FullReplica(replica) is { } full)

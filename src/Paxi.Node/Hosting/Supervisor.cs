@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Monitoring;
 
 namespace Paxi.Node.Hosting;
 
@@ -91,7 +90,7 @@ internal sealed class Supervisor(NodeConsole output) : IAsyncDisposable
                 return;
             }
 
-            var whyNot = all.Select(status => status is null ? "busy" : ReplicaHealth.WhyNot(status, needsLeader))
+            var whyNot = all.Select(status => status is null ? "busy" : status.WhyNotReady(needsLeader))
                 .FirstOrDefault(static why => why is not null);
             Try(() => Mark(whyNot is null), ReadyFileProblem);
             var state = whyNot is null ? "READY=1\nSTATUS=ready" : $"STATUS={whyNot.ReplaceLineEndings(" ")}";

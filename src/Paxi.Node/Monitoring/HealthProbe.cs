@@ -33,7 +33,7 @@ internal sealed class HealthProbe(ReplicaAccess access)
     }
 
     public async Task<bool> IsReadyAsync() =>
-        await StatusAsync() is { } status && ReplicaHealth.WhyNot(status, !access.ProposesAnywhere) is null;
+        await StatusAsync() is { } status && status.WhyNotReady(!access.ProposesAnywhere) is null;
 
     private async Task<ReplicaStatus?> AskAsync()
     {

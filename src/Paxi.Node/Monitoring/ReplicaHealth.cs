@@ -8,10 +8,6 @@ internal static class ReplicaHealth
     /// <summary>What it fetches, as <c>log from 1.2</c> or <c>snapshot from 1.2</c>; null when it knows of nothing that it lacks.</summary>
     public static string? Fetching(ReplicaStatus status) => Values(status, "catch_up").FirstOrDefault(static what => what != "none");
 
-    /// <summary>Null when it is healthy; else why not. A few slots that it fetches do not count: under load that comes and goes.</summary>
-    public static string? WhyNot(ReplicaStatus status, bool needsLeader) => status.WhyNotReady(needsLeader)
-        ?? (Fetching(status) is { } what && what.StartsWith("snapshot", StringComparison.Ordinal) ? $"catching up: {what}" : null);
-
     /// <summary>
     /// Whether it is a voter. Null if its roles do not run, and during a membership change, because the status then
     /// lists only the new voters.

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Node.Rest;
@@ -23,7 +24,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
     {
         var page = new Page(access.Self.ToString());
         var status = await AskAsync(cancellation);
-        var isReady = status is not null && ReplicaHealth.WhyNot(status, !access.ProposesAnywhere) is null;
+        var isReady = status is not null && status.WhyNotReady(!access.ProposesAnywhere) is null;
         page.Gauge("paxi_ready", "1 while /health returns ok", isReady);
         page.Gauge(
             "paxi_diverged", "1 while the replica does not serve because its history differs from that of other voters",
@@ -43,6 +44,8 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
             AddStore(page, status);
         }
 
+        page.Gauge("paxi_journal_sync_age_seconds", "How long the current sync has been running; 0 if there is none",
+            Number(status?.Find(KernelRoles.Journal, JournalActor.SyncAge)) / 1000.0);
         AddDisk(page);
         AddCertificates(page);
         await page.Registry.CollectAndExportAsTextAsync(body, cancellation);
@@ -145,7 +148,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
 
         public void Gauge(string name, string help, bool isSo) => Gauge(name, help, isSo ? 1 : 0);
 
-        public void Gauge(string name, string help, long? value)
+        public void Gauge(string name, string help, double? value)
         {
             if (value is { } known)
             {

@@ -73,7 +73,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
     private async Task HealthAsync(HttpContext context)
     {
         var replica = await access.Replica.Ask<ReplicaStatus>(StatusRequest.Instance, Patience, context.RequestAborted);
-        var missing = ReplicaHealth.WhyNot(replica, needsLeader: !access.ProposesAnywhere);
+        var missing = replica.WhyNotReady(needsLeader: !access.ProposesAnywhere);
         if (ReplicaHealth.HasVote(replica) is { } hasVote)
         {
             context.Response.Headers[VoterHeader] = hasVote ? "true" : "false";

@@ -119,7 +119,7 @@ public sealed class ServicesTests
     }
 
     [Fact]
-    public async Task A_replica_that_is_astray_is_degraded_and_passes_commands_on()
+    public async Task A_replica_that_is_astray_is_unhealthy_and_passes_commands_on()
     {
         var addresses = FreePorts.Take(3).Select((port, index) =>
             KeyValuePair.Create(new ReplicaId(1, (ushort)(index + 1)), new Address("akka.tcp", "shop", "127.0.0.1", port))).ToArray();
@@ -130,7 +130,7 @@ public sealed class ServicesTests
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
         // Its hash differs too, which may be told before the verdict.
-        var report = await UntilAsync(astray.Services, HealthStatus.Degraded, saying: "astray");
+        var report = await UntilAsync(astray.Services, HealthStatus.Unhealthy, saying: "astray");
         Assert.StartsWith("the state machine may have diverged (astray: ", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
         await UntilAsync(first.Services, HealthStatus.Healthy);

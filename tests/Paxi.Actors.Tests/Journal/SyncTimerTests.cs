@@ -23,6 +23,19 @@ public sealed class SyncTimerTests
         Assert.Equal(TimeSpan.Zero, timer.Current);
     }
 
+    [Fact]
+    public void A_commit_without_writes_has_an_age_while_it_runs()
+    {
+        var clock = new ManualClock();
+        var timer = new SyncTimer(clock);
+        timer.Begin(hasWrites: false);
+        clock.MonotonicClock += TimeSpan.FromSeconds(9);
+        Assert.Equal((TimeSpan.FromSeconds(9), TimeSpan.Zero), (timer.Age, timer.Current));
+
+        timer.End();
+        Assert.Equal(TimeSpan.Zero, timer.Age);
+    }
+
     private sealed class ManualClock : ITimeProvider
     {
         public TimeSpan MonotonicClock { get; set; }

@@ -164,6 +164,44 @@ public sealed class DivergenceGuardTests
         Assert.False(one.Guard.HasQuestions);
     }
 
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(5, 0)]
+    public void A_move_is_announced_only_if_the_voters_answer_at_the_same_time(int secondsApart, int announcements)
+    {
+        var (one, two, three) = Acquainted();
+        var copy = Start(2, Copy(two), moves: true);
+        Exchange(copy, one);
+        var later = TimeSpan.FromSeconds(secondsApart);
+        copy.Guard.Check(three.Id, three.Guard.StampFor(copy.Id, later, isUrgent: true)!, later);
+        Assert.Equal(announcements, copy.Events.OfType<GuardEvent.MoveAnnounced>().Count());
+    }
+
+    [Fact]
+    public void A_copy_that_may_still_be_abandoned_does_not_confirm_another_move()
+    {
+        var (one, two, three) = Acquainted();
+        (two, three) = (Start(2, Copy(two), moves: true), Start(3, Copy(three), moves: true));
+        Exchange(two, one);
+        Exchange(two, three);
+        three.Journal.Commit([], _ => { });
+        Assert.True(three.Journal.PositionOf(two.Id)?.IsSameRun(two.Journal.Lineage.Position));
+        Assert.False(three.Guard.StampFor(two.Id, TimeSpan.Zero, isUrgent: true)!.Has(StampFlags.HasStored));
+    }
+
+    [Fact]
+    public void A_duplicate_is_stopped_without_the_third_voter_if_the_current_copy_answers()
+    {
+        var (one, two) = (Start(1), Start(2));
+        var duplicate = Start(2, Copy(two));
+        Exchange(one, Start(2, two.Store));
+        Send(one, duplicate);
+        one.Guard.Check(two.Id, duplicate.Guard.StampFor(one.Id, TimeSpan.Zero)!, TimeSpan.Zero, isDuplicated: true);
+        Send(one, duplicate);
+        Assert.Null(one.Guard.Objection);
+        Assert.Single(duplicate.Events.OfType<GuardEvent.Diverged>());
+    }
+
     private static MemoryJournalStore Copy(Replica of)
     {
         var copy = new MemoryJournalStore();
@@ -184,11 +222,24 @@ public sealed class DivergenceGuardTests
         return to.Guard.Check(from.Id, Stamp.TryRead(bytes)!, TimeSpan.Zero).Accepts;
     }
 
-    private Replica Start(ushort node, IJournalStore? store = null)
+    /// <summary>Three replicas that have stored each other's positions.</summary>
+    private (Replica One, Replica Two, Replica Three) Acquainted()
+    {
+        var (one, two, three) = (Start(1), Start(2), Start(3));
+        Assert.True(Exchange(one, two) && Exchange(one, three) && Exchange(two, three));
+        foreach (var replica in (Replica[])[one, two, three])
+        {
+            replica.Journal.Commit([], _ => { });
+        }
+
+        return (one, two, three);
+    }
+
+    private Replica Start(ushort node, IJournalStore? store = null, bool moves = false)
     {
         var (id, events) = (new ReplicaId(1, node), new List<GuardEvent>());
         var journal = new TrackedJournal(store ??= new MemoryJournalStore());
-        journal.Start(++_nonce, "address", mayHaveMoved: false);
+        journal.Start(++_nonce, moves ? "elsewhere" : "address", mayHaveMoved: moves);
         journal.Commit([], _ => { });
         journal.Identify(node);
         var guard = new DivergenceGuard(id, journal, new HashedLogs(), events.Add);

@@ -22,7 +22,24 @@ public sealed class QuorumCheckTests : CommandLineSpec
         Assert.Equal((0, ""), (ran.Status, ran.Error));
         Assert.EndsWith("\nquorum: 2 of 3 voters are running and connected; missing: 1.3\n", ran.Out);
         Assert.True((await RunAsync("status --check --json")).Json.GetProperty("quorum").GetBoolean());
-        Assert.Equal(0, (await RunAsync("status --check --id 1.3")).Status);
+        Assert.Equal(0, (await RunAsync("status --check --id 1.2")).Status);
+        Assert.Equal(1, (await RunAsync("status --check --id 1.3")).Status);
+    }
+
+    [Fact]
+    public async Task A_running_replica_with_a_problem_of_its_own_does_not_count()
+    {
+        var stalled = new Recorded { Reason = "disk stalled" };
+        Answer(new(), new(), stalled);
+        var ran = await RunAsync("status --check");
+        Assert.Contains("1.3: disk stalled", ran.Out);
+        Assert.EndsWith("missing: 1.3\n", ran.Out);
+        Assert.Equal(1, (await RunAsync("status --check --id 1.3")).Status);
+
+        Answer(new() { Reason = "no quorum: 1.2, 1.3 cannot vote or cannot be reached" }, null, stalled);
+        ran = await RunAsync("status --check");
+        Assert.Equal(1, ran.Status);
+        Assert.EndsWith("missing: 1.2, 1.3\n", ran.Error);
     }
 
     [Fact]
@@ -137,6 +154,8 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string State { get; init; } = "running";
 
+        public string Reason { get; init; } = "";
+
         public string Cluster { get; init; } = "558e";
 
         public int Epoch { get; init; } = 1;
@@ -153,7 +172,8 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string ToJson(string id) => $$"""
             {
-              "id": "{{id}}", "algorithm": "{{Algorithm}}", "state": "{{State}}", "reason": "", "members": [],
+              "id": "{{id}}", "algorithm": "{{Algorithm}}", "state": "{{State}}", "reason": "{{Reason}}",
+              "members": [],
               "roles": {
                 "links": { {{(IsDiverged ? "\"diverged\": \"yes\"" : "")}} },
                 "epochs": {

@@ -7,7 +7,6 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Node.Hosting;
-using Paxi.Node.Monitoring;
 using Paxi.Node.Tests.Samples;
 using Xunit;
 
@@ -24,7 +23,7 @@ public sealed partial class MonitoringTests
         "paxi_disk_size_bytes", "paxi_request_duration_seconds", "paxi_commands_taken_total", "paxi_requests_refused_total",
         "paxi_journal_sync_duration_seconds", "process_working_set_bytes", "process_cpu_seconds_total",
         "paxi_journal_damaged_total", "paxi_journal_repairs_total", "paxi_quota_bytes", "paxi_quota_used_bytes",
-        "paxi_diverged",
+        "paxi_diverged", "paxi_journal_sync_age_seconds",
     ];
 
     /// <summary>The same, for those that only a replica with <c>paxi.tls</c> serves.</summary>
@@ -131,8 +130,9 @@ public sealed partial class MonitoringTests
     [InlineData("none", null)]
     [InlineData("log from 1.2", null)]
     [InlineData("snapshot from 1.2", "catching up: snapshot from 1.2")]
-    public void A_replica_that_downloads_a_snapshot_is_not_healthy(string fetching, string? why) => Assert.Equal(why, ReplicaHealth.WhyNot(
-        new ReplicaStatus(TestCluster.Id(1), ReplicaState.Running, "", [new RoleStatus("learner", [new("catch_up", fetching)])]), needsLeader: false));
+    public void A_replica_that_downloads_a_snapshot_is_not_healthy(string fetching, string? why) => Assert.Equal(why,
+        new ReplicaStatus(TestCluster.Id(1), ReplicaState.Running, "",
+            [new RoleStatus("learner", [new("catch_up", fetching)])]).WhyNotReady(needsLeader: false));
 
     private static Task UntilAsync(TestCluster cluster, string name, long value) =>
         cluster.UntilAsync($"{name} is {value}", async () => Value(await cluster.GetAsync(1, "metrics"), name) == value);

@@ -30,7 +30,7 @@ internal static class StatusSubcommands
                 "Protocols such as wpaxos add three columns: owns (keys that the replica leads), "
                 + "steals/min (keys that it took over in the last minute) and holds (keys that it stores).",
                 "Exit status: 0 at least one replica answers, 1 none does. With --check: 0 the cluster has a quorum, "
-                + "1 it has none, 3 that cannot be determined.",
+                + "1 it has none or the replica of --id is not healthy, 3 that cannot be determined.",
             ],
         };
         foreach (var option in (Option[])[id, check, config, json])
@@ -75,6 +75,12 @@ internal static class StatusSubcommands
             else if (!parsed.GetValue(json))
             {
                 context.Out.WriteLine($"\n{Styled.Wrap(context, quorum.Summary)}");
+            }
+
+            if (only is not null && !status.Replicas[0].IsIntact)
+            {
+                context.Error.WriteLine($"{context.NameOf(verb.Name)}: replica {only} is not healthy");
+                return ExitStatus.Failed;
             }
 
             return quorum.Status;

@@ -72,8 +72,10 @@ internal sealed record ReplicaLine(
     /// <summary>The voters that it has heard from recently, including itself; empty if it reports none.</summary>
     public ImmutableArray<string> Heard => Of("heard")?.Split(' ') is { } heard ? [.. heard] : [];
 
-    /// <summary>False also for a replica that has diverged or lost its journal, since its roles do not run.</summary>
-    public bool IsRunning => Status is { State: "running" } && Status.Id == Id.ToString()
+    /// <summary>Whether it runs and reports no problem of its own, such as a stalled disk or a divergence.</summary>
+    public bool IsIntact => Status is { State: "running" } && Status.Id == Id.ToString()
+        && (string.IsNullOrEmpty(Status.Reason)
+            || Status.Reason.StartsWith(ReplicaStatus.NoQuorum, StringComparison.Ordinal))
         && Status.Roles.GetValueOrDefault(ReplicaHandle.LinksName)?.ContainsKey("diverged") != true;
 
     private bool HasVote => Status is not null && (Voters.IsEmpty || Voters.Contains(Id.ToString()));

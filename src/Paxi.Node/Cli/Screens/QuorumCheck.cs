@@ -48,7 +48,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
     private static QuorumCheck Of(ClusterStatus status, ReplicaLine newest, IProtocol protocol, Config settings)
     {
         var (voters, inSync) = (Ids(newest.Voters), Ids(newest.Needed));
-        var running = status.Replicas.Where(replica => replica.IsRunning && voters.Contains(replica.Id)).ToArray();
+        var running = status.Replicas.Where(replica => replica.IsIntact && voters.Contains(replica.Id)).ToArray();
 
         // This command may reach both sides of a partition, so two voters count together only if each hears the other.
         var views = running

@@ -1,0 +1,45 @@
+using Paxi.Actors.Journal;
+using Paxi.Actors.Links;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quorums;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>
+/// Decides whether a replica whose roles run is unhealthy. The result becomes the <see cref="ReplicaStatus.Reason"/>,
+/// from which every health check and <c>paxi status</c> read it. It changes nothing in how requests are served.
+/// </summary>
+internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, DiskWatch disk)
+{
+    /// <summary>The reason for a status that has none yet; null if the replica is healthy.</summary>
+    public string? FindProblem(ReplicaStatus status) =>
+        disk.CheckForStall() ?? FindDivergence(status) ?? FindLostQuorum(status);
+
+    /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
+    private static string? FindDivergence(ReplicaStatus status) =>
+        status.Find(KernelRoles.Machine, MachineActor.Astray) is { } astray and not "no"
+            ? $"the state machine may have diverged (astray: {astray})"
+            : status.Find(KernelRoles.Machine, MachineActor.Outvoted) == "yes"
+                ? $"the state machine differs from that of {status.Find(KernelRoles.Machine, MachineActor.Differs)}"
+                : null;
+
+    private string? FindLostQuorum(ReplicaStatus status) =>
+        status.Find(ReplicaHandle.LinksName, LinksActor.Unavailable)?.Split(' ') is { } missing
+        && !CanCommit([.. context.Epoch.Members.Where(voter => !missing.Contains(voter.ToString()))])
+            ? $"{ReplicaStatus.NoQuorum}: {string.Join(", ", missing)} cannot vote or cannot be reached"
+            : null;
+
+    /// <summary>
+    /// Some keys are enough. A zone that still serves its own keys must stay in the load balancer when another is lost.
+    /// </summary>
+    private bool CanCommit(HashSet<ReplicaId> available)
+    {
+        var quorums = context.Quorums;
+        var votes = quorums.Members.Where(available.Contains)
+            .Aggregate(VoteSet.Empty, (set, voter) => set.With(quorums.IndexOf(voter)));
+        var zone = context.Epoch.Members.Where(voter => voter.Zone == context.Self.Zone).ToList();
+        return quorums.IsPhase2Quorum(votes)
+            || (protocol.Promises.MovesObjects && 2 * zone.Count(available.Contains) > zone.Count)
+            || (!context.Epoch.IsJoint && protocol.HasQuorum(quorums.Members, available, context.Settings));
+    }
+}

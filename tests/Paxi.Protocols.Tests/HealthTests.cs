@@ -1,0 +1,118 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests;
+
+/// <summary>A replica is ready only while it can vote and reaches a quorum that can.</summary>
+public sealed class HealthTests
+{
+    private static readonly ReplicaId s_one = new(1, 1);
+    private static readonly ReplicaId s_two = new(1, 2);
+    private static readonly ReplicaId s_three = new(1, 3);
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    [InlineData("wpaxos")]
+    public void A_hung_disk_counts_as_a_missing_voter_until_it_recovers(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        cluster.Node(s_three).Disk.Stall(TimeSpan.FromSeconds(25));
+        Write(cluster);
+        Run(cluster, 16);
+        Assert.Contains("disk stalled", WhyNotReady(cluster, s_three), StringComparison.Ordinal);
+        AssertReady(cluster, s_one, s_two);
+
+        cluster.Node(s_two).Crash();
+        Run(cluster, 4);
+        Assert.Contains("no quorum: 1.2, 1.3", WhyNotReady(cluster, s_one), StringComparison.Ordinal);
+
+        Run(cluster, 8);
+        AssertReady(cluster, s_one, s_three);
+        Write(cluster);
+    }
+
+    [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("abd")]
+    public void A_replica_that_needs_no_leader_is_not_ready_alone(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        cluster.Node(s_two).Crash();
+        cluster.Node(s_three).Crash();
+        Run(cluster, 22);
+        Assert.Contains("no quorum", WhyNotReady(cluster, s_one), StringComparison.Ordinal);
+
+        cluster.Node(s_two).Start();
+        Run(cluster, 1);
+        AssertReady(cluster, s_one, s_two);
+    }
+
+    [Theory]
+    [InlineData("wpaxos", "grid.fz = 0", true)]
+    [InlineData("wpaxos", "grid.fz = 1", false)]
+    [InlineData("vpaxos", "", true)]
+    [InlineData("dynamo", "protocol.dynamo { r = 1, w = 1 }", true)]
+    public void An_isolated_zone_is_ready_if_it_can_commit_alone(string algorithm, string settings, bool isReady)
+    {
+        using var cluster = Started(algorithm, new() { Zones = 3, Nodes = 1, Settings = settings });
+        cluster.Node(new ReplicaId(2, 1)).Crash();
+        cluster.Node(new ReplicaId(3, 1)).Crash();
+        Run(cluster, 22);
+        Assert.Equal(isReady, WhyNotReady(cluster, s_one) is null);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("chain")]
+    [InlineData("wpaxos")]
+    [InlineData("abd")]
+    public void Idle_replicas_stay_ready_with_a_voter_down(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        cluster.Node(s_three).Crash();
+        Run(cluster, 5);
+        for (var second = 0; second < 40; second++)
+        {
+            AssertReady(cluster, s_one, s_two);
+            Run(cluster, 1);
+        }
+    }
+
+    [Fact]
+    public void A_disk_that_is_slow_and_always_busy_raises_no_alarm()
+    {
+        using var cluster = Started("paxos");
+        for (var round = 0; round < 10; round++)
+        {
+            cluster.Node(s_three).Disk.Stall(TimeSpan.FromSeconds(2));
+            Write(cluster);
+            Run(cluster, 2);
+            AssertReady(cluster, s_one, s_two, s_three);
+        }
+    }
+
+    private static SimulatedCluster Started(string algorithm, ClusterOptions? options = null)
+    {
+        var cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options ?? new());
+        cluster.Start();
+        Run(cluster, 3);
+        Write(cluster);
+        return cluster;
+    }
+
+    private static void Write(SimulatedCluster cluster) =>
+        Assert.Equal(Outcome.Done, cluster.AddClient([s_one]).Execute(new Set("key", new byte[1])).Outcome);
+
+    private static string? WhyNotReady(SimulatedCluster cluster, ReplicaId id) =>
+        cluster.StatusOf(id)!.WhyNotReady(needsLeader: false);
+
+    private static void AssertReady(SimulatedCluster cluster, params ReplicaId[] ids) =>
+        Assert.All(ids, id => Assert.Null(WhyNotReady(cluster, id)));
+
+    private static void Run(SimulatedCluster cluster, int seconds) =>
+        cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+}
