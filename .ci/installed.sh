@@ -115,7 +115,7 @@ program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net10.0/$2.dll" "$
 
 run_samples() { # run_samples FOLDER WEB-PORT
   local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
-  [ "$(program "$1" Client "$folder/cluster.hocon" | tee -a "$log" | grep -cxE 'True world|Done')" = 2 ] || return 1
+  [ "$(program "$1" Client "$folder/cluster.hocon" | tee -a "$log" | grep -cxE 'True world|Done|again')" = 3 ] || return 1
   [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 7 ] || return 1
   if [ -d "$1/Integrations" ]; then
     program "$1" Integrations "--Paxi:File=$folder/cluster.hocon" | tee -a "$log" | grep -E '^sent by mail-.* under fence' || return 1

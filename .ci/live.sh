@@ -1,4 +1,4 @@
-# The README's run command with a put and a get, then one process for each replica with a SIGKILL of the leader.
+# The README's run command and its seed, member and joining nodes, then one process for each replica with a SIGKILL of the leader.
 
 paxi=src/Paxi.Node/bin/Release/net10.0/paxi.dll
 
@@ -56,6 +56,30 @@ live_up() {
   wait_for 20 ended "$up"
   count "up: ends on Ctrl-C" $?
   show_if_failed "$before" "$scratch/up.log"
+}
+
+live_seed_and_join() { # live_seed_and_join PAXI_DLL
+  echo "----- the README's seed and member nodes, and a zone that joins"
+  local program folder=$scratch/hosts id server servers=() before=$failed
+  program=$(realpath "$1")
+  mkdir "$folder" && cp -r hocon "$folder"
+  for id in 1.1 2.1 3.1; do start_readme_server $id; done
+  wait_for 60 put_and_get 8080 8086 42 hello
+  count "seed and member nodes: a put and a get" $?
+  start_readme_server 4.1
+  wait_for 90 grep -q '4.1 votes' "$folder/4.1.log" && wait_for 30 gets 8089 42 hello
+  count "zone 4 joins, votes and serves" $?
+  for server in "${servers[@]}"; do end "$server"; done
+  show_if_failed "$before" "$folder"/*.log
+}
+
+start_readme_server() { # start_readme_server ID: uses the variables of live_seed_and_join
+  local variables line
+  variables=$(readme 'export HOST_A=')
+  line=$(readme "paxi server --id $1 ")
+  line=${line% &}
+  start "$folder/$1.log" env -C "$folder" ${variables#export} dotnet "$program" ${line#paxi}
+  servers+=("$group")
 }
 
 live_kill_leader() {

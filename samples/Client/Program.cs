@@ -1,3 +1,4 @@
+using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
@@ -11,5 +12,7 @@ await paxi.TransactAsync([new Get("42"), new Delete("43")]);             // at o
 Console.WriteLine($"{swap.Swapped} {await paxi.GetStringAsync("42")}");  // True world
 
 // Underneath is an actor, for the Ask pattern.
-var reply = await paxi.Actor.Ask<Reply>(new Set("42", "again"u8.ToArray()));
-Console.WriteLine(reply.Outcome);                                        // Done, Failed or Unknown
+var written = await paxi.Actor.Ask<Reply>(new Set("42", "again"u8.ToArray()));
+Console.WriteLine(written.Outcome);                                      // Done, Failed or Unknown
+var read = await paxi.Actor.Ask<Reply>(new Get("42"));
+Console.WriteLine(Encoding.UTF8.GetString(read.Value!.Value.Span));      // again

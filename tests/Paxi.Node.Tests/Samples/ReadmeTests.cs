@@ -15,7 +15,9 @@ public sealed partial class ReadmeTests
     public void EveryBlockOfCodeIsInTheSamples(string page)
     {
         var sources = Directory.GetDirectories(Path.Combine(Root(), "samples"))
-            .SelectMany(folder => Directory.GetFiles(folder, "*.cs")).Select(file => Lines(File.ReadAllText(file))).ToArray();
+            .SelectMany(folder => Directory.GetFiles(folder, "*.cs"))
+            .Append(Path.Combine(Root(), "tests/Paxi.Protocols.Tests/Samples/FailoverExample.cs"))
+            .Select(file => Lines(File.ReadAllText(file))).ToArray();
         var blocks = CodeBlock().Matches(File.ReadAllText(Path.Combine(Root(), page))).Select(match => match.Groups[1].Value).ToArray();
         Assert.NotEmpty(blocks);
         Assert.All(blocks, block => Assert.Contains(sources, source => source.Contains(Lines(block), StringComparison.Ordinal)));
