@@ -11,7 +11,7 @@ namespace Paxi.Processes.Tests;
 /// Replicas 1.1, 1.2, …, or several zones of them, as processes of their own, on ports that were free, with journals in a directory of the test. All of it goes away with the test,
 /// however that ends.
 /// </summary>
-internal sealed class ProcessCluster : IAsyncDisposable
+internal sealed class ProcessCluster : IRestCluster, IAsyncDisposable
 {
     /// <summary>For a single wait.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(150);

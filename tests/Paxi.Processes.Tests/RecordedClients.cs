@@ -30,7 +30,7 @@ internal sealed class RecordedClients : IAsyncDisposable
     /// <summary>A client that is told to stop ends with the operation that it is at.</summary>
     private static readonly TimeSpan StopPatience = 4 * Timeout;
 
-    private readonly ProcessCluster _cluster;
+    private readonly IRestCluster _cluster;
     private readonly HistoryRecorder _recorder = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _clients;
@@ -39,7 +39,7 @@ internal sealed class RecordedClients : IAsyncDisposable
 
     /// <param name="pause">How long a client waits between two operations.</param>
     /// <param name="isAtHome">Whether a client that had to go to another replica comes back to the one that it asked first.</param>
-    private RecordedClients(ProcessCluster cluster, int clients, TimeSpan pause, IReadOnlyList<int> replicas, Func<int, IReadOnlyList<int>> keys, bool isAtHome = false)
+    private RecordedClients(IRestCluster cluster, int clients, TimeSpan pause, IReadOnlyList<int> replicas, Func<int, IReadOnlyList<int>> keys, bool isAtHome = false)
     {
         _cluster = cluster;
         _clients = [.. Enumerable.Range(0, clients).Select(client => Task.Run(() => RunAsync(client, pause, replicas, keys(client), isAtHome)))];
@@ -65,6 +65,11 @@ internal sealed class RecordedClients : IAsyncDisposable
     /// <param name="zones">The keys of each zone, from 0 to 4.</param>
     public static RecordedClients StartInZones(ProcessCluster cluster, params int[][] zones) =>
         new(cluster, cluster.Voters, PauseInZones, [.. Enumerable.Range(0, cluster.Count)], client => zones[client * zones.Length / cluster.Voters], isAtHome: true);
+
+    /// <summary>A client for each replica, which returns to it after a failure. All use the same keys.</summary>
+    public static RecordedClients StartAtEachReplica(IRestCluster cluster, TimeSpan pause) => new(
+        cluster, cluster.Count, pause, [.. Enumerable.Range(0, cluster.Count)],
+        static _ => [.. Enumerable.Range(0, Keys)], isAtHome: true);
 
     /// <summary>A further client for each of these replicas, as those of <see cref="StartInZones"/>.</summary>
     public void AddZone(IEnumerable<int> replicas, params int[] keys) => _clients.AddRange(

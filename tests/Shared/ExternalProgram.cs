@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using Xunit;
 
@@ -7,14 +6,11 @@ namespace Paxi.Tests;
 /// <summary>A process of an installed program. Disposing of it kills the process and its descendants.</summary>
 internal sealed class ExternalProgram : IAsyncDisposable
 {
-    private const int KeptLines = 2000;
-
     /// <summary>Long enough for a heavily loaded machine. Only a failing test waits for all of it.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(4);
 
     private readonly string _name;
-    private readonly Process _process;
-    private readonly ConcurrentQueue<string> _lines = new();
+    private readonly TestProcess _process;
 
     public ExternalProgram(string name, params IEnumerable<string> arguments)
         : this(new ProcessStartInfo(
@@ -24,26 +20,11 @@ internal sealed class ExternalProgram : IAsyncDisposable
 
     public ExternalProgram(ProcessStartInfo start)
     {
-        (start.RedirectStandardInput, start.RedirectStandardOutput, start.RedirectStandardError) = (true, true, true);
-
-        // These could point a program at a server that the test does not own.
-        string[] settings = ["ETCD", "KUBE", "PATRONI", "PG", "HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"];
-        foreach (var name in start.Environment.Keys.ToList().Where(
-            name => settings.Any(prefix => name.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))))
-        {
-            start.Environment.Remove(name);
-        }
-
-        (_name, _process) = (Path.GetFileName(start.FileName), new Process { StartInfo = start });
-        _process.OutputDataReceived += Keep;
-        _process.ErrorDataReceived += Keep;
-        _process.Start();
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        (_name, _process) = (Path.GetFileName(start.FileName), new TestProcess(start));
     }
 
     /// <summary>The last lines of its standard output and standard error.</summary>
-    public string Output => string.Join('\n', _lines);
+    public string Output => string.Join('\n', _process.Lines);
 
     public static string? Find(string name) => (Environment.GetEnvironmentVariable("PATH") ?? "")
         .Split(Path.PathSeparator).Select(directory => Path.Combine(directory, name)).FirstOrDefault(File.Exists);
@@ -56,11 +37,7 @@ internal sealed class ExternalProgram : IAsyncDisposable
         return program.Output;
     }
 
-    public async Task<int> ExitStatusAsync()
-    {
-        await _process.WaitForExitAsync().WaitAsync(Timeout);
-        return _process.ExitCode;
-    }
+    public Task<int> ExitStatusAsync() => _process.ExitStatusAsync(Timeout);
 
     /// <summary>Polls until the condition holds. Fails with the program's output if it exits first.</summary>
     public async Task UntilAsync(string what, Func<Task<bool>> holds)
@@ -86,30 +63,16 @@ internal sealed class ExternalProgram : IAsyncDisposable
         }
     }
 
-    public async Task KillAsync()
-    {
-        _process.Kill(entireProcessTree: true);
-
-        // A daemon that it has started may hold its output open, so this does not wait for the end of the output.
-        await Task.Run(() => _process.WaitForExit(Timeout));
-    }
+    public Task KillAsync() => Task.Run(_process.KillTree);
 
     public async ValueTask DisposeAsync()
     {
         await KillAsync();
-        _process.Dispose();
+        _process.Close();
     }
 
-    public override string ToString() => string.Join('\n', _lines.TakeLast(40).Select(line => $"[{_name}] {line}"));
-
-    private void Keep(object sender, DataReceivedEventArgs line)
-    {
-        if (line.Data is { } text)
-        {
-            _lines.Enqueue(text);
-            _ = _lines.Count > KeptLines && _lines.TryDequeue(out _);
-        }
-    }
+    public override string ToString() =>
+        string.Join('\n', _process.Lines.TakeLast(40).Select(line => $"[{_name}] {line}"));
 }
 
 /// <summary>A test that is skipped unless it runs on Linux and all these programs are on the PATH.</summary>

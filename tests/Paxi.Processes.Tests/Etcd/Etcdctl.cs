@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using System.Threading.Channels;
+using Paxi.Tests;
 using Xunit;
 
 namespace Paxi.Processes.Tests.Etcd;
@@ -6,34 +8,23 @@ namespace Paxi.Processes.Tests.Etcd;
 /// <summary>A process of the program <c>etcdctl</c> that is installed. Killed, at the latest, when it is disposed of.</summary>
 internal sealed class Etcdctl : IDisposable
 {
-    private readonly Process _process;
-    private readonly CancellationTokenSource _patience = new(TimeSpan.FromSeconds(60));
-    private readonly Task<string> _errors;
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
+
+    private readonly TestProcess _process;
+    private readonly Channel<string> _unread = Channel.CreateUnbounded<string>();
 
     public Etcdctl(string endpoints, IEnumerable<string> arguments, string input = "")
     {
         var start = new ProcessStartInfo(
-            Program!, ["--endpoints", endpoints, "--command-timeout", "30s", "--dial-timeout", "30s", .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (var name in start.Environment.Keys.Where(
-            static name => name.StartsWith("ETCDCTL_", StringComparison.Ordinal)).ToList())
-        {
-            start.Environment.Remove(name);
-        }
-
-        _process = Process.Start(start)!;
-        _errors = _process.StandardError.ReadToEndAsync();
-        _process.StandardInput.Write(input);
-        _process.StandardInput.Close();
+            Program!, ["--endpoints", endpoints, "--command-timeout", "30s", "--dial-timeout", "30s", .. arguments]);
+        _process = new TestProcess(
+            start, line => _ = line is null ? _unread.Writer.TryComplete() : _unread.Writer.TryWrite(line));
+        _process.Input.Write(input);
+        _process.Input.Close();
     }
 
     /// <summary>Null where it is not installed.</summary>
-    public static string? Program { get; } = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Select(static directory => Path.Combine(directory, "etcdctl")).FirstOrDefault(File.Exists);
+    public static string? Program { get; } = ExternalProgram.Find("etcdctl");
 
     /// <summary>The next lines that it prints, joined by spaces.</summary>
     public async Task<string> ReadAsync(int lines)
@@ -41,8 +32,9 @@ internal sealed class Etcdctl : IDisposable
         var read = new List<string>();
         while (read.Count < lines)
         {
-            read.Add(await _process.StandardOutput.ReadLineAsync(_patience.Token)
-                ?? throw new IOException($"it has ended: {await _errors}"));
+            read.Add(await _unread.Reader.WaitToReadAsync().AsTask().WaitAsync(Timeout)
+                ? await _unread.Reader.ReadAsync()
+                : throw new IOException($"etcdctl has exited: {(await EndAsync()).Errors}"));
         }
 
         return string.Join(' ', read);
@@ -51,16 +43,15 @@ internal sealed class Etcdctl : IDisposable
     /// <returns>What it has printed, with spaces between the lines.</returns>
     public async Task<(int Status, string Output, string Errors)> EndAsync()
     {
-        var output = await _process.StandardOutput.ReadToEndAsync(_patience.Token);
-        await _process.WaitForExitAsync(_patience.Token);
-        return (_process.ExitCode, string.Join(' ', output.Split('\n', StringSplitOptions.RemoveEmptyEntries)), await _errors);
+        var status = await _process.ExitStatusAsync(Timeout);
+        var output = await _unread.Reader.ReadAllAsync().Where(line => line != "").ToListAsync();
+        return (status, string.Join(' ', output), string.Concat(_process.Errors.Select(line => line + "\n")));
     }
 
     public void Dispose()
     {
-        _process.Kill();
-        _process.Dispose();
-        _patience.Dispose();
+        _process.KillTree();
+        _process.Close();
     }
 }
 
