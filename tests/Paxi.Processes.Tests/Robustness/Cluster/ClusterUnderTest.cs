@@ -1,0 +1,134 @@
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Hosting;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>The replicas, their configuration file, and what the model expects of them.</summary>
+internal sealed class ClusterUnderTest : IRestCluster
+{
+    private readonly string _settings;
+    private string? _clusterId;
+
+    public ClusterUnderTest(Sandbox sandbox, Topology topology, int snapshotSlots)
+    {
+        (Sandbox, Topology) = (sandbox, topology);
+        Listed = [.. Enumerable.Range(0, topology.Count)
+            .Select(index => new Replica(sandbox, topology.Id(index), [.. FileOptions, "--bootstrap", "on"]))];
+
+        // The longer intervals keep an overloaded machine from causing one election after another.
+        _settings = $$"""
+            paxi {
+              algorithm = {{topology.Protocol}}
+              grid.fz = {{topology.Fz}}
+              bootstrap = off
+              admin = on
+              epochs { changes = on, change-timeout = 20s }
+              heartbeat-interval = 200ms
+              election-timeout = 1s
+              client.timeout = 4s
+              store.quota = 2m
+              snapshot { every-slots = {{snapshotSlots}}, retain-slots = {{snapshotSlots / 10}} }
+            }
+            """;
+    }
+
+    public Sandbox Sandbox { get; }
+
+    public Topology Topology { get; }
+
+    /// <summary>The replicas in the configuration file.</summary>
+    public IReadOnlyList<Replica> Listed { get; }
+
+    /// <summary>A replica that joins for the current round.</summary>
+    public Replica? Added { get; set; }
+
+    public IReadOnlyList<Replica> All => Added is { } added ? [.. Listed, added] : Listed;
+
+    public IReadOnlyList<Replica> Intact => [.. Listed.Where(replica => replica.State == NodeState.Intact)];
+
+    public bool HasQuorum => QuorumModel.HasQuorum(
+        Topology,
+        [.. All.Select(replica => new Voter(replica.Zone, replica.State == NodeState.Intact, replica.IsChanging))]);
+
+    /// <summary>Whether the test has filled the store, so that ordinary writes may be refused.</summary>
+    public bool IsFull { get; set; }
+
+    public string[] FileOptions => ["--config", ConfigurationFile];
+
+    /// <summary>The value of <c>--at</c> and <c>--join</c>: the listed replicas, the intact ones first.</summary>
+    public string Contacts(Replica? except = null) => string.Join(
+        ',', Intact.Union(Listed).Where(other => other != except).Select(other => other.Machine.HttpAddress));
+
+    public int Count => Listed.Count;
+
+    public IReadOnlyList<Uri> Rest => [.. Listed.Select(replica => replica.Rest)];
+
+    private string ConfigurationFile => Sandbox.PathOf("cluster.hocon");
+
+    public Replica this[string id] => Listed.Single(replica => replica.Id == id);
+
+    public string Id(int index) => Listed[index].Id;
+
+    public Task UntilAsync(string what, Func<Task<bool>> isSo) => Sandbox.UntilAsync(what, isSo);
+
+    public async Task BootstrapAsync()
+    {
+        await Disk.CompileAsync(Sandbox);
+        WriteConfiguration();
+        foreach (var replica in Listed)
+        {
+            replica.Start();
+            replica.Options = FileOptions;
+        }
+
+        await Task.WhenAll(Listed.Select(replica =>
+            UntilAsync($"{replica.Id} is ready", () => Task.FromResult(replica.HasLogged("ready after")))));
+        await Sandbox.RetryAsync("the cluster reports its ID", async () =>
+        {
+            using var shared = JsonDocument.Parse(await Listed[0].RequestAsync("/members?with=configuration"));
+            _clusterId = shared.RootElement.GetProperty("deployment").GetString();
+        });
+    }
+
+    /// <summary>The options with which a replica joins from its machine, without a file.</summary>
+    public string[] JoinOptions(Replica replica) =>
+    [
+        "--join", Contacts(except: replica),
+        "--address", replica.Machine.Address, "--http-address", replica.Machine.HttpAddress,
+    ];
+
+    /// <summary>The last step of a move or replacement: the file lists the replica at its new address.</summary>
+    public void CompleteArrival(Replica replica)
+    {
+        (replica.State, replica.IsChanging, replica.Options) = (NodeState.Intact, false, FileOptions);
+        WriteConfiguration();
+    }
+
+    public PaxiClient Connect(Replica first) =>
+        new PaxiConnectionOptions { File = ConfigurationFile, First = first.Id, ClusterId = _clusterId }
+            .Connect(NullLoggerFactory.Instance);
+
+    /// <summary>Repeats a subcommand of <c>paxi</c> until it succeeds.</summary>
+    public Task RunAsync(params string[] arguments) => UntilAsync(
+        $"paxi {arguments[0]} succeeds", async () => await Sandbox.RunAsync([.. arguments, "--at", Contacts()]) == 0);
+
+    /// <summary>Adds each replica's health to the timeline, and saves its status.</summary>
+    public Task SaveStatusAsync() => Task.WhenAll(All.Select(async replica =>
+    {
+        var status = replica.DescribeAsync("/status");
+        Sandbox.Log($"{replica.Id} ({replica.State}) /health: {await replica.DescribeAsync("/health")}");
+        await File.WriteAllTextAsync(Sandbox.PathOf($"{replica.Id}.status"), await status);
+    }));
+
+    public override string ToString() => string.Join(", ", All.Select(replica => $"{replica.Id} {replica.State}"));
+
+    /// <summary>Replaces the file atomically, because a replica may be reading it.</summary>
+    private void WriteConfiguration()
+    {
+        var next = ConfigurationFile + ".new";
+        File.WriteAllLines(next, [_settings, .. Listed.Select(replica => replica.Machine.Settings(replica.Id))]);
+        File.Move(next, ConfigurationFile, overwrite: true);
+    }
+}

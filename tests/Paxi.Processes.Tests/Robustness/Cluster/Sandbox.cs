@@ -1,0 +1,120 @@
+using System.Diagnostics;
+using System.Net.Sockets;
+using Paxi.Actors.Clients;
+using Paxi.TestKit;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>A condition did not hold in time.</summary>
+internal sealed class ExpectationException(string message) : Exception(message);
+
+/// <summary>The directory, addresses, processes and timeline of one seed. Disposal kills the processes.</summary>
+/// <param name="program">The paxi.dll under test.</param>
+/// <param name="timeout">The limit of each wait.</param>
+internal sealed class Sandbox(string directory, string program, TimeSpan timeout) : IAsyncDisposable
+{
+    /// <summary>With its own loopback address, a run cannot reach another run through a port that is reused.</summary>
+    private static readonly string Host = $"127.{1 + (Environment.ProcessId >> 16)}."
+        + $"{(Environment.ProcessId >> 8) & 255}.{Environment.ProcessId & 255}";
+
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly List<(string Name, string Header, PaxiProcess Process)> _processes = [];
+
+    public TimeSpan Now => _clock.Elapsed;
+
+    public TimeSpan Timeout => timeout;
+
+    public string TimelineFile => PathOf("timeline.log");
+
+    public static string NewAddress() => $"{Host}:{FreePorts.Take(1)[0]}";
+
+    /// <summary>Whether a request may end with this exception during an outage.</summary>
+    public static bool IsOutage(Exception fault) => fault
+        is PaxiException or HttpRequestException or SocketException or OperationCanceledException;
+
+    public string PathOf(string name) => Path.Combine(directory, name);
+
+    public string NewDataDirectory() => Directory.CreateDirectory(PathOf($"data/{Guid.NewGuid():N}")).FullName;
+
+    public void Log(string text)
+    {
+        lock (_clock)
+        {
+            File.AppendAllText(TimelineFile, $"{DateTime.UtcNow:HH:mm:ss.f} {Now.TotalSeconds,6:0.0} s  {text}\n");
+        }
+    }
+
+    /// <summary>Starts <c>paxi</c>. Its output is saved in <c>NAME.log</c> when the seed ends.</summary>
+    public PaxiProcess Start(string name, string[] arguments, params (string, string)[] variables)
+    {
+        var process = PaxiProcess.StartProgram(program, arguments, variables);
+        _processes.Add((name, $"----- {DateTime.UtcNow:HH:mm:ss.f} paxi {string.Join(' ', arguments)}", process));
+        return process;
+    }
+
+    /// <summary>Runs a subcommand of <c>paxi</c>, and returns its exit status.</summary>
+    public async Task<int> RunAsync(params string[] arguments)
+    {
+        var process = Start("commands", arguments);
+        var status = await process.ExitStatusAsync(timeout);
+        Log($"paxi {arguments[0]} exits with {status}: {(process.Lines is [.., var last] ? last : "")}");
+        return status;
+    }
+
+    /// <summary>Polls until <paramref name="obstacle"/> returns null.</summary>
+    /// <returns>Null, or the last obstacle if the time is up.</returns>
+    public async Task<string?> PollAsync(TimeSpan limit, Func<Task<string?>> obstacle)
+    {
+        for (var deadline = Now + limit; ; await Task.Delay(200))
+        {
+            string? last;
+            try
+            {
+                last = await obstacle();
+            }
+            catch (Exception fault) when (IsOutage(fault))
+            {
+                last = fault.Message;
+            }
+
+            if (last is null || Now > deadline)
+            {
+                return last;
+            }
+        }
+    }
+
+    /// <summary>Polls until <paramref name="obstacle"/> returns null, and ends the seed if it never does.</summary>
+    public async Task ExpectAsync(string what, Func<Task<string?>> obstacle)
+    {
+        var start = Now;
+        if (await PollAsync(timeout, obstacle) is { } last)
+        {
+            throw new ExpectationException($"Expected within {timeout.TotalSeconds} s: {what}. Found: {last}");
+        }
+
+        if (Now - start > TimeSpan.FromSeconds(3))
+        {
+            Log($"waited {(Now - start).TotalSeconds:0} s until {what}");
+        }
+    }
+
+    public Task UntilAsync(string what, Func<Task<bool>> holds) =>
+        ExpectAsync(what, async () => await holds() ? null : "it did not happen");
+
+    /// <summary>Repeats requests until they succeed.</summary>
+    public Task RetryAsync(string what, Func<Task> send) => ExpectAsync(what, async () =>
+    {
+        await send();
+        return null;
+    });
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_processes.Select(started => started.Process.DisposeAsync().AsTask()));
+        foreach (var (name, header, process) in _processes)
+        {
+            await File.AppendAllLinesAsync(PathOf($"{name}.log"), [header, .. process.Lines]);
+        }
+    }
+}

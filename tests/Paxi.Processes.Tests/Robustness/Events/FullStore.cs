@@ -1,0 +1,49 @@
+using Paxi.Actors.Clients;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>Ordinary writes use up the quota. At the end, their keys are deleted.</summary>
+internal sealed class FullStore() : ClusterEvent("fill the store")
+{
+    private int _keys;
+    private bool _hasEnded;
+
+    public override Task BeginAsync(Round round) =>
+        round.Cluster.HasQuorum ? ContinueAsync(round) : Task.CompletedTask;
+
+    public override async Task ContinueAsync(Round round)
+    {
+        round.Cluster.IsFull = !_hasEnded;
+        if (_hasEnded)
+        {
+            await Task.WhenAll(Enumerable.Range(0, _keys + 1).Select(key => round.DeleteAsync(Key(round, key))));
+            return;
+        }
+
+        for (var bytes = 1 << 16; bytes > 0; bytes /= 16)
+        {
+            await round.Sandbox.ExpectAsync("the quota refuses a write", () => FillAsync(round, bytes));
+        }
+    }
+
+    public override Task EndAsync(Round round)
+    {
+        _hasEnded = true;
+        return Task.CompletedTask;
+    }
+
+    private static string Key(Round round, int key) => round.Key($"filler/{key}");
+
+    private async Task<string?> FillAsync(Round round, int bytes)
+    {
+        for (; _keys < 1000; _keys++)
+        {
+            if (await round.Client.SendAsync(new Set(Key(round, _keys), new byte[bytes])) is { Error: { } error })
+            {
+                return error.Contains("store is full", StringComparison.Ordinal) ? null : error;
+            }
+        }
+
+        return $"{_keys} writes were accepted";
+    }
+}

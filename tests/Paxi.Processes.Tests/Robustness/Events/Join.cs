@@ -1,0 +1,59 @@
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>A new replica joins, and is removed when the event ends (docs/operations/joining.md).</summary>
+/// <param name="abandonAfter">When the new node is killed for good, or null.</param>
+internal sealed class Join(string id, TimeSpan? abandonAfter) : ClusterEvent($"join {id}{Abandoned(abandonAfter)}")
+{
+    private bool _hasEnded;
+
+    public override async Task BeginAsync(Round round)
+    {
+        var added = round.Cluster.Added = new Replica(round.Sandbox, id, []) { IsChanging = true };
+        added.Options = round.Cluster.JoinOptions(added);
+        added.Start();
+        await added.LetStartAsync();
+        if (abandonAfter is { } time)
+        {
+            await Task.Delay(time);
+            await added.KillAsync();
+        }
+    }
+
+    public override async Task ContinueAsync(Round round)
+    {
+        if (round.Cluster.Added is not { } added)
+        {
+            return;
+        }
+
+        if (abandonAfter is null)
+        {
+            await added.UntilVotesAsync();
+        }
+
+        if (_hasEnded)
+        {
+            await round.Sandbox.ExpectAsync($"{id} is removed", () => RemoveAsync(round));
+            await round.Sandbox.UntilAsync($"the removed {id} exits", () => Task.FromResult(added.Process.HasExited));
+            round.Cluster.Added = null;
+        }
+    }
+
+    public override Task EndAsync(Round round)
+    {
+        _hasEnded = true;
+        return Task.CompletedTask;
+    }
+
+    private async Task<string?> RemoveAsync(Round round)
+    {
+        var views = await Task.WhenAll(round.Cluster.Intact.Select(replica => replica.RequestAsync("/members")));
+        var listing = views.FirstOrDefault(view => view.Contains(id, StringComparison.Ordinal));
+        if (listing is not null)
+        {
+            await round.Sandbox.RunAsync("remove", id, "--at", round.Cluster.Contacts());
+        }
+
+        return listing;
+    }
+}

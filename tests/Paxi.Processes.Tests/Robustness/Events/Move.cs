@@ -1,0 +1,49 @@
+using Paxi.Tests;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>A voter moves to another address with a copy of its directory (docs/operations/joining.md).</summary>
+/// <param name="abandonAfter">When the voter returns to its old address, or null.</param>
+internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"move {id}{Abandoned(abandonAfter)}")
+{
+    public override async Task BeginAsync(Round round)
+    {
+        var (cluster, replica) = (round.Cluster, round.Cluster[id]);
+        var original = replica.Machine;
+        await replica.StopAsync();
+        replica.Machine = Machine.New(round.Sandbox);
+        await ExternalProgram.RunAsync("cp", "-R", Path.Combine(original.Data, id), replica.Machine.Data);
+        replica.Options = cluster.JoinOptions(replica);
+        replica.Start(NodeState.Arriving);
+        if (abandonAfter is not { } time)
+        {
+            return;
+        }
+
+        await round.Sandbox.PollAsync(
+            TimeSpan.FromSeconds(15), () => Task.FromResult(replica.HasLogged("has moved from") ? null : "starting"));
+        await Task.Delay(time);
+        await replica.KillAsync();
+
+        // If too few voters ran to record the move, the original is still valid. Otherwise only the copy surely is.
+        var running = cluster.Listed.Count(other => other.State is not (NodeState.Down or NodeState.Paused));
+        replica.Machine = 2 * running < cluster.Count ? original : original with { Data = replica.Machine.Data };
+        round.Sandbox.Log($"{id} returns with the {(replica.Machine == original ? "original" : "copy")}");
+        replica.Options = cluster.FileOptions;
+        replica.Start();
+    }
+
+    public override async Task ContinueAsync(Round round)
+    {
+        var (cluster, replica) = (round.Cluster, round.Cluster[id]);
+        if (replica.State == NodeState.Arriving && 2 * cluster.Intact.Count > cluster.Count)
+        {
+            await round.Sandbox.RetryAsync($"{id} completes its move", () =>
+            {
+                replica.StartAgainIfRefused();
+                return replica.RequestAsync("/health");
+            });
+            cluster.CompleteArrival(replica);
+        }
+    }
+}

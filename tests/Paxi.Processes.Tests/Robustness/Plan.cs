@@ -1,0 +1,78 @@
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>Events that overlap: all of them begin before the first one ends.</summary>
+/// <param name="Gap">The time between the beginnings of two events.</param>
+/// <param name="StartsClientsLate">Whether locks, watches and leases are first used during the events.</param>
+internal sealed record RoundPlan(ClusterEvent[] Events, ClusterEvent[] EndOrder, TimeSpan Gap, bool StartsClientsLate)
+{
+    public override string ToString() =>
+        string.Join(" + ", Events.AsEnumerable()) + (StartsClientsLate ? ", late clients" : "");
+}
+
+/// <summary>Everything that a seed decides. The timing of the processes still differs from run to run.</summary>
+internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Rounds)
+{
+    public static readonly string[] Protocols = ["paxos", "raft", "wpaxos"];
+
+    /// <param name="protocol">Null lets consecutive seeds take the protocols in turn.</param>
+    public static Plan Of(int seed, string? protocol = null)
+    {
+        var random = new SeededRandom((ulong)seed);
+        protocol ??= Protocols[seed % Protocols.Length];
+        var topology = (protocol, random.Next(4)) switch
+        {
+            ("wpaxos", < 2) => new Topology(protocol, Zones: 2, ZoneSize: 3, Fz: 0),
+            ("wpaxos", _) => new Topology(protocol, Zones: 3, ZoneSize: 1, Fz: 1),
+            (_, 0) => new Topology(protocol, Zones: 1, ZoneSize: 5),
+            _ => new Topology(protocol, Zones: 1, ZoneSize: 3),
+        };
+        return new Plan(
+            topology,
+            SnapshotSlots: random.Next(2) == 0 ? 200 : 50_000,
+            [SampleRound(random, topology, 1), SampleRound(random, topology, 2)]);
+    }
+
+    public override string ToString() =>
+        $"{Topology}, snapshots every {SnapshotSlots} slots: {string.Join("; then ", Rounds.AsEnumerable())}";
+
+    private static RoundPlan SampleRound(SeededRandom random, Topology topology, int number)
+    {
+        // Each event gets a replica of its own, so that no event undoes another.
+        var targets = new Queue<string>(Shuffled(Enumerable.Range(0, topology.Count).Select(topology.Id)));
+        var newId = topology.ZoneSize == 1 ? $"{topology.Zones + number}.1" : $"1.{topology.ZoneSize + number}";
+        Func<ClusterEvent>[] changes =
+        [
+            () => new Join(newId, AbandonAfter()),
+            () => new Replace(targets.Dequeue(), keepsAddress: Coin(), AbandonAfter()),
+            () => new Move(targets.Dequeue(), AbandonAfter()),
+        ];
+        Func<ClusterEvent>[] others =
+        [
+            () => new Kill(targets.Dequeue()),
+            () => new Pause(targets.Dequeue()),
+            () => new Partition(targets.Dequeue()),
+            () => new HungDisk(targets.Dequeue()),
+            () => new KillAll(),
+            () => new RollingRestart(Coin() ? targets.Dequeue() : null),
+            () => new FullStore(),
+            () => new ForeignCluster(Coin() ? 3 : 5, Coin() ? 1 : 9, Coin() ? targets.Dequeue() : null),
+            () => new Backup(AbandonAfter()),
+            () => new Import(AbandonAfter()),
+        ];
+
+        // The manual allows one membership change at a time. Two rounds in three have one.
+        var kinds = Shuffled(changes).Take(random.Next(3) > 0 ? 1 : 0).Concat(Shuffled(others)).Take(random.Next(2, 4));
+        var events = Shuffled(kinds.Select(create => create()));
+        return new RoundPlan(events, Shuffled(events), Delay(), StartsClientsLate: random.Next(3) == 0);
+
+        bool Coin() => random.Next(2) == 0;
+
+        TimeSpan Delay() => TimeSpan.FromMilliseconds(100 * random.Next(20));
+
+        TimeSpan? AbandonAfter() => Coin() ? Delay() : null;
+
+        T[] Shuffled<T>(IEnumerable<T> items) => [.. items.OrderBy(_ => random.Next())];
+    }
+}

@@ -1,0 +1,111 @@
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>Runs the events of a round under its workloads, and checks availability and recovery.</summary>
+internal sealed class RoundRunner
+{
+    private readonly Round _round;
+    private readonly RoundPlan _plan;
+    private readonly Verdicts _verdicts;
+    private readonly Watches _watches;
+    private readonly LocalWrites[] _writers;
+    private readonly List<Workload> _workloads;
+
+    public RoundRunner(Round round, RoundPlan plan, Verdicts verdicts)
+    {
+        (_round, _plan, _verdicts) = (round, plan, verdicts);
+        _watches = new Watches(round);
+        _writers = [new(round, round.Client, Cluster.Listed[0]), new(round, round.OtherClient, Cluster.Listed[^1])];
+        _workloads = [.. _writers, new Locks(round), new ExpiringKeys(round), _watches];
+    }
+
+    private ClusterUnderTest Cluster => _round.Cluster;
+
+    private Sandbox Sandbox => _round.Sandbox;
+
+    public async Task RunAsync()
+    {
+        using var stop = new CancellationTokenSource();
+        try
+        {
+            await BeginEventsAsync(stop.Token);
+            await CheckAsync();
+            await HealthCheck.RunStatusAsync(Cluster);
+            foreach (var step in _plan.EndOrder)
+            {
+                Sandbox.Log($"END {step}");
+                await step.EndAsync(_round);
+                await CheckAsync();
+            }
+
+            await CheckRecoveryAsync();
+        }
+        finally
+        {
+            _plan.Events.OfType<IDisposable>().ToList().ForEach(step => step.Dispose());
+            await stop.CancelAsync();
+            foreach (var finding in _workloads.SelectMany(workload => workload.Findings))
+            {
+                _verdicts.Add(finding, _plan.Events);
+            }
+        }
+
+        await Task.WhenAll(_workloads.Select(workload => workload.Completion)).WaitAsync(Sandbox.Timeout);
+    }
+
+    private async Task BeginEventsAsync(CancellationToken stop)
+    {
+        await _watches.PrepareAsync();
+        List<Workload> early = _plan.StartsClientsLate ? [.. _writers] : _workloads;
+        early.ForEach(workload => workload.Start(stop));
+        await AvailabilityCheck.RunAsync(Cluster, early);
+        foreach (var step in _plan.Events)
+        {
+            await step.PrepareAsync(_round);
+        }
+
+        foreach (var step in _plan.Events)
+        {
+            Sandbox.Log($"BEGIN {step}");
+            await step.BeginAsync(_round);
+            await Task.Delay(_plan.Gap, stop);
+        }
+
+        _workloads.Except(early).ToList().ForEach(workload => workload.Start(stop));
+    }
+
+    private async Task CheckAsync()
+    {
+        Sandbox.Log($"check {(Cluster.HasQuorum ? "with" : "without")} a quorum: {Cluster}");
+        if (Cluster.HasQuorum)
+        {
+            // The other events need to know whether the store is full.
+            foreach (var step in _plan.Events.OrderBy(step => step is not FullStore))
+            {
+                await step.ContinueAsync(_round);
+            }
+
+            await AvailabilityCheck.RunAsync(Cluster, _workloads);
+        }
+
+        await HealthCheck.RunAsync(Cluster);
+    }
+
+    private async Task CheckRecoveryAsync()
+    {
+        Sandbox.Log("check the recovery");
+        if (Cluster.Intact.Count != Cluster.All.Count)
+        {
+            throw new InvalidOperationException($"The events have not restored every replica: {Cluster}");
+        }
+
+        _watches.StopWriting();
+        await _verdicts.ExpectAsync(WatchEventCheck.Current, _watches.FindLagAsync);
+        await Sandbox.ExpectAsync("the watcher catches up", _watches.FindLagAsync);
+        await HealthCheck.RunStatusAsync(Cluster);
+        if (!Cluster.Topology.HasTotalOrder)
+        {
+            var zones = _writers.Select(writer => (writer.HomeZone, writer.OwnerZone));
+            await _verdicts.ExpectAsync(ZoneCheck.Title, () => Task.FromResult(ZoneCheck.FindAway(zones)));
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using System.Globalization;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+/// <summary>The environment variables of the test, which README.md describes.</summary>
+internal sealed class RunOptions
+{
+    private const string Prefix = "PAXI_ROBUSTNESS_";
+
+    /// <summary>One for each protocol. Together they have every kind of event except a backup.</summary>
+    private const string DefaultSeeds = "18,31,32";
+
+    public IEnumerable<int> Seeds { get; } = (Read("SEEDS") ?? DefaultSeeds).Split(',').Select(ParseSeeds).ToList()
+        .SelectMany(range => range);
+
+    public TimeSpan Duration { get; } =
+        Read("MINUTES") is { } minutes ? TimeSpan.FromMinutes(Number(minutes)) : TimeSpan.MaxValue;
+
+    public TimeSpan Timeout { get; } = TimeSpan.FromSeconds(Number(Read("TIMEOUT") ?? "150"));
+
+    public string? Protocol { get; } = Read("PROTOCOL") is var name && (name is null || Plan.Protocols.Contains(name))
+        ? name
+        : throw new FormatException($"{Prefix}PROTOCOL must be one of: {string.Join(", ", Plan.Protocols)}.");
+
+    public string Program { get; } = Path.Combine(AppContext.BaseDirectory, Read("PROGRAM") ?? "paxi.dll");
+
+    public string Output { get; } =
+        Path.GetFullPath(Read("OUTPUT") ?? Path.Combine(Path.GetTempPath(), $"paxi-robustness-{Environment.UserName}"));
+
+    public string CommandFor(int seed, string protocol) =>
+        $"{Prefix}SEEDS={seed} {Prefix}PROTOCOL={protocol} {Prefix}PROGRAM='{Program}' "
+        + $"dotnet test '{typeof(RunOptions).Assembly.Location}' --filter Category=robustness";
+
+    private static string? Read(string name) =>
+        Environment.GetEnvironmentVariable(Prefix + name) is { Length: > 0 } value ? value : null;
+
+    private static IEnumerable<int> ParseSeeds(string text) => text.Split("..").Select(Number).ToList() switch
+    {
+        [var seed] => [seed],
+        [var first, var last] when first <= last => Enumerable.Range(first, last - first + 1),
+        _ => throw new FormatException($"{Prefix}SEEDS contains '{text}'. Write seeds as in 4,10..20."),
+    };
+
+    private static int Number(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw new FormatException($"A {Prefix} variable contains '{text}' where a whole number is required.");
+}

@@ -1,0 +1,46 @@
+using Xunit;
+
+namespace Paxi.Processes.Tests.Robustness;
+
+[Trait("Category", "quick")]
+public sealed class ModelTests
+{
+    /// <param name="zones">A word for each zone: + is intact, - is not, and J and j are the same while joining.</param>
+    [Theory]
+    [InlineData("paxos", 0, "++-", true)]
+    [InlineData("paxos", 0, "+--", false)]
+    [InlineData("raft", 0, "++-J", true)]
+    [InlineData("raft", 0, "++-j", false)]
+    [InlineData("raft", 0, "+-J", false)]
+    [InlineData("wpaxos", 0, "++- -++", true)]
+    [InlineData("wpaxos", 0, "+++ --+", false)]
+    [InlineData("wpaxos", 1, "+ + -", true)]
+    [InlineData("wpaxos", 1, "+ -", false)]
+    [InlineData("wpaxos", 1, "+ + - j", false)]
+    public void The_model_knows_the_quorums(string protocol, int fz, string zones, bool hasQuorum)
+    {
+        var voters = zones.Split(' ').SelectMany(
+            (word, zone) => word.Select(mark => new Voter(zone, mark is '+' or 'J', char.IsLetter(mark))));
+        Assert.Equal(hasQuorum, QuorumModel.HasQuorum(new Topology(protocol, 1, 1, fz), [.. voters]));
+    }
+
+    [Fact]
+    public void A_key_outside_the_zone_of_its_client_is_found()
+    {
+        Assert.Null(ZoneCheck.FindAway([(1, 1), (2, 2)]));
+        Assert.NotNull(ZoneCheck.FindAway([(1, 1), (2, 1)]));
+    }
+
+    [Fact]
+    public void A_seed_and_its_protocol_repeat_a_plan() => Assert.All(Enumerable.Range(1, 20), seed =>
+        Assert.Equal(Plan.Of(seed).ToString(), Plan.Of(seed, Plan.Of(seed).Topology.Protocol).ToString()));
+
+    [Fact]
+    public void Plans_overlap_two_or_three_events_and_use_every_kind()
+    {
+        var rounds = Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds).ToList();
+        Assert.All(rounds, round => Assert.InRange(round.Events.Length, 2, 3));
+        Assert.Empty(typeof(Plan).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(ClusterEvent)))
+            .Except(rounds.SelectMany(round => round.Events).Select(step => step.GetType())));
+    }
+}
