@@ -42,7 +42,7 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
         _parts.Heartbeats.Start();
         _parts.Replacement.ReportLostJournal();
         _parts.Learner.Start();
-        _parts.Journal.Start();
+        _parts.Journal.Start(_context.Supported);
         if (_context.AsksForVote)
         {
             _parts.Replacement.BeginRequesting();

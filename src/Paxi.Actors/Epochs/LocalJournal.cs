@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Epochs;
 
@@ -15,18 +16,16 @@ internal sealed class LocalJournal(IEpochHost host, IEpochState state, IJournalS
     /// </summary>
     public bool IsDurable { get; private set; }
 
-    /// <summary>Generates the ID of a journal or a cluster. It is never 0, which means "none".</summary>
-    public static ulong NewId(Random random) => (ulong)random.NextInt64(1, long.MaxValue);
-
     /// <summary>Reads the ID from the journal, or generates and stores one.</summary>
-    public void Start()
+    /// <param name="supported">What this replica offers to a cluster that it bootstraps.</param>
+    public void Start(BootstrapFeatures supported = default)
     {
         Id = EpochJournal.FindId(store);
         _created = EpochJournal.FindCreated(store);
         IsDurable = Id != 0;
         if (!IsDurable)
         {
-            Id = NewId(random);
+            Id = supported.NewId(random);
 
             // A journal of release 0.1.0 gets its ID now, but its age is unknown.
             _created = state.IsNew ? Math.Max(0, host.WallClock.ToUnixTimeSeconds()) : 0;

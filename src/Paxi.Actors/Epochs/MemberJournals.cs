@@ -1,3 +1,5 @@
+using Paxi.Actors.Replicas;
+
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Tracks which journal each replica runs with, and compares that with what the epochs list.</summary>
@@ -60,8 +62,12 @@ internal sealed class MemberJournals(
 
     /// <summary>Generates a cluster ID, and lists the reported journals of the members under it.</summary>
     /// <param name="since">The first epoch that has the ID.</param>
-    public DeploymentIdentity NewCluster(long since, IEnumerable<ReplicaId> members) =>
-        WithJournals(new DeploymentIdentity(LocalJournal.NewId(random), since, []), members);
+    public DeploymentIdentity NewCluster(long since, IReadOnlyList<ReplicaId> members)
+    {
+        // A cluster that gets its ID later was created by release 0.1.0, and may still be rolled back.
+        var features = since == 1 ? BootstrapFeatures.CommonTo(members.Select(JournalOf)) : default;
+        return WithJournals(new DeploymentIdentity(features.NewId(random), since, []), members);
+    }
 
     /// <summary>
     /// An epoch with the same voters that records a cluster ID or further journals; null if there is nothing to record.

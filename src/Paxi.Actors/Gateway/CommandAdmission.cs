@@ -196,7 +196,8 @@ internal sealed class CommandAdmission(
         {
             if (monitor.VersionOf(peer) is not { } version)
             {
-                silent ??= Lacks(
+                // A voter below the version of the bootstrap stops when it meets the command.
+                silent ??= needed <= context.Bootstrapped.Version ? null : Lacks(
                     needed, peer, "has not told its version: it is down, out of reach, or runs an earlier Paxi");
             }
             else if (version < needed)

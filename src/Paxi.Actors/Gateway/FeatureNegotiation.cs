@@ -8,7 +8,7 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.StoreGates;
 
 // Between gateways: whether the commands of a FeatureLevel may go into the log. Nothing is sent until one of them is
-// needed.
+// needed, and never for a level that the cluster was bootstrapped with (BootstrapFeatures.cs).
 //
 //   Gateway that is asked          Voter
 //     | ConsentNote, asks -------> |     a version without the message passes it over, and so never agrees
@@ -23,8 +23,8 @@ namespace Paxi.Actors.StoreGates;
 // ever taken part in it or can, so a silent voter will execute these commands like any other. There, asking only lets
 // a voter object: the consent counts as given by all when a majority agrees and no other voter objects in time.
 //
-// The levels above revisions need every voter, in every cluster. A replica of a lower level that joins or returns
-// afterwards takes no part, because the links add the agreed level to the fingerprint of their envelopes.
+// The levels above revisions need every voter. A replica of a lower level that joins or returns afterwards
+// takes no part, because the links add the agreed level to the fingerprint of their envelopes.
 
 /// <summary>A replica's position on the commands of a <see cref="FeatureLevel"/>.</summary>
 internal enum Consent : byte

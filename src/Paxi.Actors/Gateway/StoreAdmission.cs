@@ -57,7 +57,7 @@ internal sealed class StoreAdmission(
     private bool Agrees => _revisions != "off" && IsStore;
 
     /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
-    private bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey;
+    private bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey && IsStore;
 
     private FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, _self, Agrees);
 
@@ -88,6 +88,11 @@ internal sealed class StoreAdmission(
 
     public override void Start()
     {
+        if (_revisions != "off")
+        {
+            context.StoreMonitor?.Raise(context.Bootstrapped.Level);
+        }
+
         if (_hasKeyLogs)
         {
             context.StoreMonitor?.Raise(FeatureNegotiation.InJournal(context));

@@ -1,3 +1,4 @@
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.Links;
@@ -9,7 +10,9 @@ namespace Paxi.Actors.Links;
 /// </summary>
 internal static class LevelFingerprint
 {
-    public static uint Of(uint settings, FeatureLevel agreed) => unchecked(settings + Offset(agreed));
+    /// <param name="cluster">The cluster ID, which has the level that applies from the first envelope on.</param>
+    public static uint Of(uint settings, FeatureLevel agreed, ulong cluster = 0) =>
+        unchecked(settings + Math.Max(Offset(agreed), Offset(BootstrapFeatures.Of(cluster).Level)));
 
     public static bool Matches(uint settings, uint received) =>
         unchecked(received - settings) <= Offset(FeatureLevel.Supported);

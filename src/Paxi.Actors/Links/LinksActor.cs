@@ -293,7 +293,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
     {
         var messages = link.TakeQueue();
-        var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default);
+        var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
         var envelope = new Envelope(_self, fingerprint, messages)
         {
             Epoch = _epoch,

@@ -498,6 +498,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         StateMachine = () => _start.Usage.Attach(_start.StateMachine()),
         StateMachineOf = _start.StateMachineOf is { } ofLog ? log => _start.Usage.Attach(ofLog(log)) : null!,
         Usage = _start.Usage,
+        Supported = _start.Supported,
         DefaultQuota = _start.OwnMachine is null ? StoreQuota.DefaultOf(_start.Settings, _start.MemoryBytes) : null,
         Random = random.Fork,
         Observer = _start.Observer,

@@ -6,6 +6,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
@@ -74,6 +75,14 @@ public sealed record ReplicaStart
     /// a quota only if <c>store.quota</c> gives a size.
     /// </summary>
     public long? MemoryBytes { get; init; }
+
+    /// <inheritdoc cref="ReplicaContext.Supported"/>
+    internal BootstrapFeatures Supported => OwnMachine switch
+    {
+        null when Settings.GetString("store.revisions") != "off" => new(FeatureLevel.Supported, 0),
+        IVersionedStateMachine machine => new(FeatureLevel.Plain, byte.CreateSaturating(machine.Version)),
+        _ => default,
+    };
 
     /// <summary>Follows the stores that the roles create; one for each replica.</summary>
     internal StoreUsage Usage { get; init; } = new();

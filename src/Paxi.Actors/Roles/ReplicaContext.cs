@@ -141,6 +141,12 @@ public sealed record ReplicaContext
     /// <summary>Called by the epochs with the journal ID, once that is durable.</summary>
     internal Action<ulong>? JournalIdentified { get; init; }
 
+    /// <summary>What this replica offers to a cluster that it bootstraps.</summary>
+    internal BootstrapFeatures Supported { get; init; }
+
+    /// <summary>What the cluster was bootstrapped with.</summary>
+    internal BootstrapFeatures Bootstrapped => BootstrapFeatures.Of(Epoch.Identity?.Id);
+
     /// <summary>Null with the key-value store.</summary>
     internal MachineMonitor? MachineMonitor { get; init; }
 

@@ -254,7 +254,10 @@ public sealed class SimulatedCluster : IDisposable
     {
         var random = World.Random.Fork("deployment");
         var journals = Replicas.ToDictionary(static id => id, _ => random.NextUInt64() | 1);
-        var epoch = new Epoch(1, Replicas) { Identity = new DeploymentIdentity(random.NextUInt64() | 1, 1, journals) };
+
+        // Without the highest bit, the ID has no BootstrapFeatures, so the voters negotiate them as after an upgrade.
+        var cluster = (random.NextUInt64() | 1) & long.MaxValue;
+        var epoch = new Epoch(1, Replicas) { Identity = new DeploymentIdentity(cluster, 1, journals) };
         foreach (var (id, journal) in journals)
         {
             Node(id).Disk.Store(EpochJournal.Decided(epoch), EpochJournal.Named(journal));

@@ -23,9 +23,9 @@ public sealed class FirstUseTests
 
     [Theory]
     [MemberData(nameof(WithOneLog))]
-    public void A_new_cluster_needs_no_voter_that_has_crashed(string algorithm)
+    public void A_cluster_of_0_2_0_needs_no_voter_that_has_crashed(string algorithm)
     {
-        using var store = new StoreCluster(algorithm, New);
+        using var store = new StoreCluster(algorithm);
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
 
@@ -58,7 +58,7 @@ public sealed class FirstUseTests
     [InlineData("epaxos")]
     public void The_first_conditional_of_a_protocol_without_one_log_needs_no_minority_either(string algorithm)
     {
-        using var store = new StoreCluster(algorithm, New);
+        using var store = new StoreCluster(algorithm);
         store.Cluster.Node("1.3").Crash();
         store.Advance(3);
 
@@ -87,9 +87,9 @@ public sealed class FirstUseTests
     }
 
     [Fact]
-    public void A_minority_of_a_new_cluster_does_not_decide_for_the_others()
+    public void A_minority_does_not_decide_for_the_others()
     {
-        using var store = new StoreCluster("paxos", New);
+        using var store = new StoreCluster("paxos");
         store.Cluster.Node("1.2").Crash();
         store.Cluster.Node("1.3").Crash();
 

@@ -75,7 +75,7 @@ public sealed class KeyRevisionTests
     [Fact]
     public void Until_every_voter_agrees_only_what_is_new_is_refused()
     {
-        using var store = new StoreCluster("m2paxos", new ClusterOptions { IsNew = true });
+        using var store = new StoreCluster("m2paxos");
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
 
@@ -94,7 +94,7 @@ public sealed class KeyRevisionTests
     [Fact]
     public void Only_commands_that_use_the_revision_of_a_key_ask_for_the_level()
     {
-        using var store = new StoreCluster("m2paxos", new ClusterOptions { IsNew = true });
+        using var store = new StoreCluster("m2paxos");
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
 

@@ -53,7 +53,7 @@ public sealed class LargeEntriesTests
     [Fact]
     public void The_first_large_entry_needs_every_voter()
     {
-        using var store = new StoreCluster("paxos", new ClusterOptions { IsNew = true });
+        using var store = new StoreCluster("paxos");
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
 
@@ -72,7 +72,7 @@ public sealed class LargeEntriesTests
     [Fact]
     public void A_read_does_not_raise_the_level()
     {
-        using var store = new StoreCluster("paxos", new ClusterOptions { IsNew = true });
+        using var store = new StoreCluster("paxos");
         store.Do<PutResult>(new Put("k", default));
         var compare = new Conditional(
             [new Condition(KeyRange.Of("k"), EntryField.Value, Relation.Equal) { Value = LongValue }], [], []);

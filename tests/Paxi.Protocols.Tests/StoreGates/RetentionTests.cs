@@ -47,7 +47,7 @@ public sealed class RetentionTests
     [Fact]
     public void The_first_change_needs_every_voter_although_revisions_do_not()
     {
-        using var store = new StoreCluster("paxos", new ClusterOptions { IsNew = true });
+        using var store = new StoreCluster("paxos");
         store.Cluster.Node("1.3").Crash();
         store.Advance(10);
         Reply? scan = null;

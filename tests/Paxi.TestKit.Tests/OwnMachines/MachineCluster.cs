@@ -12,7 +12,9 @@ namespace Paxi.TestKit.Tests.OwnMachines;
 internal sealed class MachineCluster : IDisposable
 {
     /// <param name="third">What 3.1 runs instead.</param>
-    public MachineCluster(string algorithm, Func<IStateMachine> machine, Func<IStateMachine>? third = null, string settings = "")
+    public MachineCluster(
+        string algorithm, Func<IStateMachine> machine, Func<IStateMachine>? third = null, string settings = "",
+        bool isNew = false)
     {
         Cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions
         {
@@ -21,6 +23,7 @@ internal sealed class MachineCluster : IDisposable
             SpareZones = 1,
             StateMachine = machine,
             Settings = settings,
+            IsNew = isNew,
         });
         Cluster.Machines[ReplicaId.Parse("3.1")] = third ?? machine;
         Cluster.Start();

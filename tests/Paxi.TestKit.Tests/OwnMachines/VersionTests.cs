@@ -121,6 +121,21 @@ public sealed class VersionTests
         }
     }
 
+    [Theory]
+    [InlineData(2, "0")]
+    [InlineData(1, Lacks + "has not told its version")]
+    public void A_new_cluster_needs_only_a_quorum_for_the_version_that_all_voters_began_with(int third, string reply)
+    {
+        using var bank = new MachineCluster("paxos", () => new Bank(), () => new Bank(version: third), isNew: true);
+        bank.Wait(3);
+        bank.Cluster.Node("3.1").Crash();
+        bank.Cluster.Node("1.1").Restart();
+        bank.Cluster.Node("2.1").Restart();
+        bank.Wait(3);
+
+        Assert.StartsWith(reply, bank.Do("sweep ann bob"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_command_that_comes_with_the_start_waits_for_the_versions()
     {

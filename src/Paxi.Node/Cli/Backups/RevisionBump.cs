@@ -28,7 +28,7 @@ internal static class RevisionBump
             [
                 "Revisions, fencing tokens and lease IDs continue above all earlier ones. Every watch fails, "
                 + "and every lease expires with its keys and locks. Other keys do not change.",
-                "This command needs the members permission. The first time it is used in a cluster, "
+                "This command needs the members permission. The first time it is used in an upgraded cluster, "
                 + "every voter must be running. It is safe to repeat while clients are stopped.",
                 StoreSubcommands.Outcomes,
             ],
