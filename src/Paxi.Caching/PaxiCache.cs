@@ -218,6 +218,12 @@ public sealed class PaxiCache : IDistributedCache
         {
             return false;
         }
+        catch (PaxiFailedException)
+        {
+            // A full store grants the lease from its reserve for locks, and then refuses the write.
+            await RevokeAsync(last, token).ConfigureAwait(false);
+            throw;
+        }
     }
 
     private async Task<ConditionalResult> WriteAsync(Condition[] when, StoreOperation[] then, CancellationToken token)

@@ -79,8 +79,11 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
         await SendAsync(new Scan(KeyRange.Of(key)) { Mode = ReadMode.Log }, cancellation).ConfigureAwait(false)
             is ScanResult { Entries: [var entry] } ? entry : null;
 
-    private async Task<long> GrantAsync(CancellationToken cancellation) =>
-        ((LeaseResult)await SendAsync(new GrantLease(settings.TimeoutSettings.HeartbeatTimeout), cancellation).ConfigureAwait(false)).Id;
+    private async Task<long> GrantAsync(CancellationToken cancellation)
+    {
+        var grant = new GrantLease(settings.TimeoutSettings.HeartbeatTimeout) { Id = LeaseRenewer.NewLockId() };
+        return ((LeaseResult)await SendAsync(grant, cancellation).ConfigureAwait(false)).Id;
+    }
 
     /// <summary>Whether the grant still stands, and the key is on it.</summary>
     private async Task<bool> RenewAsync(long grant, CancellationToken cancellation) =>

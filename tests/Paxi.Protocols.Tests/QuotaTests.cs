@@ -23,48 +23,37 @@ public sealed class QuotaTests
     public static TheoryData<string> Names => EveryProtocolTests.Names;
 
     [Theory]
-    [InlineData("wpaxos")]
-    [InlineData("epaxos")]
-    public void The_holder_of_a_lock_in_a_single_key_renews_and_releases_it_in_a_full_store(string name)
+    [InlineData("raft", true)]
+    [InlineData("wpaxos", true)]
+    [InlineData("epaxos", true)]
+    [InlineData("raft", false)]
+    [InlineData("paxos", false)]
+    [InlineData("wpaxos", false)]
+    [InlineData("epaxos", false)]
+    public void A_replica_that_lags_behind_the_deletes_limits_nobody(string name, bool hangsDisk)
     {
         using var cluster = Start(name);
-        var (client, keys) = (cluster.AddClient(), new KeyLock("job"));
-        var record = new LockRecord(1, IsHeld: true, 1, Write: 1, TimeSpan.FromSeconds(10), 0, 1, default);
-        Assert.True(Succeeds(keys.Replace(null, record)));
-        Fill(client);
-        LowerQuotaToUsage(cluster);
-
-        AssertFull(client.Execute(new KeyLock("new").Replace(null, record)));
-        AssertFull(client.Execute(keys.Renew(record with { Write = 2, Value = new byte[ValueBytes] })));
-        Assert.True(Succeeds(keys.Renew(record with { Write = 2 })));
-        Assert.True(Succeeds(keys.Release(record)));
-
-        bool Succeeds(Conditional command) => client.Execute(command).Store is ConditionalResult { Succeeded: true };
-    }
-
-    [Theory]
-    [InlineData("paxos", 0, 0)]
-    [InlineData("wpaxos", 1, 5)]
-    [InlineData("epaxos", 1, 5)]
-    public void Keys_that_look_like_locks_grow_only_into_the_reserve(string name, int least, int most)
-    {
-        using var cluster = Start(name);
-        var client = cluster.AddClient();
-        string[] keys = [.. Enumerable.Range(0, 20).Select(static number => $"{number}/.lock/state")];
-        Assert.All(keys, key => Assert.Null(client.Execute(Large(key, bytes: 1)).Error));
-        Fill(client);
-        LowerQuotaToUsage(cluster);
-
-        var grown = 0;
-        foreach (var key in keys)
+        var at = cluster.Protocol.ProposesAnywhere ? cluster.Replicas[0] : cluster.Leader!.Value;
+        var (client, lagging) = (cluster.AddClient([at]), cluster.Replicas.Last(replica => replica != at));
+        Assert.Null(client.Execute(Large("k", 150_000)).Error);
+        cluster.World.Advance(Settle);
+        if (hangsDisk)
         {
-            var hasValue = new Condition(KeyRange.Of(key), EntryField.Value, Relation.Greater);
-            var reply = client.Execute(new Conditional([hasValue], [new Put(key, new byte[4096])], []));
-            grown += reply.Store is ConditionalResult { Succeeded: true } ? 1 : 0;
-            cluster.World.Advance(ClusterQuota.Interval);
+            cluster.Node(lagging).Disk.Stall(TimeSpan.FromHours(1));
+        }
+        else
+        {
+            foreach (var other in cluster.Replicas.Remove(lagging))
+            {
+                cluster.Network.Link(other.ToString(), lagging.ToString()).Loss = 1;
+            }
         }
 
-        Assert.InRange(grown, least, most);
+        Assert.Null(client.Execute(new Delete("k")).Error);
+        cluster.World.Advance(4 * Settle);
+
+        Assert.Null(client.Execute(Large("k", 140_000)).Error);
+        AssertFull(client.Execute(Large("k", 130_000)));
     }
 
     [Theory]
@@ -280,10 +269,11 @@ public sealed class QuotaTests
         cluster.Do(at, new Put("lock/7", new byte[100]) { Lease = 7 });
         cluster.Do(at, new Put("other", new byte[100]));
         Assert.Equal(new QuotaChanged(null), cluster.AskReplica(at, new ChangeQuota(1, 1)));
+        cluster.Pass();
 
         var put = new Put("new", new byte[1]);
         var nested = new Conditional([], [], [new Conditional([], [put], [])]);
-        Assert.All<Command>([put, nested, new GrantLease(TimeSpan.FromMinutes(1))], command =>
+        Assert.All<Command>([put, nested, new GrantLease(TimeSpan.FromHours(1))], command =>
             Assert.Equal(StoreFault.Full, Assert.IsType<StoreRefusal>(cluster.Send(at, command).Store).Fault));
         AssertFull(cluster.Send(at, new Transact([new Delete("other"), Large("new")])));
         AssertFull(cluster.Send(at, new CompareAndSet("new", null, new byte[1])));
@@ -335,12 +325,6 @@ public sealed class QuotaTests
         cluster.Start();
         cluster.World.Advance(Settle);
         return cluster;
-    }
-
-    private static void LowerQuotaToUsage(SimulatedCluster cluster)
-    {
-        cluster.World.Advance(4 * Settle);
-        Change(cluster, new ChangeQuota(1, cluster.Replicas.Max(replica => Figure(cluster, replica, "quota_used"))));
     }
 
     private static Set Large(string key, int bytes = ValueBytes) =>

@@ -19,9 +19,6 @@ internal sealed class ClusterQuota
 
     private const byte KernelTable = 0;
 
-    /// <summary>A report counts for this many intervals, so a replica that is down does not block writes.</summary>
-    private const int ReportLifetime = 12;
-
     /// <summary>Intervals between two notes that only repeat a change.</summary>
     private const int RepeatEvery = 8;
 
@@ -36,7 +33,7 @@ internal sealed class ClusterQuota
     private readonly IActorRef _gateway;
     private readonly long _defaultBytes;
     private readonly bool _isInvolved;
-    private readonly Dictionary<ReplicaId, (ReplicaFill Fill, long Tick)> _reports = [];
+    private readonly UsageReports _reports;
 
     /// <summary>The other voters, and non-voters that pass requests on. The links bound their number.</summary>
     private readonly SortedSet<ReplicaId> _listeners;
@@ -47,8 +44,9 @@ internal sealed class ClusterQuota
 
     /// <param name="gateway">Gets <see cref="Persisted"/>.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    public ClusterQuota(ReplicaContext context, IActorRef gateway, long defaultBytes)
+    public ClusterQuota(ReplicaContext context, ProtocolPromises promises, IActorRef gateway, long defaultBytes)
     {
+        _reports = new UsageReports(promises.OneLog || promises.StoresEveryKey);
         (_context, _gateway, _defaultBytes) = (context, gateway, defaultBytes);
         _isInvolved = context.Epoch.Involves(context.Self);
         _listeners = [.. context.Epoch.Members.Remove(context.Self)];
@@ -57,19 +55,13 @@ internal sealed class ClusterQuota
     }
 
     /// <summary>The replica with the least room among those that take part in the protocol.</summary>
-    public ReplicaFill Fullest
-    {
-        get
-        {
-            var fullest = Counted;
-            foreach (var (fill, _) in _reports.Values)
-            {
-                fullest = fill.FreeBytes < fullest.FreeBytes ? fill : fullest;
-            }
+    public ReplicaFill Fullest => _reports.Fullest(Counted);
 
-            return fullest;
-        }
-    }
+    /// <summary>The most that locks take at one of those replicas.</summary>
+    public long LockBytes => Math.Max(_isInvolved ? _context.Usage.LockBytes : 0, _reports.LockBytes);
+
+    /// <inheritdoc cref="StoreUsage.RoomBelowLimit"/>
+    public long RoomBelowLimit => _isInvolved ? _context.Usage.RoomBelowLimit : long.MaxValue;
 
     public IEnumerable<KeyValuePair<string, string>> Status =>
     [
@@ -124,8 +116,16 @@ internal sealed class ClusterQuota
             // removed may not know it yet.
             if (note.Change == _change && _context.Epoch.Involves(note.Fill.Replica))
             {
-                _reports[note.Fill.Replica] = (note.Fill, _tick);
+                _reports.Add(note.Fill);
             }
+        }
+    }
+
+    public void Take(LockUsageNote note)
+    {
+        if (HasClusterId && _context.Epoch.Involves(note.From))
+        {
+            _reports.Add(note);
         }
     }
 
@@ -135,15 +135,13 @@ internal sealed class ClusterQuota
     public void Tick()
     {
         _tick++;
-        foreach (var (replica, report) in _reports)
+        if (_isInvolved)
         {
-            if (_tick - report.Tick > ReportLifetime)
-            {
-                _reports.Remove(replica);
-            }
+            _reports.Add(Own);
         }
 
-        var isHalfFull = Counted is var own && own.UsedBytes >= own.FreeBytes;
+        _reports.Tick();
+        var isHalfFull = Counted.IsHalfFull || _reports.NeedsAll;
         if (isHalfFull || _wasHalfFull || (_change.Version > 0 && _tick % RepeatEvery == 1))
         {
             SendNotes();
@@ -190,9 +188,14 @@ internal sealed class ClusterQuota
     private void SendNotes()
     {
         var note = new QuotaNote(Own, _change);
+        var locks = new LockUsageNote(_context.Self, _context.Usage.LockBytes);
         foreach (var listener in HasClusterId ? _listeners : [])
         {
             _context.Links.Send(listener, note);
+            if (locks.Bytes >= LockReserve.ReportedFromBytes)
+            {
+                _context.Links.Send(listener, locks);
+            }
         }
     }
 }

@@ -159,7 +159,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             case LeaderChanged changed:
                 Follow(changed);
                 break;
-            case QuotaNote or QuotaDue:
+            case QuotaNote or LockUsageNote or QuotaDue:
                 _quota?.Take((IAdmissionMessage)message);
                 _admission.FollowQuota(_quota?.Cluster.QuotaBytes ?? long.MaxValue);
                 break;

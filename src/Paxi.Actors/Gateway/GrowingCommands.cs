@@ -7,56 +7,96 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Quotas;
 
-/// <summary>Tells the commands that store a value or a lease from those that only read, delete or renew.</summary>
+/// <summary>What a command may add to the store. A full store refuses the later ones first.</summary>
+internal enum Growth
+{
+    /// <summary>It only reads, deletes or renews.</summary>
+    None,
+
+    /// <summary>A write of a lock that expires or replaces a record. It may use the whole reserve.</summary>
+    Lock,
+
+    /// <summary>
+    /// A write that locks need, but that can accumulate: a lease of unknown purpose, or a new key that never expires.
+    /// It may use half of the reserve, so that it cannot stop the other locks.
+    /// </summary>
+    Accumulating,
+
+    /// <summary>Anything else that is stored. It must fit into the quota.</summary>
+    Data,
+}
+
+/// <summary>Finds the <see cref="Growth"/> of a client's command.</summary>
 internal static class GrowingCommands
 {
-    /// <summary>Whether a command of a client may make the store larger. False for malformed bytes.</summary>
-    /// <param name="exceptLocks">Whether to leave out writes that replace the record of a lock in a single key.</param>
-    public static bool MayGrow(ReadOnlyMemory<byte> body, bool exceptLocks = false)
+    /// <summary>A client whose put is refused may leave its lease behind, which then takes room for so long.</summary>
+    private static readonly TimeSpan MaxUnknownLease = TimeSpan.FromMinutes(10);
+
+    /// <param name="hasTotalOrder">Without one, no lock uses a lease.</param>
+    /// <returns><see cref="Growth.None"/> for malformed bytes.</returns>
+    public static Growth Classify(ReadOnlyMemory<byte> body, bool hasTotalOrder)
     {
         try
         {
             Continuation.TrySplit(body, out _, out body);
             SiblingsCodec.TrySplit(body, out _, out body);
             return StoreRequest.IsOne(body.Span)
-                ? MayGrowStore(StoreRequest.CommandOf(body), exceptLocks)
-                : MayGrowPlain(body.Span);
+                ? OfStore(StoreRequest.CommandOf(body), hasTotalOrder)
+                : OfPlain(body.Span);
         }
         catch (Exception malformed) when (malformed is InvalidCommandException or WireFormatException)
         {
             // Whoever executes it gives the better error.
-            return false;
+            return Growth.None;
         }
     }
 
-    private static bool MayGrowStore(ReadOnlyMemory<byte> command, bool exceptLocks) =>
+    private static Growth OfStore(ReadOnlyMemory<byte> command, bool hasTotalOrder) =>
         StoreBodies.CodeOf(command.Span) switch
         {
-            StoreCode.Put or StoreCode.GrantLease or StoreCode.RestoreEntries => true,
-            StoreCode.Large when StoreBodies.CodeInLarge(command.Span) == StoreCode.None => MayGrowPlain(command.Span),
-            StoreCode.Conditional or StoreCode.Large => HasPut(StoreCommandReader.Read(command), exceptLocks),
-            _ => false,
+            StoreCode.Put or StoreCode.RestoreEntries => Growth.Data,
+            StoreCode.Large when StoreBodies.CodeInLarge(command.Span) == StoreCode.None => OfPlain(command.Span),
+            StoreCode.Conditional or StoreCode.Large or StoreCode.GrantLease =>
+                Of(StoreCommandReader.Read(command), null, hasTotalOrder),
+            _ => Growth.None,
         };
 
-    private static bool HasPut(StoreCommand command, bool exceptLocks) =>
-        (command is Put put && !KeyLeases.IsRenewal(put))
-        || (command is Conditional branches && (branches.Else.Any(inner => HasPut(inner, exceptLocks))
-            || (!(exceptLocks && KeepsLock(branches)) && branches.Then.Any(inner => HasPut(inner, exceptLocks)))));
+    /// <param name="holds">The conditions that hold in the command's branch; null outside a transaction.</param>
+    private static Growth Of(StoreCommand command, IReadOnlyList<Condition>? holds, bool hasTotalOrder) => command switch
+    {
+        GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
+        GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.Accumulating : Growth.Data,
+        Put put when KeyLeases.IsRenewal(put) => Growth.None,
+        Put put when holds is not null && IsOfLock(put, hasTotalOrder) =>
+            put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) ? Growth.Lock : Growth.Accumulating,
+        Put => Growth.Data,
+        Conditional branches => (Growth)Math.Max(
+            (int)OfBranch(branches.Then, branches.When, hasTotalOrder),
+            (int)OfBranch(branches.Else, [], hasTotalOrder)),
+        _ => Growth.None,
+    };
 
-    /// <summary>The holder of a lock in a single key renews and releases it by overwriting that key.</summary>
-    private static bool KeepsLock(Conditional conditional) =>
-        conditional.Then is [Put put] && LockWrites.ReplacesRecord(put, conditional.When);
+    /// <summary>A lock writes one key at a time.</summary>
+    private static Growth OfBranch(IEnumerable<StoreCommand> branch, IReadOnlyList<Condition> when, bool hasTotalOrder)
+    {
+        var writes = branch.Select(part => Of(part, when, hasTotalOrder))
+            .Where(static growth => growth != Growth.None).Take(2).ToList();
+        return writes.Count > 1 ? Growth.Data : writes.FirstOrDefault();
+    }
 
-    private static bool MayGrowPlain(ReadOnlySpan<byte> command)
+    private static bool IsOfLock(Put put, bool hasTotalOrder) => put.Value.Length <= LockWrites.SmallRecordBytes
+        && (hasTotalOrder || put.Lease == 0) && LockWrites.IsLockKey(put.Key, put.Lease);
+
+    private static Growth OfPlain(ReadOnlySpan<byte> command)
     {
         for (var reader = new KeyValueReader(command); !command.IsEmpty && reader.Next();)
         {
             if (reader.Operation is KeyValueOperation.Set or KeyValueOperation.CompareAndSet)
             {
-                return true;
+                return Growth.Data;
             }
         }
 
-        return false;
+        return Growth.None;
     }
 }

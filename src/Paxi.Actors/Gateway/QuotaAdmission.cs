@@ -14,15 +14,13 @@ namespace Paxi.Actors.Quotas;
 /// <summary>
 /// Refuses writes for which the fullest replica has no room. It runs before the log, so a command's effect never
 /// depends on the memory of a replica. Only the gateway that the client contacted decides, and only once for each
-/// attempt. A client that has made a single attempt therefore knows that a refused write had no effect.
+/// attempt. A client that has made a single attempt therefore knows that a refused write had no effect. Locks
+/// continue from the <see cref="LockReserve"/>.
 /// </summary>
 internal sealed class QuotaAdmission : AdmissionFilter
 {
     /// <summary>What a command may add beyond its own bytes: the rows of a new key.</summary>
     private const int CommandOverheadBytes = 256;
-
-    /// <summary>Writes that keep a lock in a single key may exceed the quota by this percentage.</summary>
-    private const int LockReservePercent = 10;
 
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
@@ -31,12 +29,15 @@ internal sealed class QuotaAdmission : AdmissionFilter
     private readonly ILoggingAdapter _log;
     private readonly WritesInFlight _inFlight;
 
+    /// <summary>The part that was admitted from the reserve, which other traffic must not use up.</summary>
+    private readonly WritesInFlight _locksInFlight;
+
     /// <summary>
     /// Such a protocol first answers a write with <see cref="CommandStatus.Continue"/>. A client would take a late
     /// refusal of that first step for a refusal of the second one, which may have had an effect.
     /// </summary>
     private readonly bool _refusesOnlyContinued;
-    private readonly bool _hasKeyLocks;
+    private readonly bool _hasTotalOrder;
     private TimeSpan _nextWarning;
     private bool _isRefusing;
 
@@ -48,9 +49,10 @@ internal sealed class QuotaAdmission : AdmissionFilter
     {
         (_context, _gateway, _log) = (context, gateway, actor.GetLogger());
         _inFlight = new WritesInFlight(Time);
+        _locksInFlight = new WritesInFlight(Time);
         _refusesOnlyContinued = protocol.Promises is { Order: CommandOrder.None, TakesCopies: true };
-        _hasKeyLocks = !protocol.Promises.OneLog;
-        Cluster = new ClusterQuota(context, actor.Self, defaultBytes);
+        _hasTotalOrder = protocol.Promises.OneLog;
+        Cluster = new ClusterQuota(context, protocol.Promises, actor.Self, defaultBytes);
     }
 
     public ClusterQuota Cluster { get; }
@@ -65,6 +67,10 @@ internal sealed class QuotaAdmission : AdmissionFilter
         if (message is QuotaNote note)
         {
             Cluster.Take(note);
+        }
+        else if (message is LockUsageNote locks)
+        {
+            Cluster.Take(locks);
         }
         else
         {
@@ -87,8 +93,9 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
         _inFlight.Expire();
         var fullest = Cluster.Fullest;
-        var fits = CostOf(batch) <= fullest.FreeBytes - _inFlight.Bytes;
-        if ((fits ? batch : WithoutExcess(batch, fullest)) is { } admitted)
+        var room = Math.Min(fullest.FreeBytes, Cluster.RoomBelowLimit);
+        var fits = CostOf(batch) <= room - _inFlight.Bytes;
+        if ((fits ? batch : WithoutExcess(batch, fullest, room)) is { } admitted)
         {
             _inFlight.Add(admitted.Session, CostOf(admitted), admitted.Count);
             Pass(admitted);
@@ -101,17 +108,19 @@ internal sealed class QuotaAdmission : AdmissionFilter
         if (!_isRefusing)
         {
             _inFlight.Release(reply);
+            _locksInFlight.Release(reply);
         }
     }
 
     private static long CostOf(Batch batch) => batch.Payload.Length + ((long)batch.Count * CommandOverheadBytes);
 
     /// <summary>Answers the writes that do not fit, and returns the other commands; null if there are none.</summary>
-    private IncomingBatch? WithoutExcess(IncomingBatch batch, ReplicaFill fullest)
+    private IncomingBatch? WithoutExcess(IncomingBatch batch, ReplicaFill fullest, long room)
     {
+        _locksInFlight.Expire();
         IncomingBatch? admitted = null;
         var pending = _inFlight.Bytes;
-        byte[]? plainRefusal = null, storeRefusal = null;
+        byte[]? plainRefusal = null, storeRefusal = null, lockRefusal = null;
         _isRefusing = true;
         Sort(batch, Classify, part => admitted = part);
         _isRefusing = false;
@@ -119,18 +128,25 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
         Verdict Classify(ReadOnlyMemory<byte> body)
         {
-            if ((_refusesOnlyContinued && !Continuation.Begins(body.Span)) || !GrowingCommands.MayGrow(body))
+            var growth = _refusesOnlyContinued && !Continuation.Begins(body.Span)
+                ? Growth.None
+                : GrowingCommands.Classify(body, _hasTotalOrder);
+            if (growth == Growth.None)
             {
                 return new(Route.Pass, body);
             }
 
             var cost = body.Length + CommandOverheadBytes;
-            var excess = pending + cost - fullest.FreeBytes;
-            if (excess <= 0 || (_hasKeyLocks && excess <= fullest.QuotaBytes / 100 * LockReservePercent
-                && !GrowingCommands.MayGrow(body, exceptLocks: true)))
+            if (pending + cost <= room || (growth != Growth.Data && TryReserve(batch.Session, growth, cost, fullest)))
             {
                 pending += cost;
                 return new(Route.Pass, body);
+            }
+
+            if (growth != Growth.Data)
+            {
+                return new(Route.Refuse, lockRefusal ??= StoreRefusals.Body(
+                    StoreFault.Full, Explain(fullest, pending, ", and the reserve for locks is used up")));
             }
 
             return new(Route.Refuse, StoreRequest.IsOne(body.Span)
@@ -139,12 +155,25 @@ internal sealed class QuotaAdmission : AdmissionFilter
         }
     }
 
-    private string Explain(ReplicaFill fullest, long pending)
+    private bool TryReserve(ulong session, Growth growth, int cost, ReplicaFill fullest)
     {
-        var line = $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
-            + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"
-            + (pending > 0 ? $", and {StoreQuota.Format(pending)} are being written" : "")
-            + "; delete keys, or raise the quota with `paxi quota SIZE`";
+        if (_locksInFlight.Bytes + cost > LockReserve.RoomFor(growth, fullest, Cluster.LockBytes))
+        {
+            return false;
+        }
+
+        _locksInFlight.Add(session, cost, commands: 1);
+        return true;
+    }
+
+    private string Explain(ReplicaFill fullest, long pending, string detail = "")
+    {
+        var line = Cluster.RoomBelowLimit < fullest.FreeBytes
+            ? $"{StoreQuota.Refusal}: it has reached its maximum size, which no quota raises{detail}; delete keys"
+            : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
+                + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"
+                + (pending > 0 ? $", and {StoreQuota.Format(pending)} are being written" : "")
+                + $"{detail}; delete keys, or raise the quota with `paxi quota SIZE`";
         if (Time.MonotonicClock >= _nextWarning)
         {
             _nextWarning = Time.MonotonicClock + WarningInterval;

@@ -7,7 +7,7 @@ namespace Paxi.Actors.Quotas;
 
 /// <summary>
 /// From gateway to gateway: how full the sender is, and the newest change of the quota that it knows. A replica sends
-/// none until it is half full or an operator has set a quota. Release 0.2.0 skips the message.
+/// none until it or a peer is half full or an operator has set a quota. Release 0.2.0 skips the message.
 /// </summary>
 internal sealed record QuotaNote(ReplicaFill Fill, ChangeQuota Change) : IWireMessage, IAdmissionMessage
 {
@@ -38,6 +38,8 @@ internal sealed record QuotaNote(ReplicaFill Fill, ChangeQuota Change) : IWireMe
 internal readonly record struct ReplicaFill(ReplicaId Replica, long UsedBytes, long QuotaBytes)
 {
     public long FreeBytes => QuotaBytes - UsedBytes;
+
+    public bool IsHalfFull => UsedBytes >= FreeBytes;
 
     /// <summary>Whether more than 95 % of the quota is used, and a value of the largest size no longer fits.</summary>
     public bool IsFull => FreeBytes < Math.Min(QuotaBytes / 20, KeyValueStore.MaxValueBytes);

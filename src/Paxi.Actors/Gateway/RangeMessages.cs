@@ -55,7 +55,7 @@ internal static class RangeWire
     }
 
     /// <summary>The highest one below that of the stamp.</summary>
-    private static byte FreeTag(WireRegistry registry)
+    public static byte FreeTag(WireRegistry registry)
     {
         var tag = (byte)(registry.StampTag - 1);
         while (registry.Find(tag) is not null)

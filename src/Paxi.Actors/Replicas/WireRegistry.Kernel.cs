@@ -21,6 +21,7 @@ public sealed partial class WireRegistry
         protocol.RegisterMessages(registry);
         QuotaNote.Register(registry);
         RangeWire.Register(registry);
+        LockUsageNote.Register(registry);
         return registry;
     }
 }

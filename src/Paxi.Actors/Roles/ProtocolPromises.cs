@@ -40,6 +40,12 @@ public sealed record ProtocolPromises(
     /// </summary>
     public bool WatchesKeys { get; init; }
 
+    /// <summary>
+    /// Whether every replica stores every key once, which <see cref="OneLog"/> implies. The quota then treats a replica
+    /// that stays fuller than the majority as lagging.
+    /// </summary>
+    public bool StoresEveryKey { get; init; }
+
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;
 

@@ -26,6 +26,25 @@ internal sealed class StoreUsage
 
     internal long HeldBytes => _stores.Sum(static store => store.HeldBytes);
 
+    internal long LockBytes => _stores.Sum(static store => store.LockBytes);
+
+    /// <summary>
+    /// The room for data below the stores' own size limit, which no quota raises. The last 1/64 is left to locks.
+    /// </summary>
+    internal long RoomBelowLimit
+    {
+        get
+        {
+            var room = long.MaxValue;
+            foreach (var store in _stores)
+            {
+                room = Math.Min(room, store.MaxContentBytes - (store.MaxContentBytes / 64) - store.ContentBytes);
+            }
+
+            return room;
+        }
+    }
+
     /// <summary>What counts towards the quota.</summary>
     internal long Bytes
     {

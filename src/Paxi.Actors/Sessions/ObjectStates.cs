@@ -117,6 +117,12 @@ public abstract class ObjectStates
     /// <summary>All 0 unless the object is a key of the key-value store that has a revision.</summary>
     internal virtual KeyRecord RecordOf(ObjectKey key, byte[]? state) => default;
 
+    /// <summary>
+    /// Whether a protocol that reads states only when they are used should read this one at once. The store must have
+    /// the keys of locks to count them towards their reserve.
+    /// </summary>
+    public virtual bool LoadsEagerly(ObjectKey key) => false;
+
     /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
     /// <param name="change">In bytes; negative when they are released.</param>
     public virtual void CountBytes(long change)

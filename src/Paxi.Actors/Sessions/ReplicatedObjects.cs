@@ -251,6 +251,9 @@ public sealed class ReplicatedObjects : ObjectStates
 
     public override void CountBytes(long change) => _store?.ObjectBytes += change;
 
+    /// <inheritdoc/>
+    public override bool LoadsEagerly(ObjectKey key) => _store is not null && LockWrites.IsLockKey(key.Span, lease: 0);
+
     internal override KeyRecord RecordOf(ObjectKey key, byte[]? state) =>
         state is null ? _store?.RecordOf(key) ?? default : RecordIn(state);
 

@@ -109,7 +109,8 @@ internal sealed class HeldLock : IClientLock
         options ??= new LockOptions();
         var value = Encoding.UTF8.GetBytes(options.Value);
         store.ThrowIfEnded(cancellation);
-        var lease = (HeldLease)await store.Leases.GrantAsync(options.TimeToLive, cancellation).ConfigureAwait(false);
+        var lease = (HeldLease)await store.Leases.GrantAsync(options.TimeToLive, LeaseRenewer.NewLockId(), cancellation)
+            .ConfigureAwait(false);
         var lockKeys = new LockKeys(store, name);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, lease.Lost);
         HeldLock? held = null;

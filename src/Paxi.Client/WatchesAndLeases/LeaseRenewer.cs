@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.Store;
 
@@ -24,11 +25,14 @@ internal sealed class LeaseRenewer(StoreClient store)
     private long _wakesAt;
     private bool _isRunning;
 
-    public async Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation)
+    public Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation) =>
+        GrantAsync(timeToLive, NewId(), cancellation);
+
+    public async Task<ILease> GrantAsync(TimeSpan timeToLive, long id, CancellationToken cancellation)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
         var sentAt = store.Now;
-        var grant = new GrantLease(timeToLive) { Id = NewId(), HasPriority = true };
+        var grant = new GrantLease(timeToLive) { Id = id, HasPriority = true };
         var granted = await store.DoAsync<LeaseResult>(grant, cancellation).ConfigureAwait(false);
         return Keep(new HeldLease(store, granted.Id, granted.TimeToLive), sentAt);
     }
@@ -111,6 +115,9 @@ internal sealed class LeaseRenewer(StoreClient store)
     /// </summary>
     public static long NewId() =>
         Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
+
+    /// <summary>An ID with which a full store grants the lease from its reserve for locks.</summary>
+    public static long NewLockId() => LockWrites.LeaseId(NewId());
 
     private void Confirm(HeldLease lease, long sentAt)
     {

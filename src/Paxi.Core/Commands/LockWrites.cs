@@ -1,8 +1,13 @@
+using System.Globalization;
+using System.Text;
 using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
-/// <summary>What a gateway knows of the locks that clients keep in single keys.</summary>
+/// <summary>
+/// Recognizes the keys of locks and elections, for which a full store has a reserve. The gateway admits writes by these
+/// rules, and the store counts keys by the same rules.
+/// </summary>
 internal static class LockWrites
 {
     /// <summary>Follows the name of a lock in the key that holds its record.</summary>
@@ -11,13 +16,34 @@ internal static class LockWrites
     /// <summary>A larger record counts as ordinary data, so it cannot use the reserve above the quota.</summary>
     public const int SmallRecordBytes = 4096;
 
-    /// <summary>
-    /// Whether the put, in the branch that the conditions select, replaces the record of an existing lock by a small
-    /// one. A condition on a value fails for an absent key.
-    /// </summary>
+    private const long LeasePrefix = 0x10CC;
+    private const int LeaseRandomBits = 48;
+
+    /// <summary>Makes a lease ID that tells the replicas that the lease is for a lock.</summary>
+    public static long LeaseId(long random) =>
+        (LeasePrefix << LeaseRandomBits) | (random & ((1L << LeaseRandomBits) - 1));
+
+    public static bool IsLockLease(long lease) => lease >> LeaseRandomBits == LeasePrefix;
+
+    /// <summary>Whether a key with that lease, or 0 for none, belongs to a lock.</summary>
+    public static bool IsLockKey(string key, long lease) => IsLockKey(Encoding.UTF8.GetBytes(key), lease);
+
+    /// <inheritdoc cref="IsLockKey(string, long)"/>
+    public static bool IsLockKey(ReadOnlySpan<byte> key, long lease) => lease == 0
+        ? key.EndsWith("/.lock/state"u8) || key.EndsWith("/.lock/next"u8) || key.EndsWith("/.lock/waited"u8)
+        : IsLockLease(lease) || IsNamedAfter(key, lease) || key.IndexOf("akka/leases/"u8) >= 0;
+
+    /// <summary>Whether the conditions ensure that the key exists. One on the value fails for an absent key.</summary>
     public static bool ReplacesRecord(Put put, IReadOnlyList<Condition> when) =>
-        put is { Lease: 0, Value.Length: <= SmallRecordBytes }
-        && put.Key.EndsWith(StateSuffix, StringComparison.Ordinal)
-        && when.Any(condition => condition is { Field: EntryField.Value, Relation: Relation.Greater }
-            && condition.Range == KeyRange.Of(put.Key));
+        when.Any(condition => condition.Field == EntryField.Value && condition.Range == KeyRange.Of(put.Key));
+
+    /// <summary>etcd's locks and elections end the key with the lease ID in hexadecimal.</summary>
+    public static bool IsNamedAfter(ReadOnlySpan<byte> key, long lease)
+    {
+        var name = key[(key.LastIndexOf((byte)'/') + 1)..];
+        var isNegative = name.StartsWith((byte)'-');
+        return lease != 0 && long.TryParse(
+                name[(isNegative ? 1 : 0)..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
+            && (isNegative ? unchecked(-id) : id) == lease;
+    }
 }

@@ -116,6 +116,9 @@ public sealed partial class KeyValueStore : IBuiltInStore
     /// <summary>The part of <see cref="HeldBytes"/> that <c>ReplicatedObjects</c> counts.</summary>
     internal long ObjectBytes { get; set; }
 
+    /// <summary>The memory that locks take. A lease without keys counts, because a lock begins with one.</summary>
+    internal long LockBytes => _keys.LockBytes + ((_mvcc?.Leases.EmptyCount ?? 0L) * StoreLimits.LeaseBytes);
+
     /// <summary>The number of keys.</summary>
     public int Count => _keys.Count;
 

@@ -9,6 +9,10 @@ namespace Paxi.Actors.StateMachines;
 /// </summary>
 internal sealed class StoredKeys
 {
+    /// <summary>An estimate of what a key takes in the indexes and tables of any protocol, with its lease.</summary>
+    private const int LockOverheadBytes = 768;
+
+    private readonly HashSet<int> _locks = [];
     private readonly KeyTable _table = new();
     private readonly KeyOrder _order;
     private byte[] _packed = [];
@@ -26,6 +30,18 @@ internal sealed class StoredKeys
 
     /// <summary>The part of <see cref="Bytes"/> that is versions other than the newest of each key.</summary>
     public long OldVersionBytes { get; private set; }
+
+    /// <summary>The memory that the keys of locks take. No command's effect may depend on it.</summary>
+    public long LockBytes { get; private set; }
+
+    /// <summary>If the key with that number and lease belongs to a lock, counts it until it is removed.</summary>
+    public void CountIfLock(int number, long lease)
+    {
+        if (LockWrites.IsLockKey(KeyOf(number), lease) && _locks.Add(number))
+        {
+            LockBytes += LockSizeOf(number);
+        }
+    }
 
     /// <summary>
     /// Returns the key's number, or -1 if it is absent. The versions are valid until the next change.
@@ -52,6 +68,7 @@ internal sealed class StoredKeys
         OldVersionBytes += versions.OldSize;
         var number = _table.Add(key, versions);
         _order.Add(number);
+        CountIfLock(number, lease: 0);
         return number;
     }
 
@@ -79,7 +96,7 @@ internal sealed class StoredKeys
         _frozen?.Save(number);
         var replaced = BufferWriting.SizeOfBytes(_table.VersionsOf(number).Newest.Length);
         var growth = _table.Records.Add(ref _table.RecordOf(number), value, versionLimit, array);
-        Bytes += growth;
+        Grow(number, growth);
         OldVersionBytes += growth + replaced - BufferWriting.SizeOfBytes(value.Length);
     }
 
@@ -119,6 +136,7 @@ internal sealed class StoredKeys
         var versions = _table.VersionsOf(number);
         Bytes -= BufferWriting.SizeOfBytes(_table.KeyOf(number).Length) + versions.Size;
         OldVersionBytes -= versions.OldSize;
+        LockBytes -= _locks.Remove(number) ? LockSizeOf(number) : 0;
         _order.Remove(number);
         _table.Remove(number);
     }
@@ -150,10 +168,18 @@ internal sealed class StoredKeys
     {
         _frozen?.Save(number);
         ref var record = ref _table.RecordOf(number);
-        Bytes += versions.Size - before.Size;
+        Grow(number, versions.Size - before.Size);
         OldVersionBytes += versions.OldSize - before.OldSize;
         record = _table.Records.Replace(record, versions);
     }
+
+    private void Grow(int number, long bytes)
+    {
+        Bytes += bytes;
+        LockBytes += _locks.Contains(number) ? bytes : 0;
+    }
+
+    private long LockSizeOf(int number) => LockOverheadBytes + KeyOf(number).Length + VersionsOf(number).Size;
 
     private void Unfreeze()
     {

@@ -18,6 +18,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     private readonly LeaseQueue _waiting = new();
     private readonly LeaseQueue _running = new();
     private readonly Segments<(int First, int Count)> _keys = new();
+    private int _withKeys;
 
     /// <summary>
     /// Maps each lease ID to its time to live and deadline. All are big-endian, and the ID's sign bit is flipped.
@@ -25,6 +26,9 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
     public StoredKeys ById { get; } = new();
 
     public int Count => ById.Count;
+
+    /// <summary>The number of leases without a key.</summary>
+    public int EmptyCount => Count - _withKeys;
 
     public long LastTick { get; set; }
 
@@ -129,6 +133,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
             }
 
             keys.Count--;
+            _withKeys -= keys.Count == 0 ? 1 : 0;
         }
 
         if (to != 0)
@@ -140,6 +145,7 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
                 slots[keys.First - 1].Previous = key + 1;
             }
 
+            _withKeys += keys.Count == 0 ? 1 : 0;
             keys = (key + 1, keys.Count + 1);
         }
     }

@@ -195,6 +195,10 @@ internal sealed class MvccStore
             ref var slot = ref Slots[number];
             Leases.Move(number, slot.Written.Lease, facts.Lease);
             (slot.Written, slot.LastChange) = (facts, lastChange);
+            if (facts.Lease != 0)
+            {
+                Keys.CountIfLock(number, facts.Lease);
+            }
         }
     }
 

@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
@@ -27,8 +28,13 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
 
     public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)
     {
+        // A full store recognizes the key of an election by its lease.
         var result = await AsLeaderAsync(
-            request.Leader, key => new Put(key, Requests.Value(request.Value)) { KeepsLease = true }, context);
+            request.Leader,
+            key => LockWrites.IsNamedAfter(request.Leader.Key.Span, request.Leader.Lease)
+                ? new Put(key, Requests.Value(request.Value)) { Lease = request.Leader.Lease }
+                : new Put(key, Requests.Value(request.Value)) { KeepsLease = true },
+            context);
         return result.Succeeded ? backend.HeaderAlone(result.Revision) : throw Errors.Of(StatusCode.Unknown, "election: not leader");
     }
 

@@ -51,7 +51,8 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
             return await QueueAsync(name, lease, value, call);
         }
 
-        var own = (await backend.WriteAsync<LeaseResult>(new GrantLease(OwnLease), call)).Id;
+        var grant = new GrantLease(OwnLease) { Id = LeaseRenewer.NewLockId() };
+        var own = (await backend.WriteAsync<LeaseResult>(grant, call)).Id;
         try
         {
             return await QueueAsync(name, own, value, call);

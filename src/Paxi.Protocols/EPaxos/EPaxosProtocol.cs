@@ -24,6 +24,7 @@ public sealed class EPaxosProtocol : IProtocol
         {
             Order = CommandOrder.Instances,
             PaxosVotes = true,
+            StoresEveryKey = true,
             ServesWithQuorum = true,
         };
 

@@ -45,6 +45,7 @@ public sealed class WPaxosProtocol : IProtocol
         {
             WatchesKeys = true,
             PaxosVotes = true,
+            StoresEveryKey = true,
         };
 
     public IReadOnlyList<RoleDefinition> Roles { get; }

@@ -128,6 +128,7 @@ internal sealed partial class GroupTable
             _entries.ForEach(table.Count);
             _entries.ForEach(table.NoteResults);
             _entries.ForEach(table.Report);
+            _entries.FindAll(entry => entry.Row.Serves && table._objects.LoadsEagerly(entry.Key)).ForEach(table.Load);
             (table._group == ZoneRules.Wide ? table.Changes : null)?.ReportGap();
             table._tell(new RowsRestored(table._group, _rows));
         }

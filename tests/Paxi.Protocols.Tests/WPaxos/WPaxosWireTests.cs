@@ -122,6 +122,7 @@ public sealed class WPaxosWireTests : IDisposable
             new Beat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
             new Demand(s_from, PerSecond: 70_000),
+            new LockUsageNote(s_from, 1L << 40),
             new RangeQuestion(s_from, ulong.MaxValue, new ScanKeys(KeyRange.Prefix("x")) { Limit = 7, KeysOnly = true }),
             new RangeAnswer(s_from, ulong.MaxValue, 3, [new(key, 0, null), new(other, 2, [4]) { Digest = 5 }], other),
             new TableRequest(s_from, -1, default),

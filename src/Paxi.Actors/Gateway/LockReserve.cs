@@ -1,0 +1,37 @@
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Actors.Quotas;
+
+/// <summary>
+/// The room for locks in a full store. It is measured against what the locks themselves take, so other data cannot use
+/// it up, however far that exceeds the quota.
+/// </summary>
+internal static class LockReserve
+{
+    /// <summary>Below this size, the locks of a replica cannot cause a refusal, and it does not report them.</summary>
+    public const long ReportedFromBytes = MinBytes / 4;
+
+    private const long MinBytes = 1 << 20;
+    private const int Percent = 10;
+
+    /// <summary>The bytes that remain for a write of that kind.</summary>
+    /// <param name="lockBytes">What locks take. Those that fit into the quota do not count.</param>
+    public static long RoomFor(Growth growth, ReplicaFill fill, long lockBytes)
+    {
+        var size = Math.Max(MinBytes, Math.Max(fill.QuotaBytes, fill.UsedBytes) / 100 * Percent);
+        return (growth == Growth.Lock ? size : size / 2) - Math.Min(lockBytes, Math.Max(0, -fill.FreeBytes));
+    }
+}
+
+/// <summary>
+/// Accompanies a <see cref="QuotaNote"/> while the sender stores many locks, because the receiver may not store them
+/// itself. Releases up to 0.3.0 skip the message.
+/// </summary>
+internal sealed record LockUsageNote(ReplicaId From, long Bytes) : IWireMessage, IAdmissionMessage
+{
+    public static void Register(WireRegistry registry) => registry.Register<LockUsageNote>(
+        RangeWire.FreeTag(registry), KernelRoles.Gateway,
+        static (note, writer) => writer.VarInt(note.Bytes),
+        static (ref WireReader reader, ReplicaId from) => new LockUsageNote(from, reader.VarInt()));
+}
