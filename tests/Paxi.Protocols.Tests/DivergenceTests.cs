@@ -295,6 +295,23 @@ public sealed class DivergenceTests
     }
 
     [Fact]
+    public void An_announced_move_is_abandoned_by_taking_its_directory_back()
+    {
+        using var cluster = Started("paxos");
+
+        // The disk is idle, so 1.3 does not know yet that it cannot store the move.
+        cluster.Node(s_three).Disk.Stall(TimeSpan.FromHours(1));
+        BeginMove(cluster, s_two);
+        Run(cluster, 3);
+        Assert.StartsWith("is announcing its move", cluster.StatusOf(s_two)!.Reason, StringComparison.Ordinal);
+
+        AbandonMove(cluster, s_two, cluster.Node(s_two).Disk.TakeImage());
+        Run(cluster, 3);
+        Write(cluster, "new");
+        AssertRun(cluster, s_one, s_two);
+    }
+
+    [Fact]
     public void Two_replicas_can_move_at_once()
     {
         using var cluster = Started("paxos");

@@ -242,7 +242,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case GuardEvent.MoveAnnounced when _afterMove is not null:
                 _reason = "is announcing its move to the other voters. From now on, only this data directory is valid";
-                _log.Info("Replica {0} {1}.", _start.Self, _reason);
+                _log.Warning("Replica {0} {1}.", _start.Self, _reason);
                 break;
             case GuardEvent.MoveRecorded when _afterMove is { } goOn:
                 (_afterMove, _isWaiting) = (null, false);
@@ -334,9 +334,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         (_isWaiting, _afterMove) = (true, () => StartInEpoch(known, acts));
-        _reason = $"has moved from {address}, and waits until enough voters can record that. Start those that are "
-            + "down, or stop this node and start the original again. Keep this data directory until one of them serves";
-        _log.Info("Replica {0} {1}.", _start.Self, _reason);
+        _reason = $"has moved from {address}, and waits until enough voters can record that. If this lasts, start "
+            + "the voters that are down, or return to the original. Keep this data directory until the replica serves";
+        _log.Warning("Replica {0} {1}.", _start.Self, _reason);
         StartLinksWithoutRoles(known, _start.FirstEpoch.Number > _epoch.Number ? _start.FirstEpoch : _epoch);
     }
 
