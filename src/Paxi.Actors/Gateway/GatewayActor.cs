@@ -385,6 +385,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     private void Follow(LeaderChanged changed)
     {
         (_leader, _ballot) = (changed.Leader, changed.Ballot);
+        _context.ReportTerm(_ballot.Counter);
         _admission.Follow(_leader);
         if (_leader is null)
         {

@@ -432,6 +432,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             ? context.WatchedBy((isNext ? _context?.MachineMonitor : null) ?? NewWatch(own))
             : context.WatchedBy((isNext ? _context?.StoreMonitor : null) ?? new StoreMonitor());
         _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
+        _start.Position.Follow(context.StoreMonitor);
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);
         _links.Tell(new LinksActor.StartRoles(
             _starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members)
@@ -499,6 +500,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         StateMachineOf = _start.StateMachineOf is { } ofLog ? log => _start.Usage.Attach(ofLog(log)) : null!,
         Usage = _start.Usage,
         Supported = _start.Supported,
+        Position = _start.Position,
         DefaultQuota = _start.OwnMachine is null ? StoreQuota.DefaultOf(_start.Settings, _start.MemoryBytes) : null,
         Random = random.Fork,
         Observer = _start.Observer,

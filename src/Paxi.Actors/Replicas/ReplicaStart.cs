@@ -87,6 +87,9 @@ public sealed record ReplicaStart
     /// <summary>Follows the stores that the roles create; one for each replica.</summary>
     internal StoreUsage Usage { get; init; } = new();
 
+    /// <summary>Where the replica publishes its term and revision.</summary>
+    internal ReplicaPosition Position { get; init; } = new();
+
     /// <summary>Where all chance of this replica comes from.</summary>
     public required ulong Seed { get; init; }
 

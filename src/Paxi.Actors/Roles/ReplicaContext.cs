@@ -156,6 +156,9 @@ public sealed record ReplicaContext
     /// <summary>Shared by all starts of the roles.</summary>
     internal StoreUsage Usage { get; init; } = new();
 
+    /// <summary>Shared by all starts of the roles.</summary>
+    internal ReplicaPosition Position { get; init; } = new();
+
     /// <summary>Null if the journal's commits are not measured.</summary>
     internal SyncTimer? SyncTimer { get; init; }
 
@@ -185,6 +188,13 @@ public sealed record ReplicaContext
     /// The memory that the table takes. The gateway calls it for every request, so it should only read a counter.
     /// </param>
     public void CountTowardsQuota(Func<long> bytes) => Usage.Attach(bytes);
+
+    /// <summary>
+    /// Reports a term or ballot number for the response headers of the etcd API, which show the highest one.
+    /// <see cref="LeaderChanged"/> does this too. Call it with the term in the journal when the roles start, so that
+    /// the term does not fall while a restarted replica knows no leader.
+    /// </summary>
+    public void ReportTerm(uint term) => Position.RaiseTerm(term);
 
     /// <summary>
     /// The time to add to a timeout for a step that waits for disks, while this replica's disk is slow. It covers four

@@ -166,6 +166,7 @@ public abstract class LogReplica<TState> : SimpleReplica, ILogReplica
 
     private protected sealed override void AfterHandler()
     {
+        Kernel.ReportTerm((uint)Term);
         var leader = LeaderBallot;
         if (leader != _queues.Leader)
         {

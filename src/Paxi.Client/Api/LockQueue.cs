@@ -21,7 +21,12 @@ public static class LockQueue
     /// </exception>
     public static async Task<StoreEntry> WaitAsync(
         IPaxiClient client, string name, long lease, ReadOnlyMemory<byte> value,
-        CancellationToken cancellation = default)
+        CancellationToken cancellation = default) =>
+        (await AcquireAsync(client, name, lease, value, cancellation).ConfigureAwait(false)).Own;
+
+    /// <summary>Like <see cref="WaitAsync"/>, but also returns a revision at which the key was first.</summary>
+    internal static async Task<LockKeys.QueuePosition> AcquireAsync(
+        IPaxiClient client, string name, long lease, ReadOnlyMemory<byte> value, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(name);
@@ -46,7 +51,7 @@ public static class LockQueue
                 .ConfigureAwait(false);
             written = (position.Own, isNew);
             cancellation.ThrowIfCancellationRequested();
-            return (await lockKeys.WaitAsync(position, cancellation).ConfigureAwait(false)).Own;
+            return await lockKeys.WaitAsync(position, cancellation).ConfigureAwait(false);
         }
         catch (Exception fault)
             when (cancellation.IsCancellationRequested && fault is OperationCanceledException or PaxiException)

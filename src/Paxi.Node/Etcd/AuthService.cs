@@ -9,7 +9,8 @@ namespace Paxi.Node.Etcd;
 /// </summary>
 internal sealed class AuthService(Backend backend, CallGuard guard) : Auth.AuthBase
 {
-    public override Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
+    public override async Task<AuthenticateResponse> Authenticate(
+        AuthenticateRequest request, ServerCallContext context)
     {
         if (!guard.IsOn)
         {
@@ -17,9 +18,9 @@ internal sealed class AuthService(Backend backend, CallGuard guard) : Auth.AuthB
         }
 
         guard.LogIn(context, request.Name, request.Password);
-        return Task.FromResult(new AuthenticateResponse { Header = backend.Header(0), Token = request.Password });
+        return new() { Header = await backend.CurrentHeaderAsync(context), Token = request.Password };
     }
 
-    public override Task<AuthStatusResponse> AuthStatus(Nothing request, ServerCallContext context) =>
-        Task.FromResult(new AuthStatusResponse { Header = backend.Header(0), Enabled = guard.IsOn });
+    public override async Task<AuthStatusResponse> AuthStatus(Nothing request, ServerCallContext context) =>
+        new() { Header = await backend.CurrentHeaderAsync(context), Enabled = guard.IsOn };
 }

@@ -2,6 +2,7 @@ using Grpc.Core;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Configuration;
 using Paxi.Node.Etcd.Messages;
@@ -16,7 +17,8 @@ namespace Paxi.Node.Etcd;
 /// <param name="local">Asks it alone.</param>
 /// <param name="roster">Who is where now.</param>
 internal sealed class Backend(
-    PaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<ClusterInfo> roster)
+    PaxiClient client, IPaxiClient local, ReplicaAccess access, Deployment deployment, Func<ClusterInfo> roster,
+    ReplicaPosition position)
     : IDisposable
 {
     private const int MaxInlineEntries = 16;
@@ -24,12 +26,13 @@ internal sealed class Backend(
     /// <summary>At a stop, commands that are under way get so long to be answered.</summary>
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
+
     private static readonly TimeSpan LeastTimeout = TimeSpan.FromMilliseconds(1);
 
     private readonly TimeSpan _timeout = deployment.Client([access.Self]).Timeout;
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _givingUp = new();
-    private uint _term;
 
     public IPaxiClient Client => client;
 
@@ -61,6 +64,8 @@ internal sealed class Backend(
 
     public LargeResponses Large { get; } = new();
 
+    public ReturnedRevision Returned { get; } = new(position);
+
     /// <summary>The deployment's way to read, unless that may be stale: clients of etcd rely on reads that are not.</summary>
     public ReadMode Linearizable { get; } = deployment.Settings.ReadMode != ReadMode.Any
         ? deployment.Settings.ReadMode
@@ -78,8 +83,41 @@ internal sealed class Backend(
 
     public string Protocol => deployment.Protocol.Name;
 
-    public Header Header(long revision) =>
-        new() { ClusterId = roster().Deployment, MemberId = access.Self.Packed, Revision = revision, Term = Math.Max(1, _term) };
+    /// <summary>Creates the header of a response, and records its revision as <see cref="Returned"/>.</summary>
+    public Header Header(long revision)
+    {
+        Returned.Raise(HasTotalOrder ? revision : 0);
+        return new Header
+        {
+            ClusterId = roster().Deployment,
+            MemberId = access.Self.Packed,
+            Revision = revision,
+            Term = Math.Max(1, position.Term),
+        };
+    }
+
+    /// <summary>A header with the latest revision that this node knows.</summary>
+    public Header LatestHeader() => Header(HasTotalOrder ? Math.Max(position.Revision, Returned.Value) : 0);
+
+    /// <summary>The header for a call that does not use the store. It needs no quorum.</summary>
+    public async ValueTask<Header> CurrentHeaderAsync(ServerCallContext call)
+    {
+        if (HasTotalOrder && position.Revision == 0 && Returned.Value == 0)
+        {
+            // A starting replica answers when it has loaded its term and its store.
+            await ReadLocalStatusAsync(call);
+        }
+
+        return LatestHeader();
+    }
+
+    /// <summary>Asks only this node's replica for its <see cref="StoreStatus"/>.</summary>
+    public async Task<Reply> ReadLocalStatusAsync(ServerCallContext call)
+    {
+        await Returned.WaitForReplicaAsync();
+        return await local.SendAsync(
+            new GetStoreStatus { Mode = Serializable, Timeout = StatusTimeout }, call.CancellationToken);
+    }
 
     public HeaderResponse HeaderAlone(long revision) => new() { Header = Header(revision) };
 
@@ -110,11 +148,8 @@ internal sealed class Backend(
             throw Errors.Of(reply, isRepeatable);
         }
 
-        if (reply.Ballot.Counter > _term)
-        {
-            _term = reply.Ballot.Counter;
-        }
-
+        // The reply may come from a leader that this node's replica has not heard of.
+        position.RaiseTerm(reply.Ballot.Counter);
         return reply;
     }
 

@@ -17,7 +17,7 @@ internal sealed class ClusterService(Backend backend) : Cluster.ClusterBase
         }
 
         var roster = backend.Roster;
-        var response = new MemberListResponse { Header = backend.Header(0) };
+        var response = new MemberListResponse { Header = await backend.CurrentHeaderAsync(context) };
         foreach (var id in roster.Replicas.Select(static replica => replica.Id).Union(roster.Epoch?.Members ?? []).Order())
         {
             var member = new Member { Id = id.Packed, Name = id.ToString(), IsLearner = !roster.HasVote(id) };

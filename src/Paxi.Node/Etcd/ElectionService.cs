@@ -20,7 +20,8 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
     {
         using var memory = Reserve(_candidates, request.CalculateSize(), context);
         memory?.EndTransfer();
-        var entry = await locks.WaitAsync(Requests.Key(request.Name), request.Lease, Requests.Value(request.Value), context);
+        var (entry, _, _) = await locks.WaitAsync(
+            Requests.Key(request.Name), request.Lease, Requests.Value(request.Value), context);
         var key = Responses.Bytes(entry.Key);
         var leader = new LeaderKey { Name = request.Name, Key = key, Revision = entry.CreateRevision, Lease = entry.Lease };
         return new CampaignResponse { Header = backend.Header(entry.ModRevision), Leader = leader };

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
@@ -96,7 +97,9 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
             throw SingleKeys.NotOffered(backend.Protocol);
         }
 
-        var reply = await backend.SendLastAsync(plain ?? (Command)operation, call);
+        var reply = operation.Mode == ReadMode.Any && backend.HasTotalOrder && plain is null
+            ? await SerializableReads.SendAsync(backend, operation, call)
+            : await backend.SendLastAsync(plain ?? (Command)operation, call);
         if (plain is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {
             _hasNoOrder = true;

@@ -17,8 +17,8 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
 
     public override async Task<LockResponse> Lock(LockRequest request, ServerCallContext context)
     {
-        var entry = await WaitAsync(Requests.Key(request.Name), request.Lease, default, context);
-        return new LockResponse { Header = backend.Header(entry.ModRevision), Key = Responses.Bytes(entry.Key) };
+        var first = await WaitAsync(Requests.Key(request.Name), request.Lease, default, context);
+        return new LockResponse { Header = backend.Header(first.Revision), Key = Responses.Bytes(first.Own.Key) };
     }
 
     public override async Task<HeaderResponse> Unlock(UnlockRequest request, ServerCallContext context)
@@ -41,8 +41,9 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
         }
     }
 
-    /// <returns>The caller's entry, once it is the first of that name.</returns>
-    public async Task<StoreEntry> WaitAsync(string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
+    /// <returns>The caller's entry once it is the first of that name, and a revision at which it was.</returns>
+    public async Task<LockKeys.QueuePosition> WaitAsync(
+        string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
     {
         guard.Require(call, Rights.Read);
         RefuseKeyLogs();
@@ -70,11 +71,15 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
         }
     }
 
-    private async Task<StoreEntry> QueueAsync(string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
+    private async Task<LockKeys.QueuePosition> QueueAsync(
+        string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
     {
-        StoreEntry? first = null;
-        await backend.HoldAsync(
-            call, async cancellation => first = await LockQueue.WaitAsync(backend.Client, name, lease, value, cancellation));
-        return first!;
+        LockKeys.QueuePosition first = default;
+        await backend.HoldAsync(call, async cancellation =>
+            first = await LockQueue.AcquireAsync(backend.Client, name, lease, value, cancellation));
+
+        // The new holder's serializable reads must include the writes of the previous one.
+        backend.Returned.Raise(first.Revision);
+        return first;
     }
 }

@@ -15,8 +15,6 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     /// <summary>Of etcd, whose interface this is; clients choose by it what they use.</summary>
     public const string Version = "3.6.0";
 
-    private static readonly TimeSpan StatusTimeout = TimeSpan.FromSeconds(1);
-
     /// <summary>Places of their own: a snapshot may keep one for minutes, and no range is to wait for that.</summary>
     private readonly LargeResponses _snapshots = new();
 
@@ -29,17 +27,11 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     /// <summary>Of this replica alone, so that it answers without a quorum too.</summary>
     public override async Task<StatusResponse> Status(Nothing request, ServerCallContext context)
     {
-        var reading = backend.Local.SendAsync(
-            new GetStoreStatus { Mode = backend.Serializable, Timeout = StatusTimeout }, context.CancellationToken);
+        var reading = backend.ReadLocalStatusAsync(context);
         var replica = await backend.Leader.StatusAsync() ?? throw NoAnswer;
         var reply = await reading;
         var store = reply.Store as StoreStatus;
-        var header = backend.Header(store?.Revision ?? 0);
-        if (Ballot.TryParse(replica.Find(KernelRoles.Gateway, "ballot"), null, out var ballot))
-        {
-            header.Term = Math.Max(header.Term, ballot.Counter);
-        }
-
+        var header = store is null ? backend.LatestHeader() : backend.Header(store.Revision);
         var response = new StatusResponse
         {
             Header = header,
@@ -80,7 +72,7 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
             throw Errors.Unimplemented("an alarm cannot be raised by hand; to stop writes, lower the quota");
         }
 
-        var response = new AlarmResponse { Header = backend.Header(0) };
+        var response = new AlarmResponse { Header = await backend.CurrentHeaderAsync(context) };
         if (request.Action == AlarmRequest.Types.Action.Get
             && FullReplica(await backend.Leader.StatusAsync() ?? throw NoAnswer) is { } full)
         {
@@ -107,7 +99,8 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
         var text = LeaderTransfer.Explain(result, access, target);
         return result.Outcome switch
         {
-            TransferOutcome.Transferred or TransferOutcome.AlreadyLeader => backend.HeaderAlone(0),
+            TransferOutcome.Transferred or TransferOutcome.AlreadyLeader =>
+                new HeaderResponse { Header = backend.LatestHeader() },
             TransferOutcome.NotLeader => throw Errors.NotLeader,
             TransferOutcome.InvalidTarget => throw Errors.BadTransferee,
             TransferOutcome.TimedOut => throw Errors.TransferTimedOut,
@@ -122,8 +115,8 @@ internal sealed class MaintenanceService(Backend backend) : Maintenance.Maintena
     /// <summary>
     /// What it would give back is given back already: the store is in memory, and the journal is cut at each snapshot.
     /// </summary>
-    public override Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context) =>
-        Task.FromResult(backend.HeaderAlone(0));
+    public override async Task<HeaderResponse> Defragment(Nothing request, ServerCallContext context) =>
+        new() { Header = await backend.CurrentHeaderAsync(context) };
 
     public override Task Snapshot(Nothing request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context) =>
         backend.HoldAsync(context, async cancellation =>

@@ -23,6 +23,7 @@ internal static class StoreHash
                 + "paxi consensus compares what the replicas hold");
         }
 
+        await backend.Returned.WaitForReplicaAsync();
         var status = await ReadAsync<StoreStatus>(new GetStoreStatus());
         var scan = new Scan(KeyRange.All) { Revision = revision == 0 ? status.Revision : revision };
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -207,6 +207,7 @@ internal sealed class Watcher(
     /// <summary>As compacted, after which clients load their range again.</summary>
     private ValueTask EndAsync(long oldest, string reason = "") => stream.WriteAsync(new WatchResponse
     {
+        // A client that resumed from a revision here would miss the compacted events.
         Header = backend.Header(0),
         WatchId = id,
         Canceled = true,

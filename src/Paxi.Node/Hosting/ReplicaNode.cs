@@ -47,6 +47,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly IJournalStore _store;
     private readonly NodeObserver _observer;
     private readonly StoreUsage _usage = new();
+    private readonly ReplicaPosition _position = new();
     private readonly RequestTimes _requests;
     private readonly WebApplication _host;
     private readonly RestSecurity _security;
@@ -349,6 +350,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Registry = WireRegistry.Of(_deployment.Protocol),
             StateMachine = _deployment.StateMachine,
             Usage = _usage,
+            Position = _position,
             MemoryBytes = memoryBytes,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
             Observer = _observer,
@@ -382,7 +384,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
         _rest.Page = Live.PageEndpoint.Start(
             system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? []);
-        _etcd = _self.Etcd is null ? null : new Backend(client, local, access, _deployment, () => _roster.Now)
+        _etcd = _self.Etcd is null ? null : new Backend(
+            client, local, access, _deployment, () => _roster.Now, _position)
         {
             Frozen = frozen.ReadAsync,
             Metrics = metrics,

@@ -89,6 +89,8 @@ internal sealed class Election(
     /// <param name="isNew">The replica has never promised or voted.</param>
     public void Start(bool isNew)
     {
+        context.ReportTerm(host.Promised.Counter);
+
         // After a membership change the former leader campaigns first, and nobody waits for one that was removed.
         var former = host.Promised.Owner;
         var isVacant = isNew || (context.IsNextEpoch && context.Quorums.IndexOf(former) < 0);

@@ -1,0 +1,125 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using Paxi.Node.Tests.Hosting;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Node.Tests.Etcd;
+
+/// <summary>The terms and revisions that the nodes of a cluster report.</summary>
+[Trait("Category", "processes")]
+public sealed class HeaderTests : IDisposable
+{
+    private const string Key = "{'key':'aw=='}";
+    private const string Serializable = "{'key':'aw==','serializable':true}";
+
+    private static readonly string[] CallsWithoutKeys =
+        ["cluster/member/list", "maintenance/alarm", "auth/status", "maintenance/defragment"];
+
+    private readonly int[] _ports = [.. FreePorts.Take(3)];
+    private readonly HttpClient _http = new();
+
+    public void Dispose() => _http.Dispose();
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    public async Task An_idle_node_reports_the_term_and_revision_even_after_a_restart_without_a_quorum(string algorithm)
+    {
+        await using var cluster = NewCluster(algorithm);
+        var leader = await StartAsync(cluster);
+        var (busy, idle) = (Next(leader), Next(Next(leader)));
+        await cluster.StopAsync(leader);
+        var written = await CallAsync(busy, "kv/put", Key);
+        Assert.True(TermOf(written) > 1, written.ToJsonString());
+        await cluster.UntilAsync("the idle node reports the write", async () =>
+            RevisionOf(await CallAsync(idle, "cluster/member/list")) == RevisionOf(written));
+        await CheckHeadersAsync();
+
+        await Task.WhenAll(cluster.StopAsync(idle), cluster.StopAsync(busy));
+        await cluster.StartAsync(idle);
+        await CheckHeadersAsync();
+
+        async Task CheckHeadersAsync()
+        {
+            foreach (var path in CallsWithoutKeys)
+            {
+                var response = await CallAsync(idle, path);
+                Assert.True(TermOf(response) >= TermOf(written) && RevisionOf(response) > 0, $"{path}: {response}");
+            }
+        }
+    }
+
+    [Fact]
+    public async Task A_follower_shows_its_writes_to_serializable_reads_and_serves_them_without_a_quorum()
+    {
+        await using var cluster = NewCluster("paxos");
+        var leader = await StartAsync(cluster);
+        var (follower, other) = (Next(leader), Next(Next(leader)));
+        for (var round = 0; round < 10; round++)
+        {
+            await WriteAndReadAsync();
+        }
+
+        // The follower's replica learns nothing more, but its node still reaches the others as a client.
+        await cluster.GetAsync(leader, $"drop?id=1.{follower}&t=0");
+        await cluster.GetAsync(other, $"drop?id=1.{follower}&t=0");
+        await WriteAndReadAsync();
+
+        await Task.WhenAll(cluster.AbortAsync(leader), cluster.AbortAsync(other));
+        Assert.Single((await CallAsync(follower, "kv/range", Serializable))["kvs"]!.AsArray());
+
+        async Task WriteAndReadAsync()
+        {
+            var revision = RevisionOf(await CallAsync(follower, "kv/put", Key));
+            Assert.Equal(revision, RevisionOf(await CallAsync(follower, "kv/range", Serializable)));
+            revision = RevisionOf(await CallAsync(follower, "kv/put", Key));
+            var atRevision = $"{{'key':'aw==','serializable':true,'revision':{revision}}}";
+            Assert.Equal(revision, RevisionOf(await CallAsync(follower, "kv/range", atRevision)));
+        }
+    }
+
+    [Fact]
+    public async Task A_lock_reports_the_revision_at_which_it_was_acquired()
+    {
+        await using var cluster = NewCluster("paxos", nodes: 1);
+        await StartAsync(cluster);
+        var held = await CallAsync(1, "lock/lock", "{'name':'bA=='}");
+        var waiting = CallAsync(1, "lock/lock", "{'name':'bA=='}");
+        await cluster.UntilAsync("the second caller is in the queue", async () =>
+            RevisionOf(await CallAsync(1, "kv/range", Key)) > RevisionOf(held));
+
+        var released = await CallAsync(1, "lock/unlock", $"{{'key':'{held["key"]}'}}");
+        Assert.Equal(RevisionOf(released), RevisionOf(await waiting));
+    }
+
+    private static int Next(int node) => (node % 3) + 1;
+
+    private static long Number(JsonNode? field) => long.Parse((string?)field ?? "0", CultureInfo.InvariantCulture);
+
+    private static long TermOf(JsonNode response) => Number(response["header"]!["raft_term"]);
+
+    private static long RevisionOf(JsonNode response) => Number(response["header"]!["revision"]);
+
+    private TestCluster NewCluster(string algorithm, int nodes = 3) => new(nodes, $"algorithm = {algorithm}\n"
+        + string.Concat(_ports.Take(nodes).Select(
+            static (port, at) => $"etcd-address.\"1.{at + 1}\" = \"http://127.0.0.1:{port}\"\n")));
+
+    /// <returns>The leader.</returns>
+    private async Task<int> StartAsync(TestCluster cluster)
+    {
+        await cluster.StartAsync([.. cluster.Settings.Ids.Select(static id => (int)id.Node)]);
+        await cluster.UntilLedAsync();
+        await CallAsync(1, "kv/put", Key);
+        return (ushort)Number((await CallAsync(1, "maintenance/status"))["leader"]);
+    }
+
+    private async Task<JsonNode> CallAsync(int node, string path, string json = "{}")
+    {
+        using var request = new StringContent(json.Replace('\'', '"'));
+        using var response = await _http.PostAsync(new Uri($"http://127.0.0.1:{_ports[node - 1]}/v3/{path}"), request);
+        var body = await response.Content.ReadAsStringAsync();
+        Assert.True(response.IsSuccessStatusCode, body);
+        return JsonNode.Parse(body)!;
+    }
+}
