@@ -213,7 +213,7 @@ internal sealed class Backend(
     };
 
     private Command Until(Command command, ServerCallContext? call) =>
-        call is not null && call.Deadline != DateTime.MaxValue && call.Deadline - DateTime.UtcNow is var left && left < _timeout
+        call is not null && EtcdCall.Of(call).TimeLeft is { } left && left < _timeout
             ? command with { Timeout = left > LeastTimeout ? left : LeastTimeout }
             : command;
 }

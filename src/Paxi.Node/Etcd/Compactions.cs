@@ -10,7 +10,7 @@ internal static class Compactions
     /// <exception cref="RpcException">It is not done.</exception>
     public static async Task<long> DoAsync(Backend backend, long revision, ServerCallContext call)
     {
-        var half = (call.Deadline - DateTime.UtcNow) / 2;
+        var half = (EtcdCall.Of(call).TimeLeft / 2) ?? Compact.Grace;
         await Task.Delay(TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, Compact.Grace.Ticks)), CancellationToken.None);
         return (await backend.WriteAsync<StoreResult>(new Compact(revision), call)).Revision;
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
 using Grpc.Core;
@@ -19,6 +20,8 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
     private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(40);
 
     private readonly Lock _lock = new();
+    private readonly long _began = Stopwatch.GetTimestamp();
+    private readonly TimeSpan? _timeout;
     private HttpContext? _http;
     private CancellationTokenSource? _cancellation;
     private CancellationTokenRegistration _aborted;
@@ -29,7 +32,7 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
         (_http, Target) = (http, target);
         var headers = http.Request.Headers;
         RequiresLeader = headers["hasleader"] == "true" || headers["grpc-metadata-hasleader"] == "true";
-        DeadlineCore = DeadlineOf(headers[TimeoutHeader]);
+        _timeout = TimeoutOf(headers[TimeoutHeader]);
 
         // Otherwise the gRPC library would end a late write as DeadlineExceeded, which etcd's Go client retries.
         headers.Remove(TimeoutHeader);
@@ -68,13 +71,16 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
         }
     }
 
+    /// <summary>The time until the call's deadline, by the monotonic clock; null if it has none.</summary>
+    public TimeSpan? TimeLeft => _timeout - Stopwatch.GetElapsedTime(_began);
+
     /// <summary>A timer may fire slightly before the clock reaches the deadline.</summary>
     public bool IsLate =>
-        DeadlineCore <= DateTime.UtcNow || (_cancellation is { IsCancellationRequested: true } && !IsAborted);
+        TimeLeft <= TimeSpan.Zero || (_cancellation is { IsCancellationRequested: true } && !IsAborted);
 
     protected override string MethodCore => Target.Path;
 
-    protected override DateTime DeadlineCore { get; }
+    protected override DateTime DeadlineCore => throw new NotSupportedException();
 
     /// <summary>Created on first use, because most calls never need it.</summary>
     protected override CancellationToken CancellationTokenCore
@@ -150,13 +156,13 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
         throw new NotSupportedException();
 
     /// <param name="timeout">In gRPC's form, such as <c>250m</c>.</param>
-    /// <returns><see cref="DateTime.MaxValue"/> if it is absent or malformed.</returns>
-    private static DateTime DeadlineOf(string? timeout)
+    /// <returns>Null if it is absent or malformed.</returns>
+    private static TimeSpan? TimeoutOf(string? timeout)
     {
         if (timeout is not [_, .., var unit]
             || !uint.TryParse(timeout.AsSpan(..^1), NumberStyles.None, null, out var count))
         {
-            return DateTime.MaxValue;
+            return null;
         }
 
         var seconds = count * unit switch
@@ -169,7 +175,7 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
             'n' => 1e-9,
             _ => double.NaN,
         };
-        return seconds <= MaxTimeout.TotalSeconds ? DateTime.UtcNow.AddSeconds(seconds) : DateTime.MaxValue;
+        return seconds <= MaxTimeout.TotalSeconds ? TimeSpan.FromSeconds(seconds) : null;
     }
 
     private CancellationTokenSource NewCancellation(HttpContext http)
@@ -177,9 +183,9 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
         var source = new CancellationTokenSource();
         _aborted = http.RequestAborted.UnsafeRegister(
             static state => ((CancellationTokenSource)state!).Cancel(), source);
-        if (DeadlineCore != DateTime.MaxValue)
+        if (TimeLeft is { } left)
         {
-            source.CancelAfter(TimeSpan.FromTicks(Math.Max(0, (DeadlineCore - DateTime.UtcNow).Ticks)));
+            source.CancelAfter(TimeSpan.FromTicks(Math.Max(0, left.Ticks)));
         }
 
         return source;

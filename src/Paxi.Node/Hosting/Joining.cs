@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
@@ -31,7 +32,7 @@ internal static class Joining
         using var system = ActorSystem.Create("paxi-join", SystemConfiguration.Setup(settings, config));
         try
         {
-            for (var until = DateTime.UtcNow + Patience; DateTime.UtcNow < until;)
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < Patience;)
             {
                 if (await AskAsync<EpochView>(system, join, EpochRequest.Instance, AskPatience, cancellation) is { } view)
                 {

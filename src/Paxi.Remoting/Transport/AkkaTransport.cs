@@ -49,6 +49,11 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             _system.Log.Warning("{0}", fault);
         }
 
+        if (_system.Provider.DefaultAddress.HasGlobalScope)
+        {
+            RetryGates.Watch(system);
+        }
+
         _system.EventStream.Subscribe(new Discards(_system.Provider), typeof(DeadLetter));
         if (ClusterIds.Find(system) is { } ids)
         {

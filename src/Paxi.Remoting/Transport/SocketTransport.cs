@@ -125,6 +125,7 @@ public sealed partial class SocketTransport : Transport
         }
 
         _listener = listener;
+        RetryGates.Watch(System);
         if (OperatingSystem.IsLinux())
         {
             _silenceChecks = System.Scheduler.Advanced.ScheduleRepeatedlyCancelable(

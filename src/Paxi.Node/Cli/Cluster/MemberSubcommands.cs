@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Paxi.Actors;
 
 namespace Paxi.Node.Cli;
@@ -187,7 +188,7 @@ internal static class MemberSubcommands
         CliContext context, Verb verb, IClusterAccess cluster, ReplicaId driver, ReplicaId[] removed, bool isJson,
         CancellationToken cancellation)
     {
-        for (var until = DateTime.UtcNow + ChangeTimeout; DateTime.UtcNow < until;)
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < ChangeTimeout;)
         {
             var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(driver), "/members", cancellation);
             if (answer.Body is { } now && !IsJoint(now) && !VotersOf(now).Intersect(removed).Any())
