@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Wire;
 using Paxi.Node.Configuration;
 using Paxi.Node.Rest;
@@ -69,9 +70,17 @@ public static class NodeHost
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);
+        var budget = new ConnectionBudget(OpenFileLimit.Read(), replicas.Count);
+        if (OpenFileLimit.WarningFor(budget) is { } warning)
+        {
+            output.Error(warning);
+        }
+
         var nodes = replicas.Select((replica, index) =>
-            new ReplicaNode(deployment, replica, stores[index], arrival, output) { ReplicasInProcess = replicas.Count })
-            .ToList();
+            new ReplicaNode(deployment, replica, stores[index], arrival, output, budget)
+            {
+                ReplicasInProcess = replicas.Count,
+            }).ToList();
         using var serving = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {

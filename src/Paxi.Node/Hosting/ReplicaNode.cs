@@ -18,6 +18,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quotas;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Node.Backups;
@@ -51,6 +52,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private readonly RequestTimes _requests;
     private readonly WebApplication _host;
     private readonly RestSecurity _security;
+    private readonly ConnectionBudget _budget;
     private RestHandler? _rest;
     private Backend? _etcd;
     private ReplicaHandle? _handle;
@@ -73,8 +75,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     /// <param name="store">This node's from now on; closed when it stops.</param>
     /// <param name="arrival">Null for a node that goes by its configuration alone.</param>
-    public ReplicaNode(Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output)
+    /// <param name="budget">Shared by the nodes of this process; null for no limit.</param>
+    public ReplicaNode(
+        Deployment deployment, ReplicaAddress self, IJournalStore store, Arrival? arrival, NodeConsole output,
+        ConnectionBudget? budget = null)
     {
+        _budget = budget ?? ConnectionBudget.Unlimited;
         (_arrival, _first) = (arrival, arrival?.Epoch);
         _deployment = deployment;
         _self = self;
@@ -108,7 +114,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
-        _security = RestSecurity.Of(deployment.Settings, self, line => output.Error($"{self.Id} warning: {line}"));
+        _security = RestSecurity.Of(deployment.Settings, self, line => output.Error($"{self.Id} warning: {line}"))
+            .Within(_budget);
         if (PortCheck.RemotingPort(deployment.Settings, self) is var port && port != self.Remote.Port)
         {
             output.Line(
@@ -208,7 +215,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
             Told = _arrival.Told is not null && _roster.Now is { Epoch: not null } now ? now : _arrival.Told,
         };
         var store = _store.IsVolatile ? _store : NodeStores.Open(_deployment, [_self])[0];
-        return new ReplicaNode(_deployment, _self, store, arrival, output)
+        return new ReplicaNode(_deployment, _self, store, arrival, output, _budget)
         {
             _hadVote = _hadVote,
             ReplicasInProcess = ReplicasInProcess,
@@ -260,7 +267,9 @@ internal sealed class ReplicaNode : IAsyncDisposable
         if (_self.Etcd is { } etcd)
         {
             // Behind Akka: it starts when the client is there, and stops while that still answers.
-            var security = RestSecurity.OfEtcd(_deployment.Settings, _self, line => output.Error($"{_self.Id} warning: {line}"));
+            var security = RestSecurity
+                .OfEtcd(_deployment.Settings, _self, line => output.Error($"{_self.Id} warning: {line}"))
+                .Within(_budget);
             builder.Services.AddHostedService(_ => new EtcdServer(PortCheck.RestEndPoint(etcd), security, log, _requests, () => _etcd!));
         }
 
@@ -291,6 +300,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var settings = _deployment.Settings;
         var host = PortCheck.RemotingHost(settings, _self);
+        akka.AddSetup(_budget);
         if (SystemConfiguration.TlsSetup(settings) is { } tls)
         {
             akka.AddSetup(tls);

@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Security;
 
 namespace Paxi.Node.Rest;
@@ -10,6 +11,8 @@ internal sealed record RestSecurity(AccessRules Access, TlsFiles? Tls, Refused R
 {
     public RestLimits Limits { get; init; } = RestLimits.Default;
 
+    public ConnectionBudget Budget { get; private init; } = ConnectionBudget.Unlimited;
+
     /// <summary>Null if access control is off.</summary>
     public AccessGuard? Guard => Access.IsOn ? new AccessGuard(Access, Refused) : null;
 
@@ -20,6 +23,13 @@ internal sealed record RestSecurity(AccessRules Access, TlsFiles? Tls, Refused R
     /// <inheritdoc cref="Of"/>
     public static RestSecurity OfEtcd(PaxiSettings settings, ReplicaAddress self, Action<string> warn) =>
         new(settings.Access, IsHttps(self.Etcd) ? settings.Tls : null, new Refused("etcd", warn));
+
+    /// <summary>Applies the process's budget, which unauthenticated connections must not be able to use up.</summary>
+    public RestSecurity Within(ConnectionBudget budget) => this with
+    {
+        Budget = budget,
+        Limits = Limits with { MaxUnauthenticated = Math.Min(Limits.MaxUnauthenticated, budget.MaxClients / 4) },
+    };
 
     /// <summary>Validates the settings before anything is started or written.</summary>
     /// <exception cref="ConfigurationException">

@@ -36,6 +36,7 @@ internal static class RestServer
                 static sockets => sockets.MaxReadBufferSize = GuardedReadAheadBytes);
         }
 
+        BudgetedSockets.Add(builder.Services, security);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.AddServerHeader = false;

@@ -44,7 +44,10 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
     private readonly RemoteAccess _access = RemoteAccess.Of(system);
     private readonly ClusterIds _clusters = ClusterIds.Of(system);
 
-    public ConnectionLimit Unauthenticated { get; } = new(MaxUnauthenticated, MaxUnauthenticatedPerAddress);
+    public ConnectionLimit Unauthenticated { get; } =
+        new(ConnectionBudget.Of(system).MaxHandshakes, MaxUnauthenticatedPerAddress);
+
+    public ConnectionBudget.Port Clients { get; } = ConnectionBudget.Of(system).NewPort();
 
     /// <summary>Whether the sender of this handshake says that it is a replica. It only selects a message.</summary>
     public static bool IsFromReplica(ReadOnlyMemory<byte> frame, Address own) =>
@@ -117,8 +120,18 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
                 return null;
             }
 
+            var isReplica = caller.May(Rights.Replicate) && trust.MayHostReplica(handshake.Origin)
+                && PeerInfo.Find(frame) is not { IsClient: true };
+            var slot = isReplica ? null : Clients.TryTake();
+            if (!isReplica && slot is null)
+            {
+                _access.Refused.Report(peer, Clients.Refusal, "limit");
+                return null;
+            }
+
             raw.Admit();
-            return admitted = new AdmittedPeer(from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller);
+            return admitted = new AdmittedPeer(
+                from, tls, UnsafeByteOperations.UnsafeWrap(frame), handshake, caller, slot);
         }
         catch (WireFormatException)
         {
@@ -237,5 +250,6 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
 /// <param name="Frame">Its first frame, which was already read.</param>
 /// <param name="Handshake">The handshake in that frame.</param>
 /// <param name="Caller">Its identity, with at least one permission.</param>
+/// <param name="Slot">Its share of the <see cref="ConnectionBudget"/>; null for a replica.</param>
 internal sealed record AdmittedPeer(
-    IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller);
+    IPEndPoint From, SslStream? Tls, ByteString Frame, AkkaHandshake Handshake, Caller Caller, IDisposable? Slot);

@@ -42,11 +42,12 @@ public sealed partial class SocketTransport
 
     private async Task AcceptPeerAsync(Socket socket, IAssociationEventListener associations)
     {
+        AdmittedPeer? admitted = null;
         try
         {
             _settings.Apply(socket);
-            if (await InboundAuthenticator.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false)
-                is { } admitted)
+            admitted = await InboundAuthenticator.AdmitAsync(socket, _address!, _shutdown.Token).ConfigureAwait(false);
+            if (admitted is not null)
             {
                 associations.Notify(new InboundAssociation(Open(socket, admitted)));
             }
@@ -54,6 +55,7 @@ public sealed partial class SocketTransport
         catch (Exception gone) when (gone is SocketException or ObjectDisposedException or IOException)
         {
             socket.Dispose();
+            admitted?.Slot?.Dispose();
         }
     }
 
@@ -99,6 +101,7 @@ public sealed partial class SocketTransport
         {
             Forget(closed);
             place?.Dispose();
+            admitted.Slot?.Dispose();
         }
     }
 
@@ -124,7 +127,7 @@ public sealed partial class SocketTransport
             // An older replica hands the connection to Akka, which must not take it for this system's real one.
             var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
             var probe = new HandshakeProbe(origin, replica);
-            await AuthenticateOutboundAsync(socket, replica, probe, null, cancellation).ConfigureAwait(false);
+            await AuthenticateOutboundAsync(socket, replica, probe, null, null, cancellation).ConfigureAwait(false);
             return await probe.AskAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is SocketException or OperationCanceledException or ObjectDisposedException
@@ -138,6 +141,7 @@ public sealed partial class SocketTransport
     /// <param name="remote">The address that was dialled.</param>
     /// <param name="probe">Gets the connection in place of Akka; null for Akka.</param>
     /// <param name="handoffs">Disposed of with the connection; null for a probe.</param>
+    /// <param name="slot">Disposed of with the connection; null unless the peer is a client.</param>
     /// <param name="deadline">Ends the TLS handshake.</param>
     /// <exception cref="InvalidAssociationException">
     /// The peer is refused, or refuses; the socket is closed then.
@@ -145,7 +149,8 @@ public sealed partial class SocketTransport
     [SuppressMessage(
         "Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
     private async Task<AssociationHandle> AuthenticateOutboundAsync(
-        Socket socket, Address remote, HandshakeProbe? probe, ReadHandoffs.Entry? handoffs, CancellationToken deadline)
+        Socket socket, Address remote, HandshakeProbe? probe, ReadHandoffs.Entry? handoffs, IDisposable? slot,
+        CancellationToken deadline)
     {
         var peer = FormattableString.Invariant($"{remote.Host}:{remote.Port}");
         SslStream? tls = null;
@@ -173,7 +178,7 @@ public sealed partial class SocketTransport
             }
 
             var connection = Keep(
-                new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Forget, System, _log)
+                new SocketConnection(socket, _settings.MaxFrameBytes, _address!, remote, Closed, System, _log)
                 {
                     Tls = tls,
                     Handoffs = handoffs,
@@ -210,6 +215,12 @@ public sealed partial class SocketTransport
                     + $"{fault.GetBaseException().Message}";
             _access.ConnectionError = probe is null ? Refused.Line(reason) : _access.ConnectionError;
             throw new InvalidAssociationException(Refused.Line(reason), fault);
+        }
+
+        void Closed(SocketConnection closed)
+        {
+            Forget(closed);
+            slot?.Dispose();
         }
     }
 

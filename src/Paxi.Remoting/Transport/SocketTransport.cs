@@ -159,6 +159,12 @@ public sealed partial class SocketTransport : Transport
             throw new InvalidAssociationException($"{remoteAddress}: that client has disconnected");
         }
 
+        // Akka dials a disconnected client to deliver a reply, and a silent address takes several sockets at once.
+        var clients = InboundAuthenticator.Clients;
+        var slot = _trust.MayHostReplica(remoteAddress)
+            ? null
+            : clients.TryTake(sockets: (int)(ResolveInterval / NextTry))
+                ?? throw new InvalidAssociationException($"{remoteAddress}: {clients.Refusal}");
         using var timeout = new CancellationTokenSource(_settings.ConnectTimeout);
 
         // Akka may give up this attempt for an inbound connection, and still complete the handshake on it.
@@ -170,8 +176,8 @@ public sealed partial class SocketTransport : Transport
                 () => _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0), ResolveInterval,
                 timeout.Token).ConfigureAwait(false);
             _access.NoteDialled(remoteAddress, fault: null);
-            return connection = await AuthenticateOutboundAsync(socket, remoteAddress, null, handoffs, timeout.Token)
-                .ConfigureAwait(false);
+            return connection = await AuthenticateOutboundAsync(
+                socket, remoteAddress, null, handoffs, slot, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
@@ -186,6 +192,7 @@ public sealed partial class SocketTransport : Transport
             if (connection is null)
             {
                 handoffs.Dispose();
+                slot?.Dispose();
             }
         }
     }

@@ -92,8 +92,7 @@ internal sealed class TrustPolicy
     public (Caller? Caller, string? Token) Dialled(Address address, X509Certificate2? certificate)
     {
         // Callers cannot introduce addresses, so this one came from the configuration, the application or a replica.
-        var isReplicas = address.System == PaxiSettings.SystemName || address.System == _ownName
-            || _listed.Contains((address.Host, address.Port));
+        var isReplicas = MayHostReplica(address);
         var caller = Rules.Identify(null, certificate)!;
         if (IsClient && certificate is not null)
         {
@@ -106,6 +105,10 @@ internal sealed class TrustPolicy
             : caller == Rules.Anonymous && !ReplicasUseCertificates() ? (caller with { Rights = Rights.All }, Token)
             : (null, null);
     }
+
+    /// <summary>Whether the address is listed, or has the name of a replica's actor system.</summary>
+    public bool MayHostReplica(Address address) => address.System == PaxiSettings.SystemName
+        || address.System == _ownName || _listed.Contains((address.Host, address.Port));
 
     private static string Fingerprint(X509Certificate2 certificate) =>
         certificate.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256);

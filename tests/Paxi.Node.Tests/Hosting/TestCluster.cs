@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
@@ -45,6 +46,8 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public RecordingConsole Console { get; } = new();
 
+    public ConnectionBudget? Budget { get; init; }
+
     public ReplicaNode this[int node] => _nodes[Id(node)];
 
     public static ReplicaId Id(int node) => new(1, (ushort)node);
@@ -58,7 +61,8 @@ internal sealed class TestCluster : IAsyncDisposable
         foreach (var id in nodes.Select(Id))
         {
             var self = Settings.Find(id);
-            _nodes[id] = new ReplicaNode(deployment, self, NodeStores.Open(deployment, [self])[0], null, Console);
+            _nodes[id] = new ReplicaNode(
+                deployment, self, NodeStores.Open(deployment, [self])[0], null, Console, Budget);
         }
 
         await Task.WhenAll(nodes.Select(node => this[node].StartAsync(CancellationToken.None)));

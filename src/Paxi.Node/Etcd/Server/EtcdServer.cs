@@ -46,6 +46,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>().Configure<SocketTransportOptions>(
             static sockets => sockets.MaxReadBufferSize = RestServer.GuardedReadAheadBytes);
         GrpcServices.Add(builder.Services, dispatcher);
+        BudgetedSockets.Add(builder.Services, security);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => EtcdPort.Configure(kestrel, place, security));
         var host = builder.Build();
         var router = new RequestRouter(
