@@ -14,17 +14,22 @@ namespace Paxi.Actors.Replicas;
 
 /// <summary>
 /// A node's replica, at <c>/user/replica</c>: starts the journal, the gateway and the protocol's roles, and stops them all together.
-/// A role that fails may have broken its state, so one failure stops all of them and they start again from the journal, a bounded number of times;
+/// A role that fails may have broken its state, so one failure restarts all of them from the journal;
 /// a journal that fails stops them for good, because a replica that cannot write must not answer. An injected crash does the same and starts them after its time.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The tracked journal only wraps the store of the host.")]
 public sealed class ReplicaActor : UntypedActor, IWithTimers
 {
-    /// <summary>How often roles that failed are started again before the replica gives up.</summary>
+    /// <summary>
+    /// How many failures of its roles within ten minutes a replica answers with an immediate restart. After more, its
+    /// state is <see cref="ReplicaState.Failed"/>, and it tries again every 30 seconds.
+    /// </summary>
     public const int MaxRestarts = 8;
 
     private static readonly TimeSpan RestartPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
 
+    private readonly RecentFailures _failures = new();
     private readonly RepairFlag _underRepair = new();
     private readonly HashedLogs _hashedLogs = new();
     private readonly TrackedJournal _tracked;
@@ -51,7 +56,6 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private string _reason = "";
     private bool _isWaiting;
     private ulong _starts;
-    private int _restarts;
 
     public ReplicaActor(ReplicaStart start, IActorRef links)
     {
@@ -203,6 +207,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Gone(terminated.ActorRef);
                 break;
             case StartAgain when _state == ReplicaState.Stopped:
+                AwaitStore();
+                break;
+            case RetryDue when _children.Count == 0:
+                Timers.Cancel(RetryDue.Instance);
                 AwaitStore();
                 break;
             case StatusRequest:
@@ -559,10 +567,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void Restart(string reason)
     {
-        _restarts++;
-        if (_restarts > MaxRestarts)
+        var failures = _failures.Add(Context.System.Scheduler.MonotonicClock);
+        if (failures > MaxRestarts)
         {
-            Fail($"its roles failed {_restarts} times; the last error was: {reason}");
+            Fail($"its roles failed {failures} times within {RecentFailures.WindowMinutes} minutes, and it tries again "
+                + $"in {RetryInterval.TotalSeconds:0} s; the last error was: {reason}");
+            Timers.StartPeriodicTimer(RetryDue.Instance, RetryDue.Instance, RetryInterval);
             return;
         }
 
@@ -574,6 +584,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void Fail(string reason)
     {
+        // A journal that fails while the roles are stopping must not be used again.
+        Timers.Cancel(RetryDue.Instance);
         _log.Error("Replica {0} has stopped serving: {1}", _start.Self, reason);
         Stop(ReplicaState.Failed, reason, null);
     }
@@ -640,6 +652,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private sealed record Outdated(string Reason) : INoSerializationVerificationNeeded;
 
     private sealed record RoleFailed(string Reason) : INoSerializationVerificationNeeded;
+
+    private sealed record RetryDue : INoSerializationVerificationNeeded
+    {
+        public static readonly RetryDue Instance = new();
+    }
 
     private sealed record StartAgain : INoSerializationVerificationNeeded
     {

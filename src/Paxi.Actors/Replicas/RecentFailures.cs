@@ -1,0 +1,22 @@
+namespace Paxi.Actors.Replicas;
+
+/// <summary>Counts the failures of a replica's roles within a sliding window.</summary>
+internal sealed class RecentFailures
+{
+    public const int WindowMinutes = 10;
+
+    /// <summary>The pause before each restart bounds the length.</summary>
+    private readonly Queue<TimeSpan> _times = [];
+
+    /// <returns>The number of failures in the window, including this one.</returns>
+    public int Add(TimeSpan now)
+    {
+        _times.Enqueue(now);
+        while (now - _times.Peek() > TimeSpan.FromMinutes(WindowMinutes))
+        {
+            _times.Dequeue();
+        }
+
+        return _times.Count;
+    }
+}
