@@ -61,6 +61,16 @@ public sealed class SecondClusterTests : IDisposable
     }
 
     [Fact]
+    public void The_empty_pair_stays_stopped_when_the_voter_with_the_data_goes_down_again()
+    {
+        BootstrapWithoutFirst("paxos");
+        Start(3, s_first);
+        _cluster.Node(s_first).Crash();
+        Run(120);
+        Assert.Contains("bootstrapped without the voter 1.1", Reason(s_second), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_empty_pair_does_not_serve_for_a_moment_when_it_restarts()
     {
         BootstrapWithoutFirst("paxos");

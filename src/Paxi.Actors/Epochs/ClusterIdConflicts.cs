@@ -54,20 +54,15 @@ internal sealed class ClusterIdConflicts(
     /// <summary>Repeats the unanswered queries of a survey, or checks whether a stopped replica may resume.</summary>
     public void OnInterval()
     {
-        if (_surveyStart is null)
+        foreignPeers.OnInterval(state.Current);
+        if (_surveyStart is not null)
         {
-            if (_yieldsTo is not null)
-            {
-                // Other replicas of this cluster may have come back.
-                Resolve();
-            }
+            ContinueSurvey();
         }
-        else if (!TryEndSurvey())
+        else if (_yieldsTo is not null)
         {
-            foreach (var peer in _unanswered)
-            {
-                heartbeats.Query(peer);
-            }
+            // The other cluster may be gone, or replicas of this one may have come back.
+            Resolve();
         }
     }
 
@@ -136,7 +131,18 @@ internal sealed class ClusterIdConflicts(
         {
             _surveyStart = host.Now;
             _unanswered.UnionWith(configured.Union(state.Current.Members).Where(other => other != state.Self));
-            OnInterval();
+            ContinueSurvey();
+        }
+    }
+
+    private void ContinueSurvey()
+    {
+        if (!TryEndSurvey())
+        {
+            foreach (var peer in _unanswered)
+            {
+                heartbeats.Query(peer);
+            }
         }
     }
 

@@ -3,6 +3,9 @@ namespace Paxi.Actors.Epochs;
 /// <summary>What a replica knows of the peers in other clusters, and whether it must stop serving.</summary>
 /// <remarks>
 /// <para>
+/// The links pass on only the peers that share replicas with this cluster (UnrelatedClusters.cs).
+/// </para>
+/// <para>
 /// A majority of empty replicas can bootstrap a cluster while the voter with the data is down. That voter has never
 /// taken part in the new cluster, so the epoch lists no journal for it. When it appears as a voter of another cluster,
 /// the new cluster stops, however many replicas it has. A voter that did take part had a journal of this cluster, so
@@ -18,9 +21,16 @@ internal sealed class ForeignPeers
     /// <summary>Peers can send under any replica ID, so only this many summaries are kept.</summary>
     private const int MaxSummaries = 1024;
 
-    /// <summary>The last identity of each peer in another cluster. A peer that falls silent stays here.</summary>
+    /// <summary>A cluster is forgotten when all its replicas have missed three idle heartbeats.</summary>
+    private const int SilentIntervals = 7 * EpochOptions.IdleHeartbeatIntervals / 2;
+
+    /// <summary>The last identity of each peer in another cluster.</summary>
     private readonly SortedDictionary<ReplicaId, EpochIdentity> _peers = [];
     private readonly Dictionary<ReplicaId, JournalSummary> _summaries = [];
+
+    /// <summary>When each peer was last heard. A pause of this process does not count as their silence.</summary>
+    private readonly Dictionary<ReplicaId, long> _heardInInterval = [];
+    private long _interval;
 
     public IEnumerable<EpochIdentity> Peers => _peers.Values;
 
@@ -50,10 +60,10 @@ internal sealed class ForeignPeers
     {
         if (!IsForeign(identity, own))
         {
-            _summaries.Remove(identity.From);
-            return _peers.Remove(identity.From);
+            return Forget(identity.From);
         }
 
+        _heardInInterval[identity.From] = _interval;
         if (_peers.TryGetValue(identity.From, out var known)
             && (known.Deployment, known.Voters) == (identity.Deployment, identity.Voters))
         {
@@ -64,8 +74,25 @@ internal sealed class ForeignPeers
         return true;
     }
 
+    /// <summary>
+    /// Forgets the clusters that have fallen silent. A voter that never joined is kept, because it still holds the
+    /// earlier data while it is down.
+    /// </summary>
+    public void OnInterval(Epoch epoch)
+    {
+        _interval++;
+        var silent = _peers.Values.GroupBy(static peer => peer.Deployment, static peer => peer.From)
+            .Where(cluster => cluster.All(peer => _interval - _heardInInterval[peer] > SilentIntervals))
+            .SelectMany(static cluster => cluster);
+        foreach (var peer in silent.Except(NeverJoined(epoch)).ToList())
+        {
+            Forget(peer);
+        }
+    }
+
     public void Clear()
     {
+        _heardInInterval.Clear();
         _peers.Clear();
         _summaries.Clear();
     }
@@ -92,6 +119,13 @@ internal sealed class ForeignPeers
                 cluster.Max(static peer => peer.Number), cluster.Key))
             .Append(own).Max();
         return largest == own ? null : _peers.Values.First(peer => peer.Deployment == largest.Id);
+    }
+
+    private bool Forget(ReplicaId peer)
+    {
+        _summaries.Remove(peer);
+        _heardInInterval.Remove(peer);
+        return _peers.Remove(peer);
     }
 
     private static (bool HasMajority, int Present, int Voters, long Epoch, ulong Id) Rank(

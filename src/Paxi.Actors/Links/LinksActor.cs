@@ -38,6 +38,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private readonly ITransport _transport;
     private readonly WireRegistry _registry;
     private readonly Random _random;
+
+    /// <summary>Null in the simulator, where a replica ID is also the address.</summary>
+    private readonly UnrelatedClusters? _unrelated;
     private readonly Dictionary<ReplicaId, PeerLink> _byId = [];
 
     /// <summary>In the order of their ids.</summary>
@@ -51,6 +54,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private DivergenceGuard? _guard;
     private IActorRef _epochs = ActorRefs.Nobody;
     private ImmutableArray<ReplicaId> _members;
+    private DeploymentIdentity? _identity;
     private ulong _start;
     private uint _fingerprint;
     private StoreMonitor? _store;
@@ -70,6 +74,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         _transport = transport;
         _registry = registry;
         _random = random;
+        _unrelated = transport is AkkaTransport remote
+            ? new UnrelatedClusters(self, remote, Remoting.ClusterIds.Find(Context.System))
+            : null;
         SetMembers(members);
     }
 
@@ -110,7 +117,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
                 (_start, _epoch, _fingerprint) = (start.Number, start.Epoch, start.Fingerprint);
                 SetCluster(start.Cluster);
                 SetMembers(start.Members);
-                _guard = start.Guard;
+                (_guard, _identity) = (start.Guard, start.Identity);
                 _guard?.SetEpoch(start.Cluster, start.Voters, start.Identity is { } seats ? seats.JournalOf : null);
                 AskForStampsSoon();
                 break;
@@ -293,6 +300,12 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
     {
         var messages = link.TakeQueue();
+        if (_unrelated is not null && _guard is not null && FindIdentity(messages) is not null)
+        {
+            stamp ??= _guard.StampFor(link.Peer, now, isUrgent: true)!;
+            stamp = stamp with { Addresses = _unrelated.Addresses() };
+        }
+
         var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
         var envelope = new Envelope(_self, fingerprint, messages)
         {
@@ -322,13 +335,53 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private TimeSpan DelayOf(PeerLink link, TimeSpan now) =>
         link.DelayAt(now) + (_baseDelay?.Invoke(link.Peer) ?? TimeSpan.Zero);
 
+    private static EpochIdentity? FindIdentity(IReadOnlyList<IWireMessage> messages)
+    {
+        for (var index = 0; index < messages.Count; index++)
+        {
+            if (messages[index] is EpochIdentity identity)
+            {
+                return identity;
+            }
+        }
+
+        return null;
+    }
+
+    private bool RefusesAsUnrelated(Envelope envelope, EpochIdentity sender)
+    {
+        if (_identity is null || sender.Deployment == _identity.Id
+            || _unrelated?.IsUnrelated(envelope, _identity.Journals.Keys) != true)
+        {
+            return false;
+        }
+
+        _refused += envelope.Messages.Count;
+
+        // Paxi's transport has already warned about a connection whose envelopes it marks.
+        if (envelope.Cluster == 0 && sender.Deployment != 0)
+        {
+            WireExtension.Get(Context.System).Refusals.Report(
+                $"replica {sender.From} of cluster {DeploymentIdentity.Show(sender.Deployment)}",
+                $"this replica is in cluster {_identity}. Check the addresses in the other cluster's configuration");
+        }
+
+        return true;
+    }
+
     private void Deliver(Envelope envelope)
     {
+        var identity = FindIdentity(envelope.Messages);
+        if (identity is not null && RefusesAsUnrelated(envelope, identity))
+        {
+            return;
+        }
+
         var isForeign = envelope.Cluster != 0 && _cluster != 0 && envelope.Cluster != _cluster;
         if (isForeign || !_byId.TryGetValue(envelope.From, out var link) || !HasOurSettings(envelope, link))
         {
             _refused += envelope.Messages.Count;
-            if (envelope.From != _self && envelope.Messages.FirstOrDefault(static message => message is EpochIdentity) is EpochIdentity identity)
+            if (envelope.From != _self && identity is not null)
             {
                 if (envelope.Messages.OfType<JournalSummary>().FirstOrDefault() is { } summary)
                 {

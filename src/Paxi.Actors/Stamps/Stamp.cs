@@ -67,6 +67,12 @@ internal sealed record Stamp(
 {
     private const int MinHashBytes = 12;
 
+    /// <summary>
+    /// A hash of the ID and address of each replica that the sender knows. It is empty unless the envelope has the
+    /// sender's cluster identity. Release 0.3.0 neither sends nor reads it.
+    /// </summary>
+    public IReadOnlyList<ulong> Addresses { get; init; } = [];
+
     /// <summary>The first step of a <see cref="PendingMove"/>.</summary>
     public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
 
@@ -88,6 +94,15 @@ internal sealed record Stamp(
             writer.VarInt(hash.Origin);
             writer.VarInt(hash.Slot);
             writer.UInt64(hash.Value);
+        }
+
+        if (Addresses.Count > 0)
+        {
+            writer.VarInt(Addresses.Count);
+            foreach (var address in Addresses)
+            {
+                writer.UInt64(address);
+            }
         }
 
         return writer.WrittenMemory;
@@ -118,6 +133,12 @@ internal sealed record Stamp(
             hashes[index] = new StampedHash(log, kind, new LogHash(reader.VarInt(), reader.VarInt(), reader.UInt64()));
         }
 
-        return new Stamp(cluster, flags, lineage, seen, hashes);
+        ulong[] addresses = reader.End ? [] : new ulong[reader.Count(sizeof(ulong))];
+        for (var index = 0; index < addresses.Length; index++)
+        {
+            addresses[index] = reader.UInt64();
+        }
+
+        return new Stamp(cluster, flags, lineage, seen, hashes) { Addresses = addresses };
     }
 }

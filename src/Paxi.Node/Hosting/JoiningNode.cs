@@ -51,10 +51,11 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
             ? await AskAsync(contacts, own, cancellation)
             : await AskAgainAsync(contacts, kept, output, cancellation) ?? (kept, file.Path);
 
-        // At a restart an older address of its own may still stand in the founders' file, and be anybody's by now.
+        // The previous address may have been reassigned. A listener that does not identify itself may be the replica,
+        // unless this node has already run at its new address.
         if (told.Find(self.Id) is { } other && !other.Remote.Equals(self.Remote)
             && await Listeners.ListensAsync(other, cancellation) == true
-            && (!self.Remote.Equals(kept?.Find(self.Id)?.Remote) || await IsThereAsync(other, told, cancellation)))
+            && (await IsThereAsync(other, told, cancellation) ?? !self.Remote.Equals(kept?.Find(self.Id)?.Remote)))
         {
             throw new ConfigurationException(
                 $"--id {self.Id} is taken by the replica at {other.Remote}; choose another ID, "
@@ -150,18 +151,20 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
         return null;
     }
 
-    /// <summary>Whether what listens at a replica's address says that it is that replica.</summary>
-    private async Task<bool> IsThereAsync(ReplicaAddress replica, ClusterInfo told, CancellationToken cancellation)
+    /// <summary>Whether what listens at a replica's address is that replica; null if it does not say.</summary>
+    private async Task<bool?> IsThereAsync(ReplicaAddress replica, ClusterInfo told, CancellationToken cancellation)
     {
         try
         {
             var place = new Contact(Contact.RemoteScheme, replica.Remote.Host, replica.Remote.Port!.Value);
             var (answer, _) = await new DiscoveryClient("--id", [place], Patience, own).AskAsync(cancellation);
-            return answer.From == replica.Id && answer.Deployment == told.Deployment;
+            return answer.From != replica.Id ? false
+                : answer.Epoch is null ? null
+                : answer.Deployment == told.Deployment;
         }
         catch (Exception fault) when (fault is NoAnswerException or ConfigurationException)
         {
-            return false;
+            return null;
         }
     }
 

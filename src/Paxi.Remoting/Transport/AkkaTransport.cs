@@ -88,6 +88,9 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     /// <inheritdoc cref="ClusterPin.IsReplaced"/>
     internal bool IsClusterReplaced => _pin is { IsReplaced: true };
 
+    /// <summary>The replicas whose addresses are known.</summary>
+    internal IEnumerable<ReplicaId> Replicas => _peers.Keys;
+
     /// <summary>Sets a replica's address.</summary>
     public void Move(ReplicaId id, Address address)
     {

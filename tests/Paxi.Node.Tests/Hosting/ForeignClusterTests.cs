@@ -1,9 +1,11 @@
+using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
@@ -50,6 +52,61 @@ public sealed class ForeignClusterTests
         Assert.Equal("1.1:Up 1.2:Up 1.3:Up", await theirs.MembersAsync(3));
         Assert.Single(ours.Console.Lines, line => line.Contains(
             $"1.1 warning: 127.0.0.1:{reassigned.Remote.Port} has a {Mismatch}", StringComparison.Ordinal));
+    }
+
+    /// <summary>A single replica runs at the address of 1.3 of a larger cluster, which dials it.</summary>
+    [Fact]
+    public async Task A_larger_cluster_stops_only_a_cluster_that_consists_of_its_own_replicas()
+    {
+        await using var larger = new TestCluster(3, "journal = memory\n epochs.beat-interval = 50ms");
+        await larger.StartAsync(1, 2);
+        await larger.UntilLedAsync();
+        var address = larger.Settings.Replicas[2].Remote;
+        var file = Path.Combine(larger.Directory, "single.hocon");
+
+        foreach (var (id, expected) in new[] { ("2.1", ReplicaState.Running), ("1.3", ReplicaState.Starting) })
+        {
+            await File.WriteAllTextAsync(file, $"paxi.address.\"{id}\" = \"{address}\"");
+            var single = Deployment.Of(PaxiSettings.Load(file, new SettingsOverrides { Data = larger.Data }));
+            var self = single.Settings.Replicas[0];
+            var store = NodeStores.Open(single, [self])[0];
+            await using var node = new ReplicaNode(single, self, store, null, larger.Console);
+            await node.StartAsync(CancellationToken.None);
+            await larger.UntilAsync("it has bootstrapped", () => Task.FromResult(node.Epoch.Identity is not null));
+
+            // Both replicas send their identity in every interval to a voter that has never joined.
+            var enough = await RefusedAsync(node) + 100;
+            await larger.UntilAsync("both have dialled", async () => await RefusedAsync(node) > enough);
+
+            Assert.Equal(expected, (await node.StatusAsync(CancellationToken.None)).State);
+            await node.StopAsync();
+        }
+
+        static async Task<long> RefusedAsync(ReplicaNode node) => long.Parse(
+            (await node.StatusAsync(CancellationToken.None)).Find("links", "refused")!, CultureInfo.InvariantCulture);
+    }
+
+    [Fact]
+    public async Task A_lost_voter_is_replaced_although_another_cluster_has_its_address()
+    {
+        await using var ours = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        await ours.StartAsync(1, 2);
+        await ours.UntilLedAsync();
+        var (seed, lost) = (ours.Settings.Replicas[0].Rest!, ours.Settings.Replicas[2]);
+        await using var theirs = new TestCluster(1, "journal = memory", lastPort: lost.Remote.Port);
+        await theirs.StartAsync(1);
+        var self = new ReplicaAddress(lost.Id, lost.Remote.WithPort(TestKit.FreePorts.Take(1)[0]), null);
+        var own = MachineSettings.Load(null, new SettingsOverrides { Data = ours.Data });
+        using var stop = new CancellationTokenSource();
+
+        var run = new JoiningNode(self, [], own)
+            .RunAsync([new Contact(Contact.HttpScheme, seed.Host, seed.Port)], ours.Console, stop.Token);
+        var votes = UntilLoggedAsync(ours, "1.3 votes:");
+        await Task.WhenAny(run, votes);
+        await stop.CancelAsync();
+
+        Assert.Equal(0, await run);
+        await votes;
     }
 
     [Fact]

@@ -52,6 +52,28 @@ public sealed class RivalTests : IDisposable
         Assert.Equal(DeploymentOf(s_first), DeploymentOf(s_second));
     }
 
+    [Fact]
+    public void A_replica_stays_stopped_while_the_larger_cluster_runs_and_resumes_when_it_is_gone()
+    {
+        var cluster = Make(nodes: 3);
+        cluster.Start();
+        Run(5);
+        Lose(s_first);
+        cluster.Files[s_first] = [s_first];
+        cluster.Node(s_first).Start();
+        Run(12);
+        cluster.Node(s_second).Crash();
+        for (var second = 0; second < 90; second++)
+        {
+            Run(1);
+            Assert.Equal(ReplicaState.Starting, cluster.StatusOf(s_first)!.State);
+        }
+
+        cluster.Node(s_third).Crash();
+        Run(40);
+        AssertServe(s_first);
+    }
+
     /// <summary>The others have removed it meanwhile, but their file still lists it.</summary>
     [Fact]
     public void Who_had_a_vote_gives_way_as_well()

@@ -1,0 +1,43 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using Akka.Actor;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Remoting;
+using Paxi.Actors.Stamps;
+
+namespace Paxi.Actors.Links;
+
+/// <summary>Distinguishes a second bootstrap of this cluster from an unrelated cluster that dials a replica.</summary>
+/// <remarks>
+/// Most clusters use the same replica IDs, and addresses get reassigned, so only the two together identify a replica.
+/// Each <see cref="EpochIdentity"/> therefore travels with the sender's address book. A replica of another cluster is
+/// related if each of the two lists the other, or if it lists every voter that has joined this cluster. The second case
+/// is a cluster that has grown, and whose original replicas have bootstrapped again from their outdated file.
+/// </remarks>
+/// <param name="ids">Null on Akka's own transport.</param>
+internal sealed class UnrelatedClusters(ReplicaId self, AkkaTransport transport, ClusterIds? ids)
+{
+    /// <summary>This replica's value of <see cref="Stamp.Addresses"/>.</summary>
+    public ulong[] Addresses() => [.. transport.Replicas.Select(id => HashOf(id, transport.Find(id)!))];
+
+    /// <param name="envelope">Has the identity of a replica that is not in this cluster.</param>
+    /// <param name="joined">The voters that have taken part in this cluster.</param>
+    public bool IsUnrelated(Envelope envelope, IEnumerable<ReplicaId> joined)
+    {
+        if (Stamp.TryRead(envelope.Stamp) is { Addresses: { Count: > 0 } theirs })
+        {
+            return !IsIn(theirs, self) || !(IsIn(theirs, envelope.From) || joined.All(voter => IsIn(theirs, voter)));
+        }
+
+        // Releases up to 0.3.0 send no address book, but a connection may show who is at the listed address.
+        return transport.Find(envelope.From) is not { } listed
+            || (envelope.Cluster != 0 && ids?.ReportedBy(listed) != envelope.Cluster);
+    }
+
+    private static ulong HashOf(ReplicaId id, Address address) => BinaryPrimitives.ReadUInt64LittleEndian(
+        SHA256.HashData(Encoding.UTF8.GetBytes($"{id} {PeerInfo.NameOf(address)}")));
+
+    private bool IsIn(IReadOnlyList<ulong> addresses, ReplicaId id) =>
+        transport.Find(id) is { } address && addresses.Contains(HashOf(id, address));
+}
