@@ -11,8 +11,9 @@ namespace Paxi.Actors.Membership;
 /// <summary>
 /// Sees to it that there is one Akka.Cluster and that whoever returns gets in, at <c>/user/entry</c> of a node.
 /// <para>
-/// Clusters never merge, so the first seed founds one only when no other seed can be in one: each says that it is in none, or its machine refuses connections, so that
-/// no process is there. Silence proves nothing: who is busy, paused or cut off may be in the cluster.
+/// Merging two clusters restarts actor systems, so the first seed forms one only when every other seed reports that it
+/// is in none, or refuses connections. If a seed stays silent or the first one is lost, the node's
+/// <c>FormationActor</c> lets a majority of the voters form it.
 /// </para>
 /// <para>
 /// A node that restarts is let in when its former self has been removed, for which all members must be there or be down.

@@ -88,7 +88,7 @@ public static class NodeHost
             supervisor.Watch(nodes, deployment.Protocol.NeedsLeader);
             // A replica without a vote hears no leader.
             var needsLeader = first is null && deployment.Protocol.NeedsLeader;
-            var seen = await WaitAsync(nodes, needsLeader, cancellation);
+            var seen = await RejoiningAsync(token => WaitAsync(nodes, needsLeader, token));
             var hasVote = nodes.Exists(static node => node.Epoch.Members.Contains(node.Id));
             announce.Ready(seen, needsLeader && hasVote, hasVote, clock.Elapsed);
             if (hasVote && !seen.IsReady(nodes.Count, needsLeader))
@@ -114,25 +114,30 @@ public static class NodeHost
 
             if (first is not null)
             {
-                using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-                await Task.WhenAny(
+                await RejoiningAsync(token => Task.WhenAny(
                     first.Voters.Contains(nodes[0].Id)
-                        ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, asking.Token)
-                        : Joining.AskForVotesAsync(nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output, asking.Token),
-                    UntilEndAsync(nodes, output, asking.Token));
-                await asking.CancelAsync();
+                        ? Joining.AwaitVoteAsync(nodes[0].Id, () => nodes[0].Epoch, output, token)
+                        : Joining.AskForVotesAsync(
+                            nodes[0].System, deployment.Settings, replicas[0], arrival!, () => nodes[0].Epoch, output,
+                            token),
+                    UntilEndAsync(nodes, output, token)));
                 if (!hasVote && nodes[0].Epoch.Voters.Contains(nodes[0].Id))
                 {
                     announce.ReadyAtLast(clock.Elapsed);
                 }
             }
 
-            var status = await ServeAsync(nodes, deployment.Settings, output, cancellation);
+            var status = await RejoiningAsync(token => UntilEndAsync(nodes, output, token));
             return supervisor.HasFailed ? 1 : status;
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
         {
             return supervisor.HasFailed ? 1 : 0;
+        }
+        catch (TimeoutException) when (nodes.Find(static node => node.Outside.IsCompleted) is { } stuck)
+        {
+            output.Error($"the actor system of replica {stuck.Id} did not stop in time");
+            return 1;
         }
         finally
         {
@@ -147,6 +152,9 @@ public static class NodeHost
 
             announce.Stopped();
         }
+
+        Task<T> RejoiningAsync<T>(Func<CancellationToken, Task<T>> wait) =>
+            WaitAndRejoinAsync(nodes, deployment.Settings, output, wait, cancellation);
     }
 
     /// <summary>After a slow start: a script waits for the line that says so, and the others may be started much later.</summary>
@@ -231,34 +239,32 @@ public static class NodeHost
         }
     }
 
-    /// <summary>To the end. A node that finds itself outside the Akka.Cluster is replaced by a new one: an actor system joins once.</summary>
-    private static async Task<int> ServeAsync(
-        List<ReplicaNode> nodes, PaxiSettings settings, NodeConsole output, CancellationToken cancellation)
+    /// <summary>
+    /// Waits, and meanwhile replaces each node that is outside the voters' Akka.Cluster, because an actor system can
+    /// join only once. The wait then starts again.
+    /// </summary>
+    /// <exception cref="TimeoutException">The actor system of such a node does not stop.</exception>
+    private static async Task<T> WaitAndRejoinAsync<T>(
+        List<ReplicaNode> nodes, PaxiSettings settings, NodeConsole output, Func<CancellationToken, Task<T>> wait,
+        CancellationToken cancellation)
     {
         while (true)
         {
             using var watching = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var end = UntilEndAsync(nodes, output, watching.Token);
-            if (await Task.WhenAny([end, .. nodes.Select(static node => node.Outside)]) == end)
+            var end = wait(watching.Token);
+            var first = await Task.WhenAny([end, .. nodes.Select(static node => node.Outside)]);
+            await watching.CancelAsync();
+            if (first == end)
             {
                 return await end;
             }
 
-            await watching.CancelAsync();
+            await ((Task)end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var index = nodes.FindIndex(static node => node.Outside.IsCompleted);
             output.Line(
-                $"{nodes[index].Id} was removed from Akka.Cluster while it was unreachable; "
+                $"{nodes[index].Id} is not in the Akka.Cluster of the other voters; "
                 + "restarting its actor system to rejoin");
-            try
-            {
-                nodes[index] = await nodes[index].SucceedAsync(output);
-            }
-            catch (TimeoutException)
-            {
-                output.Error($"the actor system of replica {nodes[index].Id} did not stop in time");
-                return 1;
-            }
-
+            nodes[index] = await nodes[index].SucceedAsync(output);
             await StartAsync([nodes[index]], settings, cancellation);
         }
     }

@@ -371,6 +371,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         system.ActorOf(EntryActor.Props(_founds ? _seeds : []), EntryActor.Name);
         system.ActorOf(
             ReturnActor.Props(Voters, () => _roster.Now.Deployment, () => _outside.TrySetResult()), ReturnActor.Name);
+        system.ActorOf(FormationActor.Props(Voters, () => _observer.Epoch is not null), FormationActor.Name);
         // Requests go through this node's own replica first, and elsewhere when it is down; histories are asked of this one alone, since they are compared.
         // Where every replica proposes, back to the own one as soon as it answers again: who asks for an object is where its owner should be.
         int? own = _deployment.Protocol.ProposesAnywhere ? 1 : null;

@@ -16,7 +16,7 @@ internal sealed class ReturnActor : ReceiveActor, IWithTimers
     public const string Name = "return";
 
     /// <summary>Answered with the text of a <see cref="ClusterPicture"/>.</summary>
-    private const string Question = "cluster";
+    public const string Question = "cluster";
 
     private const int MaxRemoved = 256;
 

@@ -1,0 +1,62 @@
+using System.Net;
+using System.Net.Sockets;
+using Akka.Cluster;
+using Paxi.Actors.Configuration;
+using Paxi.Node.Hosting;
+using Xunit;
+
+namespace Paxi.Node.Tests.Hosting;
+
+/// <summary>Akka.Cluster forms without a replica that is lost.</summary>
+[Trait("Category", "processes")]
+public sealed class FormationTests
+{
+    /// <summary>A machine without power refuses no connection, so the lost replica is a silent listener.</summary>
+    [Theory]
+    [InlineData(1, 2, 3)]
+    [InlineData(3, 1, 2)]
+    public async Task A_majority_forms_the_cluster(int lost, int first, int second)
+    {
+        await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        using var silent = new TcpListener(IPAddress.Loopback, cluster.Settings.Replicas[lost - 1].Remote.Port!.Value);
+        silent.Start();
+
+        await cluster.StartAsync(first, second);
+
+        await cluster.UntilMembersAsync(second, $"1.{first}:Up 1.{second}:Up");
+        Assert.False(cluster[first].Outside.IsCompleted || cluster[second].Outside.IsCompleted);
+    }
+
+    /// <summary>The voters learn the new address only when the node has left its own cluster for theirs.</summary>
+    [Fact]
+    public async Task A_replacement_that_formed_its_own_cluster_merges_and_votes()
+    {
+        await using var cluster = new TestCluster(3, "journal = memory\n epochs.beat-interval = 100ms");
+        await cluster.StartAsync(2, 3);
+        var second = Cluster.Get(cluster[2].System);
+        second.Join(second.SelfAddress);
+        await cluster.UntilLedAsync();
+        await cluster.UntilMembersAsync(2, "1.2:Up 1.3:Up");
+        var (old, port) = (cluster.Settings.Replicas[0].Remote.Port, TestKit.FreePorts.Take(1)[0]);
+        var text = await File.ReadAllTextAsync(cluster.ConfigurationFile);
+        await File.WriteAllTextAsync(
+            cluster.ConfigurationFile, text.Replace($":{old}\"", $":{port}\"", StringComparison.Ordinal));
+        var settings = PaxiSettings.Load(cluster.ConfigurationFile, SettingsOverrides.None);
+        var self = settings.Replicas[0];
+        var alone = new Arrival(new(1, settings.Ids), Seeds: [self.Remote], Newcomers: []);
+        using var stop = new CancellationTokenSource();
+
+        var run = NodeHost.RunAsync(
+            Paxi.Node.Configuration.Deployment.Of(settings), [self], alone, cluster.Console, stop.Token);
+        try
+        {
+            await cluster.UntilAsync("1.1 votes", () =>
+                Task.FromResult(cluster.Console.ToString().Contains("1.1 votes:", StringComparison.Ordinal)));
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            Assert.Equal(0, await run);
+        }
+    }
+}
