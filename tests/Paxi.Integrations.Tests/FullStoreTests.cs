@@ -25,7 +25,7 @@ public sealed class FullStoreTests
         Assert.Contains("the store is full", refusal.Message, StringComparison.Ordinal);
 
         await using var held = await new PaxiDistributedLockProvider(replica.Client).CreateLock("job").AcquireAsync();
-        await using var leader = await replica.Client.CampaignAsync("leader", "bob");
+        await using var leader = await replica.Client.ElectAsync("leader", "bob");
         await leader.ProclaimAsync("ann");
         Assert.Equal("ann", (await replica.Client.LeaderAsync("leader"))?.Text);
 

@@ -62,7 +62,8 @@ internal static class GrowingCommands
         };
 
     /// <param name="holds">The conditions that hold in the command's branch; null outside a transaction.</param>
-    private static Growth Of(StoreCommand command, IReadOnlyList<Condition>? holds, bool hasTotalOrder) => command switch
+    private static Growth Of(
+        StoreCommand command, IReadOnlyList<Condition>? holds, bool hasTotalOrder) => command switch
     {
         GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
         GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.Accumulating : Growth.Data,
