@@ -59,8 +59,8 @@ public sealed class BackupTests
     }
 
     [Theory]
-    [InlineData(0, "warning: .* store.revision-floor = [0-9]{16} ", "\"mod_revision\":2[,}]")]
-    [InlineData(9_000_000_000, "^0 restored 1 key\n$", "\"mod_revision\":9000000001[,}]")]
+    [InlineData(0, "warning: .* store.revision-floor = [0-9]{16} ", "\"mod_revision\":3[,}]")]
+    [InlineData(9_000_000_000, "^0 restored 1 key\n$", "\"mod_revision\":9000000002[,}]")]
     [Trait("Category", "processes")]
     public async Task Revisions_of_keys_continue_above_the_floor_or_the_restore_warns(
         long floor, string restored, string entry)
