@@ -24,6 +24,14 @@ internal sealed class FullStore() : ClusterEvent("fill the store")
         {
             await round.Sandbox.ExpectAsync("the quota refuses a write", () => FillAsync(round, bytes));
         }
+
+        // The lock of the workload may fit into the room that its previous holder has freed. This one does not.
+        await round.Sandbox.RetryAsync("a new lock is acquired in the full store", async () =>
+        {
+            using var timer = new CancellationTokenSource(round.Sandbox.Timeout);
+            await using var held = await round.Client.AcquireLockAsync(
+                round.Key("new-lock"), new() { Value = new string('x', 2048) }, timer.Token);
+        });
     }
 
     public override Task EndAsync(Round round)
