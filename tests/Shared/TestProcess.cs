@@ -1,9 +1,11 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 
 namespace Paxi.Tests;
 
 /// <summary>Starts a process for a test and collects its output. Disposing of it kills the process.</summary>
+[SuppressMessage("Performance", "CA1852", Justification = "Only some of the projects that share it derive from it.")]
 internal class TestProcess : IAsyncDisposable
 {
     private const int KeptLines = 10_000;
