@@ -110,6 +110,8 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             case Telemetry.CommandTraces traces:
                 ToGateway(traces, Sender);
                 break;
+            case LinkSaturated:
+                break;
             case DelayedEnvelope delayed:
                 _transport.Send(delayed.To, delayed.Envelope);
                 break;

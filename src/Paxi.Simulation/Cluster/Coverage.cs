@@ -117,6 +117,7 @@ public sealed class Coverage
         this["duplicated"] = network.Duplicated;
         this["reordered"] = network.Reordered;
         this["clogged"] = network.Clogged;
+        this["saturated"] = network.Saturated;
         this["crashes"] = cluster.Nodes.Sum(node => node.Crashes);
         this["commits lost"] = Sum(cluster, disk => disk.Lost);
         this["commits survived unsynced"] = Sum(cluster, disk => disk.Survived);

@@ -9,6 +9,9 @@ public sealed record Conditions
     /// <summary>How long a message takes.</summary>
     public required DelayDistribution Delay { get; init; }
 
+    /// <inheritdoc cref="NetworkOptions.Bandwidth"/>
+    public long? Bandwidth { get; init; }
+
     /// <summary>Probability that a message is lost.</summary>
     public double Loss { get; init; }
 
@@ -63,6 +66,7 @@ public sealed record Conditions
     internal NetworkOptions Network(bool serializes) => new()
     {
         Delay = Delay,
+        Bandwidth = Bandwidth,
         Loss = Loss,
         Duplication = Duplication,
         DuplicationDelay = DuplicationDelay,
@@ -74,6 +78,7 @@ public sealed record Conditions
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"delay {Delay}, loss {Loss:0.###}{Rate("duplication", Duplication, DuplicationDelay)}"
         + $"{Rate("reordering", Reordering, ReorderingDelay)}, "
+        + $"{(Bandwidth is { } bits ? FormattableString.Invariant($"{bits / 1e6:0.###} Mbit/s, ") : "")}"
         + $"sync {DiskDelay}{(ShufflesReadyWork ? ", shuffled" : "")}");
 
     private static string Rate(string name, double probability, DelayDistribution delay) => probability == 0

@@ -80,6 +80,19 @@ internal static class RunPlanner
         var plan = new FaultPlanGenerator(random, replicas, drift, timeout)
             .Generate([.. families], options.Faults.IsSwarm, settings);
         plan = objects?.Extend(plan with { ZoneSizes = sampled }, sizes, timeout) ?? plan;
-        return degradations.Extend(plan, replicas);
+        plan = degradations.Extend(plan, replicas);
+        return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
+    }
+
+    /// <summary>Gives some runs a bandwidth at which one of their largest values takes 0.1 to 1 s to spread.</summary>
+    private static FaultPlan LimitBandwidth(FaultPlan plan, int replicas, SeededRandom random)
+    {
+        long? perPeer = plan.Focus switch
+        {
+            RunFocus.LargeValues when random.Next(2) == 0 => 10_000_000L << random.Next(3),
+            RunFocus.None when random.Next(10) == 0 => 500_000L << random.Next(3),
+            _ => null,
+        };
+        return plan with { Conditions = plan.Conditions with { Bandwidth = perPeer * Math.Max(1, replicas - 1) } };
     }
 }

@@ -100,6 +100,9 @@ public sealed record Workload
     /// </summary>
     internal Workload OverLongLinks() => this with { Retry = TimeSpan.FromMilliseconds(500) };
 
+    /// <summary>A copy whose values are large enough to saturate a link at times.</summary>
+    internal Workload OverLimitedLinks() => this with { LargeValue = 30_000 };
+
     /// <summary>
     /// A copy that stresses one feature. If its operations are expensive, it has fewer of them in the same time.
     /// </summary>

@@ -34,6 +34,9 @@ public sealed class NetworkEndpoint
     /// <summary>What messages cost it; null when they cost nothing.</summary>
     internal MessageProcessor? Processor { get; set; }
 
+    /// <summary>Null for a client.</summary>
+    internal Uplink? Uplink { get; set; }
+
     public override string ToString() => Name;
 
     internal void Move(SimulatedSystem system)

@@ -7,6 +7,12 @@ public sealed record NetworkOptions
     public DelayDistribution Delay { get; init; } =
         DelayDistribution.Uniform(TimeSpan.FromMicroseconds(100), TimeSpan.FromMicroseconds(500));
 
+    /// <summary>
+    /// The bits per second that each replica can send to all its peers together, or null for no limit. Messages wait in
+    /// order on each link. The links of clients have no limit.
+    /// </summary>
+    public long? Bandwidth { get; init; }
+
     /// <summary>The probability that a message is lost.</summary>
     public double Loss { get; init; }
 
@@ -42,12 +48,13 @@ public sealed record NetworkOptions
     /// <summary>The most that one link holds back while it is held.</summary>
     public int LargestHeldQueue { get; init; } = 1 << 16;
 
-    /// <exception cref="ArgumentOutOfRangeException">A probability is not within 0 and 1.</exception>
+    /// <exception cref="ArgumentOutOfRangeException">A probability or the bandwidth is out of range.</exception>
     internal NetworkOptions Validated()
     {
         CheckProbability(Loss, nameof(Loss));
         CheckProbability(Duplication, nameof(Duplication));
         CheckProbability(Reordering, nameof(Reordering));
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(Bandwidth ?? 1, nameof(Bandwidth));
         return this;
     }
 
@@ -96,4 +103,10 @@ public sealed record NetworkCounters
 
     /// <summary>Bytes that were serialized; 0 with serialization off.</summary>
     public long Bytes { get; internal set; }
+
+    /// <summary>Bytes that replicas transmitted with a limited bandwidth.</summary>
+    internal long LimitedBytes { get; set; }
+
+    /// <summary>How often a replica was told that a link is saturated.</summary>
+    internal long Saturated { get; set; }
 }

@@ -1,5 +1,7 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Envelope = Paxi.Actors.Links.Envelope;
 
@@ -34,6 +36,35 @@ public sealed partial class SimulatedNetwork
             return;
         }
 
+        if (from.Uplink is { } uplink && (_options.Bandwidth is not null || !uplink.IsIdle)
+            && message is Envelope envelope && !link.IsCut && !to.System.IsDead)
+        {
+            uplink.Send(delivery, envelope);
+        }
+        else
+        {
+            Propagate(delivery);
+        }
+    }
+
+    /// <summary>Tells the receiver what its transport would measure when the bytes that leave now arrive.</summary>
+    internal void ReportSaturated(SimulatedLink link, ReplicaId from)
+    {
+        var delay = (link.Delay ?? _options.Delay).Sample(_random, link.From.Zone, link.To.Zone);
+        World.ScheduleOnce(TimeSpan.FromTicks(delay), () =>
+        {
+            if (!link.IsCut && link.CloggedUntil <= World.NowTicks && !link.To.System.IsDead)
+            {
+                Counters.Saturated++;
+                link.To.FindLinks()?.Tell(new LinkSaturated(from), ActorRefs.NoSender);
+            }
+        });
+    }
+
+    /// <summary>Applies the link's faults and delay to a message whose last byte has left the sender.</summary>
+    internal void Propagate(NetworkDelivery delivery)
+    {
+        var (link, message) = (delivery.Link, delivery.Message);
         if (link.IsCut)
         {
             Counters.Cut++;
