@@ -1,4 +1,5 @@
 using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Detector;
 
@@ -57,7 +58,8 @@ public sealed partial class DetectorActor
 
     private sealed class Beating(Ballot ballot, TimeSpan since, int members) : State
     {
-        private readonly SentTimes _sent = new();
+        /// <summary>On a saturated link, an acknowledgement may be hundreds of heartbeats late.</summary>
+        private readonly SentTimes _sent = new(remembered: 512);
         private readonly TimeSpan[] _acknowledged = CreateTimes(members, since);
         private VoteSet _answering;
 
@@ -98,7 +100,23 @@ public sealed partial class DetectorActor
         }
 
         /// <summary>Who has acknowledged a heartbeat that was sent then or later; not those whose time is still the leadership's start.</summary>
-        public VoteSet HeardSince(TimeSpan time) => Since(time).Intersect(_answering);
+        public VoteSet HeardSince(TimeSpan time, ReplicaContext context) =>
+            AliveSince(time, context).Intersect(_answering);
+
+        /// <summary>Includes the members whose link was saturated since then, so a lease must not rely on it.</summary>
+        public VoteSet AliveSince(TimeSpan time, ReplicaContext context)
+        {
+            var set = Since(time);
+            foreach (var member in VoteSet.All(_acknowledged.Length).Except(set))
+            {
+                if (context.Saturation.TimeoutStart(_acknowledged[member], context.Members[member]) >= time)
+                {
+                    set = set.With(member);
+                }
+            }
+
+            return set;
+        }
 
         /// <summary>The latest time for which a phase-2 quorum has acknowledged a heartbeat that was sent then or later.</summary>
         public TimeSpan QuorumTime(QuorumSystem quorums)

@@ -26,6 +26,9 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
     private Ballot _leader;
     private TimeSpan? _heard;
 
+    /// <summary>The sender of the last heartbeat; null once it is known to lead no more.</summary>
+    private ReplicaId? _heardFrom;
+
     /// <summary>When this replica last gave way to a candidate; null once it has heard a leader.</summary>
     private TimeSpan? _gaveWayAt;
     private readonly SentTimes _polls = new();
@@ -52,9 +55,15 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
 
     private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
 
-    /// <summary>Whether the promises for a candidate may still be on their way to slow disks.</summary>
-    private bool AwaitsCandidate => _context.DiskAllowance(_options.ElectionTimeout) is { Ticks: > 0 } allowance
-        && Now - _gaveWayAt < _options.ElectionTimeout + allowance;
+    /// <summary>Whether the promises for a candidate may still be waiting for slow disks or saturated links.</summary>
+    private bool AwaitsCandidate => _gaveWayAt is { } since
+        && (_context.Saturation.MayBeQueued(since, Now)
+            || (_context.DiskAllowance(_options.ElectionTimeout) is { Ticks: > 0 } allowance
+                && Now - since < _options.ElectionTimeout + allowance));
+
+    /// <summary>The leader's last sign of life: a heartbeat, or the bytes behind which the next one waits.</summary>
+    private TimeSpan? AliveAt =>
+        _heard is { } heard && _heardFrom is { } leader ? _context.Saturation.TimeoutStart(heard, leader) : _heard;
 
     public static Props Props(ReplicaContext context, DetectorOptions options) =>
         Akka.Actor.Props.Create(() => new DetectorActor(context, options));
@@ -86,6 +95,9 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
                 break;
             case WatchTimeout:
                 OnTimeout();
+                break;
+            case HeartbeatLate when AliveAt > _heard && Now - AliveAt < _options.ElectionTimeout:
+                Timers.StartSingleTimer(HeartbeatLate.Instance, HeartbeatLate.Instance, _options.HeartbeatInterval);
                 break;
             case HeartbeatLate:
                 Suspect();
@@ -175,7 +187,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        (_heard, _gaveWayAt) = (Now, null);
+        (_heard, _heardFrom, _gaveWayAt) = (Now, acknowledge.From, null);
         Timers.StartSingleTimer(HeartbeatLate.Instance, HeartbeatLate.Instance, HeartbeatsMissed * _options.HeartbeatInterval);
         if (acknowledge.Ballot != _leader)
         {
@@ -197,7 +209,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        var silence = _heard is { } heard ? Now - heard : TimeSpan.MaxValue;
+        var silence = AliveAt is { } heard ? Now - heard : TimeSpan.MaxValue;
         if (silence < _options.ElectionTimeout + _options.Deference)
         {
             Timers.StartSingleTimer(Timer, WatchTimeout.Instance, Timeout() - silence);
@@ -252,8 +264,9 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
+        _heardFrom = poll.From == _heardFrom ? null : _heardFrom;
         var agrees = _state is Watching && !AwaitsCandidate
-            && (_heard is not { } heard || Now - heard >= _options.ElectionTimeout);
+            && (AliveAt is not { } heard || Now - heard >= _options.ElectionTimeout);
         _context.Links.Send(poll.From, new PollAnswer(_context.Self, poll.Round, agrees));
         if (agrees && _state is Watching { HasYielded: false } watching)
         {
@@ -310,7 +323,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         TellContact(beating, now);
 
         // An acceptor may have to store a new ballot before it acknowledges the first heartbeat.
-        if (now - beating.QuorumTime(_context.Quorums) > _options.ContactTimeout + _roundTrip
+        if (!_context.Quorums.IsPhase2Quorum(beating.AliveSince(now - _options.ContactTimeout - _roundTrip, _context))
             && now - beating.BeganAt > _options.ContactTimeout + _context.DiskAllowance(_options.ElectionTimeout))
         {
             _context.Role(_options.Listener).Tell(new ContactLost(ballot), Self);
@@ -352,7 +365,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
 
     private void TellContact(Beating beating, TimeSpan now)
     {
-        var contact = beating.HeardSince(now - _options.ElectionTimeout - _roundTrip);
+        var contact = beating.HeardSince(now - _options.ElectionTimeout - _roundTrip, _context);
         if (contact != beating.Contact || _roundTrip != beating.RoundTrip)
         {
             (beating.Contact, beating.RoundTrip) = (contact, _roundTrip);

@@ -29,7 +29,7 @@ internal sealed class EpochComponents
         Journal = new(host, state, store, random);
         Journals = new(host, state, options, Journal, Peers, random);
         Leases = new(host, state, options, context.Random("lease"));
-        Liveness = new(host, state, options);
+        Liveness = new(host, state, options, context.Saturation);
         Echoes = new(host, state, options, Liveness, context.Random("pulse"));
         Heartbeats = new(host, state, options, configured, Journal, Peers, Liveness, Echoes, foreignPeers);
         InSync = new(state, options, Peers, Journals, Liveness);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Links;
 
 namespace Paxi.Actors.Epochs;
 
@@ -6,7 +7,7 @@ namespace Paxi.Actors.Epochs;
 /// Tracks when each voter was last alive, and which voters it reports as unreachable. It is used only where there is an
 /// in-sync set or where unreachable voters are removed.
 /// </summary>
-internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOptions options)
+internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOptions options, LinkSaturation links)
 {
     /// <summary>A voter's report is stale after this many heartbeat intervals.</summary>
     private const int RecentIntervals = 4;
@@ -76,7 +77,8 @@ internal sealed class VoterLiveness(IEpochHost host, IEpochState state, EpochOpt
 
     public bool HasReported(ReplicaId voter) => _voters.ContainsKey(voter);
 
-    public bool IsSilentFor(ReplicaId voter, TimeSpan time) => voter != state.Self && host.Now - AliveAt(voter) >= time;
+    public bool IsSilentFor(ReplicaId voter, TimeSpan time) =>
+        voter != state.Self && host.Now - links.TimeoutStart(AliveAt(voter), voter) >= time;
 
     public bool WasAliveWithin(ReplicaId voter, TimeSpan time) =>
         voter == state.Self || (_voters.TryGetValue(voter, out var known) && host.Now - known.AliveAt < time);

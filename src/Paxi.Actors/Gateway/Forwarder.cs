@@ -78,6 +78,7 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
     private void Send(ReplicaId to, Batch batch, IWireMessage message)
     {
         Commands += batch.Count;
+        replies.Large.Add(batch, to);
         foreach (var traces in served.TracesOf(batch))
         {
             context.Links.Send(to, traces);

@@ -186,6 +186,9 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
                 break;
             case Journal.Persisted:
                 break;
+            case LinkSaturated:
+                _replies.ReportProgress();
+                break;
             case HeldDue:
                 RefuseExpired();
                 break;
@@ -271,6 +274,13 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     private void Take(IncomingBatch batch)
     {
+        if (_replies.Large.WithoutRetries(batch, isFromPeer: batch.Hops > 0) is not IncomingBatch rest)
+        {
+            _replies.Expect(batch.Session, batch.Origin);
+            return;
+        }
+
+        batch = rest;
         _taken += batch.Count;
         if (batch.Mode == ReadMode.Any || (batch.Mode == ReadMode.Quorum && _isVoter))
         {
@@ -303,6 +313,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             var asked = batch.Origin.Client is null ? batch.Origin.Gateway : _context.Self;
             if (WithoutDuplicates(batch) is { IsNoOp: false } passed)
             {
+                _replies.Large.Add(passed, to: null);
                 _context.Role(_protocol.ProposerRole)
                     .Tell(new Propose(passed) { Asked = asked, Hops = batch.Hops }, Self);
             }
@@ -359,8 +370,10 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             }
         }
 
-        if ((_deduplicator?.TakePassedOn(forward.Batch) ?? forward.Batch) is { IsNoOp: false } batch)
+        var rest = _replies.Large.WithoutRetries(forward.Batch, isFromPeer: true);
+        if (!rest.IsNoOp && (_deduplicator?.TakePassedOn(rest) ?? rest) is { IsNoOp: false } batch)
         {
+            _replies.Large.Add(batch, to: null);
             _context.Role(_protocol.ProposerRole)
                 .Tell(new Propose(batch) { Asked = forward.From, Hops = forward.Hops }, Self);
         }
@@ -386,6 +399,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
     {
         (_leader, _ballot) = (changed.Leader, changed.Ballot);
         _context.ReportTerm(_ballot.Counter);
+        _replies.Large.Clear();
         _admission.Follow(_leader);
         if (_leader is null)
         {
@@ -407,6 +421,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
 
         _deduplicator?.Release(incoming);
+        _replies.Large.Release(incoming.Session, incoming.Request);
         if (reason == RefusalReason.Overloaded && incoming.Mode == ReadMode.Quorum && _leader is null
             && _protocol.Promises.OneLog)
         {

@@ -23,6 +23,9 @@ internal sealed class ReplyRouter(
     /// <summary>Sees every answer to a client of this replica.</summary>
     public Action<IClientReply>? Answered { get; init; }
 
+    /// <summary>The large commands that wait for a reply.</summary>
+    public LargeCommands Large { get; } = new(context.Saturation, actor.System.Scheduler);
+
     /// <summary>Sends the session's future replies to this origin.</summary>
     public void Expect(ulong session, Origin origin) => _origins.Put(session, origin);
 
@@ -67,6 +70,7 @@ internal sealed class ReplyRouter(
     public void Hand(IClientReply reply)
     {
         served.Answer(reply);
+        Large.Release(reply);
         if (_origins.Find(reply.Session) is { Client: { } client })
         {
             Reply(client, reply);
@@ -76,6 +80,7 @@ internal sealed class ReplyRouter(
     public void Send(Origin origin, IClientReply reply)
     {
         served.Answer(reply);
+        Large.Release(reply);
         if (origin.Client is { } client)
         {
             Reply(client, reply);
@@ -93,6 +98,18 @@ internal sealed class ReplyRouter(
         }
     }
 
+    /// <summary>Notifies the sessions whose large commands wait for a saturated link.</summary>
+    public void ReportProgress()
+    {
+        foreach (var notice in Large.TakeNotices())
+        {
+            if (_origins.Find(notice.Session) is { } origin)
+            {
+                Send(origin, notice);
+            }
+        }
+    }
+
     /// <summary>Notifies every session that its outstanding requests may be lost.</summary>
     public void Interrupt()
     {
@@ -106,7 +123,11 @@ internal sealed class ReplyRouter(
     {
         if (ReferenceEquals(client, _gateway))
         {
-            own(reply);
+            if (reply is not ClientReplies replies || !ProgressNotice.IsOne(replies))
+            {
+                own(reply);
+            }
+
             return;
         }
 

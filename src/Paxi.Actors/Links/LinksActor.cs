@@ -49,6 +49,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     private readonly HeldMessages _held = new(MaxHeldBytes);
     private readonly HeldMessages _early = new(MaxEarlyBytes);
     private readonly ILoggingAdapter _log = Context.GetLogger();
+    private LinkSaturation _saturation = new();
     private ReplicaContext? _roles;
     private Func<ReplicaId, TimeSpan>? _baseDelay;
     private DivergenceGuard? _guard;
@@ -90,6 +91,14 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     internal static void SetFormerCluster(ActorSystem system, ulong cluster) =>
         Remoting.ClusterIds.Find(system)?.SetFormer(cluster);
 
+    protected override void PreStart()
+    {
+        if (_transport is AkkaTransport)
+        {
+            Context.System.EventStream.Subscribe(Self, typeof(ConnectionSaturated));
+        }
+    }
+
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -110,7 +119,11 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             case Telemetry.CommandTraces traces:
                 ToGateway(traces, Sender);
                 break;
-            case LinkSaturated:
+            case ConnectionSaturated connection when _transport is AkkaTransport remote:
+                remote.ReplicasAt(connection.Peer).ToList().ForEach(ReportSaturated);
+                break;
+            case LinkSaturated saturated:
+                ReportSaturated(saturated.Peer);
                 break;
             case DelayedEnvelope delayed:
                 _transport.Send(delayed.To, delayed.Envelope);
@@ -233,7 +246,14 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     private void Queue(PeerLink link, IWireMessage message)
     {
-        if (link.QueuedBytes > 0 && link.QueuedBytes + message.SizeHint > MaxEnvelopeBytes)
+        var bytes = message.SizeHint;
+        if (bytes >= LinkSaturation.LargeBytes
+            && link.InTransit.Contains(message, bytes, _saturation, Context.System.Scheduler.MonotonicClock))
+        {
+            return;
+        }
+
+        if (link.QueuedBytes > 0 && link.QueuedBytes + bytes > MaxEnvelopeBytes)
         {
             Send(link, Context.System.Scheduler.MonotonicClock);
         }
@@ -299,6 +319,22 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         return accepts;
     }
 
+    /// <summary>Only the receiver can measure that a link is saturated, so it tells the sender.</summary>
+    private void ReportSaturated(ReplicaId peer)
+    {
+        if (_roles is not null && _byId.TryGetValue(peer, out var link))
+        {
+            RecordSaturated(peer);
+            Transmit(link, new OutgoingMessages(link.Bytes), Context.System.Scheduler.MonotonicClock, stamp: null);
+        }
+    }
+
+    private void RecordSaturated(ReplicaId peer)
+    {
+        _saturation.Record(peer, Context.System.Scheduler.MonotonicClock);
+        _roles?.Role(KernelRoles.Gateway).Tell(new LinkSaturated(peer), ActorRefs.NoSender);
+    }
+
     private void Send(PeerLink link, TimeSpan now, Stamp? stamp = null)
     {
         var messages = link.TakeQueue();
@@ -308,12 +344,17 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             stamp = stamp with { Addresses = _unrelated.Addresses() };
         }
 
+        Transmit(link, messages, now, stamp ?? _guard?.StampFor(link.Peer, now));
+    }
+
+    private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, Stamp? stamp)
+    {
         var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
         var envelope = new Envelope(_self, fingerprint, messages)
         {
             Epoch = _epoch,
             Count = messages,
-            Stamp = (stamp ?? _guard?.StampFor(link.Peer, now))?.ToBytes() ?? default,
+            Stamp = stamp?.ToBytes() ?? default,
         };
         _envelopes++;
         if (link.Loses(now, _random) || link.IsFull)
@@ -322,6 +363,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return;
         }
 
+        link.InTransit.Add(messages, _saturation, now);
         var delay = DelayOf(link, now);
         if (delay > TimeSpan.Zero)
         {
@@ -402,6 +444,11 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         {
             _missed += envelope.Messages.Count;
             return;
+        }
+
+        if (envelope.ReportsSaturation)
+        {
+            RecordSaturated(link.Peer);
         }
 
         var isOfEpoch = _roles is not null && envelope.Epoch == _epoch;
@@ -507,7 +554,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     private void Attach(ReplicaContext roles)
     {
-        (_roles, _isPaused) = (roles, false);
+        (_roles, _saturation, _isPaused) = (roles, roles.Saturation, false);
         _routes.Clear();
         while (_held.Count > 0)
         {
@@ -559,6 +606,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         {
             // A replica that crashes takes with it what it had not sent yet.
             link.TakeQueue();
+            link.InTransit.Clear();
         }
     }
 

@@ -18,9 +18,12 @@ internal sealed class PeerLink
     private double _loss;
     private OutgoingMessages _queue;
 
-    public PeerLink(ReplicaId peer) => (Peer, _queue) = (peer, new OutgoingMessages(Bytes));
+    public PeerLink(ReplicaId peer) =>
+        (Peer, _queue, InTransit) = (peer, new OutgoingMessages(Bytes), new MessagesInTransit(peer));
 
     public ReplicaId Peer { get; }
+
+    public MessagesInTransit InTransit { get; }
 
     /// <summary>The fingerprint of its settings in its last envelope; null before the first.</summary>
     public uint? Settings { get; set; }

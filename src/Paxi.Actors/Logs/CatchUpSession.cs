@@ -44,6 +44,9 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
     /// <summary>A question is under way, or due.</summary>
     public bool IsActive { get; private set; }
 
+    /// <summary>Whether the replica that was asked may still send something.</summary>
+    public bool AwaitsPeer => IsActive && !_isRefused;
+
     /// <summary>How long to wait for an answer: longer after each that came too late.</summary>
     public TimeSpan Wait { get; private set; } = options.RetransmitInterval;
 
@@ -56,7 +59,8 @@ internal sealed class CatchUpSession(ReplicaContext context, LogOptions options)
         : _wantsSnapshot ? $"snapshot from {Peer}"
         : $"log from {Peer}";
 
-    private ReplicaId Peer => context.Members[_peer];
+    /// <summary>The replica that is asked.</summary>
+    public ReplicaId Peer => context.Members[_peer];
 
     /// <summary>Replicas of 0.1.0 know no more than one chunk for a question; an id of the deployment tells that none of them votes any more.</summary>
     private int Chunks => context.Epoch.Identity is null ? 1 : EntryChunks;

@@ -153,7 +153,7 @@ public sealed class LabelledSnapshots : IDisposable
             return;
         }
 
-        var silence = _clock.MonotonicClock - incoming.HeardAt;
+        var silence = _clock.MonotonicClock - _context.Saturation.TimeoutStart(incoming.HeardAt);
         if (silence > Patience && silence > 4 * _options.RetransmitInterval)
         {
             EndDownload();

@@ -19,6 +19,7 @@ internal sealed class LogFetcher(
     private readonly Queue<Learned> _unconfirmed = new();
 
     private long _unconfirmedBytes;
+    private TimeSpan _progressAt;
 
     public CatchUpSession Session { get; } = new(context, options);
 
@@ -43,6 +44,7 @@ internal sealed class LogFetcher(
         }
         else if (Session.Ask(applied.Slot))
         {
+            _progressAt = host.Now;
             host.StartTimer(CatchUpTimeout.Instance, Session.Wait);
         }
         else
@@ -57,12 +59,19 @@ internal sealed class LogFetcher(
 
     public void OnTimeout()
     {
+        if (Session.AwaitsPeer && context.Saturation.MayBeQueued(_progressAt, host.Now, Session.Peer))
+        {
+            host.StartTimer(CatchUpTimeout.Instance, Session.Wait);
+            return;
+        }
+
         Session.OnTimeout();
         RequestNext();
     }
 
     public void Store(Learned entries)
     {
+        _progressAt = host.Now;
         Track(entries);
         host.Tell(options.Roles.Keeper, entries);
     }

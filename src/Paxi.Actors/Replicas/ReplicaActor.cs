@@ -31,6 +31,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private readonly RecentFailures _failures = new();
     private readonly RepairFlag _underRepair = new();
+    private readonly LinkSaturation _saturation = new();
     private readonly HashedLogs _hashedLogs = new();
     private readonly TrackedJournal _tracked;
     private readonly DiskWatch _disk;
@@ -500,6 +501,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         OldQuorums = _epoch.IsJoint ? _start.Rules(_epoch.Before) : null!,
         Quorums = _epoch is { IsJoint: false, Lineup: null } && _epoch.Voters.SequenceEqual(_start.Quorums.Members) ? _start.Quorums : _epoch.Quorums(_start.Rules),
         Links = links,
+        Saturation = _saturation,
         Store = _start.Store,
         Journal = _journal!,
         SyncTimer = _disk.Timer,

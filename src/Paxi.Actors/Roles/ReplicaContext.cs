@@ -65,6 +65,9 @@ public sealed record ReplicaContext
     /// <summary>The links to the other replicas.</summary>
     public required ILinks Links { get; init; }
 
+    /// <summary>Postpones timeouts while a link is saturated.</summary>
+    public LinkSaturation Saturation { get; internal init; } = new();
+
     /// <summary>
     /// The durable state, for recovery before the first message. After that, roles write only through
     /// <see cref="Journal"/>.

@@ -4,11 +4,11 @@ namespace Paxi.Actors.Detector;
 /// <param name="first">
 /// The number before the first one. If replies to an earlier start may arrive, it must differ at each start.
 /// </param>
-internal sealed class SentTimes(long first = 0)
+/// <param name="remembered">How many requests it keeps.</param>
+internal sealed class SentTimes(long first = 0, int remembered = 64)
 {
-    private const int Remembered = 64;
     private readonly long _first = first;
-    private readonly TimeSpan[] _times = new TimeSpan[Remembered];
+    private readonly TimeSpan[] _times = new TimeSpan[remembered];
 
     /// <summary>The number of the last one.</summary>
     public long Last { get; private set; } = first;
@@ -17,15 +17,15 @@ internal sealed class SentTimes(long first = 0)
     public long Add(TimeSpan now)
     {
         Last++;
-        _times[Last % Remembered] = now;
+        _times[Last % _times.Length] = now;
         return Last;
     }
 
     /// <summary>False for one that was never sent, or so long ago that it is forgotten.</summary>
     public bool TryFind(long number, out TimeSpan time)
     {
-        var isKnown = number > _first && number <= Last && number > Last - Remembered;
-        time = isKnown ? _times[number % Remembered] : default;
+        var isKnown = number > _first && number <= Last && number > Last - _times.Length;
+        time = isKnown ? _times[number % _times.Length] : default;
         return isKnown;
     }
 }

@@ -25,4 +25,7 @@ public abstract class Round(long number, IWireMessage question)
     internal int Age { get; set; }
 
     internal int AskedAt { get; set; }
+
+    /// <summary>How much of <see cref="Age"/> it has waited for a saturated link.</summary>
+    internal int Postponed { get; set; }
 }

@@ -1,5 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
+using Paxi.Actors.Links;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Rounds;
@@ -26,6 +28,7 @@ public sealed class RoundTable(ReplicaContext context, IWithTimers role, string 
 
     /// <summary>The age at which the last round ended: where answers take long, the silent are not asked again before that.</summary>
     private int _usualAge;
+    private TimeSpan _lastReport = context.Saturation.LastReport;
 
     /// <summary>How many questions are open.</summary>
     public int Count => _open.Count;
@@ -70,13 +73,19 @@ public sealed class RoundTable(ReplicaContext context, IWithTimers role, string 
     public IReadOnlyList<Round> Repeat()
     {
         // Not before all were asked: the next question would go to the same few, who may be dead.
-        var givenUp = _open.GiveUp(round => round.Age >= _mostAge && (round.First is null || round.AskedAt > 0));
+        var givenUp = _open.GiveUp(
+            round => round.Age - round.Postponed >= _mostAge && (round.First is null || round.AskedAt > 0));
+        var saturated = TakeSaturated();
         foreach (var round in _open.All)
         {
+            var queued = round.Postponed * interval / 2 < LinkSaturation.MaxPostponement
+                ? saturated.Intersect(round.AskedAt == 0 ? round.First ?? saturated : saturated).Except(round.Answered)
+                : VoteSet.Empty;
+            round.Postponed += queued.IsEmpty ? 0 : 1;
             if (++round.Age - round.AskedAt >= 2 + _usualAge)
             {
                 round.AskedAt = round.Age;
-                _open.Ask(round);
+                _open.Ask(round, VoteSet.All(context.Members.Length).Except(queued));
             }
         }
 
@@ -86,6 +95,22 @@ public sealed class RoundTable(ReplicaContext context, IWithTimers role, string 
         }
 
         return givenUp;
+    }
+
+    /// <summary>The members whose link was saturated since the last call.</summary>
+    private VoteSet TakeSaturated()
+    {
+        var saturated = VoteSet.Empty;
+        for (var member = 0; member < context.Members.Length; member++)
+        {
+            if (context.Saturation.TimeoutStart(_lastReport, context.Members[member]) > _lastReport)
+            {
+                saturated = saturated.With(member);
+            }
+        }
+
+        _lastReport = context.Saturation.LastReport;
+        return saturated;
     }
 }
 

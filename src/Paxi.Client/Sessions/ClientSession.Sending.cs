@@ -172,6 +172,18 @@ internal sealed partial class ClientSession
 
     private void Heard(long now) => _heardAt = now;
 
+    /// <summary>Restarts the reply timeout of commands that wait for a saturated link. Deadlines stay.</summary>
+    private void PostponeRetries(List<long> sequences, long now)
+    {
+        foreach (var sequence in sequences)
+        {
+            if (_window.Find(sequence) is { WasRefused: false } command)
+            {
+                command.RetryAt = Math.Max(command.RetryAt, now + ReplyTimeout);
+            }
+        }
+    }
+
     /// <summary>Resends lost commands to the current target, at once or when the backoff ends.</summary>
     private void ResendSoon(Predicate<PendingCommand> isLost, long now)
     {

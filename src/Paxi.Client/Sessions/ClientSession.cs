@@ -125,6 +125,12 @@ internal sealed partial class ClientSession
     public void Take(ClientReplies replies, long now)
     {
         Heard(now);
+        if (ProgressNotice.IsOne(replies))
+        {
+            PostponeRetries(ProgressNotice.Sequences(replies), now);
+            return;
+        }
+
         Forget();
         _backOff = FirstBackOff;
         if (Mode is ReadMode.Log or ReadMode.Leader)

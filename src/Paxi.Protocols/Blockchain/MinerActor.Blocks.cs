@@ -12,8 +12,9 @@ internal sealed partial class MinerActor
     private const int MostFetchesPerTick = 256;
     private const int CatchUpTicks = 3;
 
-    /// <summary>What was asked of whom since the last tick.</summary>
+    /// <summary>What was asked of whom since the last tick at which no answer was queued.</summary>
     private readonly HashSet<(BlockId, ReplicaId)> _fetched = [];
+    private TimeSpan _fetchedSince;
     private long _unwrittenBytes;
 
     /// <summary>A final block of another replica: it becomes the root when the log has come that far.</summary>

@@ -137,7 +137,12 @@ internal sealed partial class MinerActor
         }
 
         (_hasSpoken, _mayOpen, _catchUpTicks) = (false, true, Math.Max(0, _catchUpTicks - 1));
-        _fetched.Clear();
+        if (_fetched.Count == 0 || !_context.Saturation.MayBeQueued(_fetchedSince, Now))
+        {
+            _fetched.Clear();
+            _fetchedSince = Now;
+        }
+
         Sweep();
 
         // A learner passes over what is decided while it installs a snapshot.

@@ -20,6 +20,7 @@ internal sealed partial class ChainActor
 
     private long _decidedBefore;
     private int _silent;
+    private TimeSpan _advancedAt;
     private long _resent;
 
     /// <summary>For a replica that was left out: what was decided when it asked, when, and what it had then.</summary>
@@ -59,11 +60,11 @@ internal sealed partial class ChainActor
     {
         if (_log.Decided > _decidedBefore || _held == _log.Decided)
         {
-            (_decidedBefore, _silent) = (_log.Decided, 0);
+            (_decidedBefore, _silent, _advancedAt) = (_log.Decided, 0, Now);
             return;
         }
 
-        _silent++;
+        _silent = _context.Saturation.MayBeQueued(_advancedAt, Now) ? 0 : _silent + 1;
         if (IsTail || _silent < 2 || !(int.IsPow2(_silent) || _silent % LongestPause == 0))
         {
             return;

@@ -162,14 +162,16 @@ internal sealed partial class DynamoActor
         _repairBytes = 0;
         foreach (var request in _requests.Values.OrderBy(static request => request.Number).ToArray())
         {
-            if (now - request.Since >= (request.IsServed ? _options.SuspectAfter : DynamoOptions.Patience))
+            if (now - _context.Saturation.TimeoutStart(request.Since)
+                >= (request.IsServed ? _options.SuspectAfter : DynamoOptions.Patience))
             {
                 End(request);
             }
             else if (!request.IsServed)
             {
                 // Ever more rarely: what is merely slow gets slower by repeats.
-                var again = now - request.SentAt >= _options.RetransmitInterval + ((request.SentAt - request.Since) / 4);
+                var again = now - request.SentAt >= _options.RetransmitInterval + ((request.SentAt - request.Since) / 4)
+                    && !_context.Saturation.MayBeQueued(request.SentAt, now);
                 request.SentAt = again ? now : request.SentAt;
                 Ask(request, again);
             }

@@ -32,7 +32,9 @@ internal sealed class Fetcher(
     /// <summary>After a question in vain chance decides, or a peer that cannot help might come first for ever.</summary>
     public void Ask(ReplicaId peer)
     {
-        if (_askedAt is null || (clock.MonotonicClock - _askedAt >= options.RetransmitInterval && _random.Next(2) == 0))
+        if (_askedAt is not { } askedAt
+            || (clock.MonotonicClock - context.Saturation.TimeoutStart(askedAt) >= options.RetransmitInterval
+                && _random.Next(2) == 0))
         {
             _askedAt = clock.MonotonicClock;
             context.Links.Send(peer, new Fetch(context.Self, table.Committed));

@@ -55,7 +55,7 @@ internal sealed class Peers
         (Heard, InTouch) = (VoteSet.Empty, VoteSet.Empty);
         for (var member = 0; member < _members.Length; member++)
         {
-            if (member == _self || _clock.MonotonicClock - _members[member].HeardAt <= _timeout)
+            if (member == _self || Silence(member) <= _timeout)
             {
                 Heard = Heard.With(member);
                 InTouch = _members[member].Beat?.Hears.Contains(_self) == false
@@ -67,7 +67,7 @@ internal sealed class Peers
 
     /// <summary>For how long another replica has seemed unable to finish its instances; negative while it is able.</summary>
     public TimeSpan SuspectedFor(ReplicaId owner) => _context.Quorums.IndexOf(owner) is >= 0 and var member
-        ? _clock.MonotonicClock - _members[member].AbleAt - _timeout
+        ? Silence(member) + (_members[member].HeardAt - _members[member].AbleAt) - _timeout
         : TimeSpan.MaxValue;
 
     /// <summary>A peer that is in touch with both this replica and a quorum; null if there is none.</summary>
@@ -109,4 +109,7 @@ internal sealed class Peers
 
         return rank;
     }
+
+    private TimeSpan Silence(int member) =>
+        _clock.MonotonicClock - _context.Saturation.TimeoutStart(_members[member].HeardAt, _context.Members[member]);
 }

@@ -63,7 +63,8 @@ internal sealed class RecoveryTimes(
         var (age, turn) = (clock.MonotonicClock - open.Since, options.ElectionTimeout / 2 * peers.Rank(column.Owner));
         var isLeft = column.Owner == context.Self || (age >= turn && peers.SuspectedFor(column.Owner) >= turn);
         return isLeft && !peers.HaveCommitted(new Instance(column.Owner, column.Committed + 1)) ? column.Seen
-            : age >= options.RecoveryTimeout + DiskAllowance + turn ? open.Index
+            : age >= options.RecoveryTimeout + DiskAllowance + turn
+                && !context.Saturation.MayBeQueued(open.Since, clock.MonotonicClock) ? open.Index
             : 0;
     }
 
@@ -88,6 +89,7 @@ internal sealed class RecoveryTimes(
 
         // Who has just failed comes last.
         var rank = state.Promised.Owner == context.Self ? peers.InTouch.Count : peers.Rank(state.Promised.Owner);
-        return clock.MonotonicClock - joinedAt >= timeout + (options.ElectionTimeout / 2 * rank);
+        return clock.MonotonicClock - context.Saturation.TimeoutStart(joinedAt)
+            >= timeout + (options.ElectionTimeout / 2 * rank);
     }
 }

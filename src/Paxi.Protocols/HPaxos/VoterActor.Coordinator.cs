@@ -89,7 +89,7 @@ internal sealed partial class VoterActor
         {
             leading.Awaited = (_log.Decided + 1, now);
         }
-        else if (now - leading.Awaited.Since
+        else if (now - _context.Saturation.TimeoutStart(leading.Awaited.Since)
             >= _election.RetransmitTimeout + _context.DiskAllowance(Classic.ElectionTimeout))
         {
             Close(_stalls);
@@ -110,7 +110,8 @@ internal sealed partial class VoterActor
         {
             foreach (var member in others.Except(votes))
             {
-                _context.Links.Send(_context.Members[member], new Accept(_self, _promised, slot, slots.Decided, batch));
+                _context.Links.Send(
+                    _context.Members[member], new Accept(_self, _promised, slot, slots.CommitFor(slot), batch));
             }
         }
     }

@@ -151,7 +151,7 @@ internal sealed class Leadership(
         for (var slot = 0L; slots.TryFindSilent(slot + 1, now - timeout, now, out slot, out var batch, out var votes);)
         {
             _widenedAt = now;
-            var accept = new Accept(_self, Ballot, slot, slots.Decided, batch);
+            var accept = new Accept(_self, Ballot, slot, slots.CommitFor(slot), batch);
             foreach (var member in others.Except(votes))
             {
                 counters.Resent.Add();

@@ -16,6 +16,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     private TimeSpan _electionBegan;
     private int _electionsWithoutLeader;
     private TimeSpan _leaderTrustedUntil;
+    private TimeSpan _leaderHeardAt;
 
     // The leader's state.
     private Dictionary<ReplicaId, Follower> _followers = [];
@@ -67,8 +68,24 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     private TimeSpan RandomTimeout() =>
         ElectionTimeout * (1 + (Random.NextDouble() * Math.Clamp(_electionsWithoutLeader, 1, 8)));
 
+    /// <summary>While the leader's heartbeats wait on a saturated link, the time since that link moved bytes.</summary>
+    private TimeSpan? LeaderDelay =>
+        !IsLeader && Leader is { } leader && Kernel.Saturation.TimeoutStart(_leaderHeardAt, leader) is var start
+        && start > _leaderHeardAt && Now - start is var delay && delay < ElectionTimeout
+            ? delay
+            : null;
+
+    private bool Answers(ReplicaId follower) =>
+        Now - Kernel.Saturation.TimeoutStart(_followers[follower].HeardAt, follower) < ElectionTimeout;
+
     private void OnElectionTimeout()
     {
+        if (LeaderDelay is { } delay)
+        {
+            After(TimeSpan.FromTicks(Math.Max(0, (RandomTimeout() - delay).Ticks)), OnElectionTimeout);
+            return;
+        }
+
         After(RandomTimeout(), OnElectionTimeout);
         if (!IsLeader)
         {
@@ -79,7 +96,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
                 Broadcast(new PreVote(Term, Log.Last, Log.LastTerm));
             }
         }
-        else if (!IsQuorum(member => member == Id || Now - _followers[member].HeardAt < ElectionTimeout))
+        else if (!IsQuorum(member => member == Id || Answers(member)))
         {
             // Check-quorum: a leader that no majority answers releases its followers and clients.
             OnStepDown(Term);
@@ -92,7 +109,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     internal void On(PreVote request)
     {
         var granted = Observe(request.Term) && !IsLeader && Now >= _leaderTrustedUntil
-            && IsUpToDate(request.LastSlot, request.LastTerm);
+            && (LeaderDelay is null || request.From == Leader) && IsUpToDate(request.LastSlot, request.LastTerm);
         Send(request.From, new PreVoteReply(Term, granted));
     }
 
@@ -249,7 +266,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
         }
 
         (Leader, _preVotes, _votes, _electionsWithoutLeader) = (leader, null, null, 0);
-        _leaderTrustedUntil = Now + ElectionTimeout;
+        (_leaderHeardAt, _leaderTrustedUntil) = (Now, Now + ElectionTimeout);
         After(RandomTimeout(), OnElectionTimeout);
         return true;
     }

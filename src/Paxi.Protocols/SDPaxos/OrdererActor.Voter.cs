@@ -194,7 +194,8 @@ internal sealed partial class OrdererActor
 
         var first = Math.Min(Math.Max(view.Ordered, _log.Decided) + 1, view.Expected);
         if (view.Ordered < view.Expected && !_log.IsDiskBehind
-            && (first != view.Asked.Slot || Now - view.Asked.At >= _options.RetransmitInterval))
+            && (first != view.Asked.Slot
+                || Now - _context.Saturation.TimeoutStart(view.Asked.At, commit.From) >= _options.RetransmitInterval))
         {
             view.Asked = (first, Now);
             _context.Links.Send(commit.From, new Missing(_self, view.Ballot, first));

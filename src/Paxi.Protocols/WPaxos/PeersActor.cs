@@ -83,7 +83,7 @@ internal sealed class PeersActor : RoleActor
 
         foreach (var peer in _peers.OfType<Peer>())
         {
-            SetLate(peer, peer.IsLate || Now - peer.HeardAt > _options.ElectionTimeout / 2);
+            SetLate(peer, peer.IsLate || Silence(peer) > _options.ElectionTimeout / 2);
             Suspect(peer, peer.IsSuspected || IsSilent(peer));
         }
 
@@ -114,7 +114,9 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    private bool IsSilent(Peer peer) => Now - peer.HeardAt > _options.ElectionTimeout;
+    private TimeSpan Silence(Peer peer) => Now - _context.Saturation.TimeoutStart(peer.HeardAt, peer.Id);
+
+    private bool IsSilent(Peer peer) => Silence(peer) > _options.ElectionTimeout;
 
     private Peer? Find(ReplicaId id) => _context.Quorums.IndexOf(id) is >= 0 and var member ? _peers[member] : null;
 
@@ -165,7 +167,8 @@ internal sealed class PeersActor : RoleActor
         }
 
         peer.DiffersSince ??= Now;
-        var stands = peer.Table == table && peer.OwnTable == _own;
+        var stands = peer.Table == table && peer.OwnTable == _own
+            && !_context.Saturation.MayBeQueued(peer.DiffersSince.Value, Now);
         (peer.Table, peer.OwnTable) = (table, _own);
         if (stands || Now - peer.DiffersSince > LongestDifference)
         {

@@ -45,5 +45,5 @@ internal sealed class ArrivalMeter
 /// <param name="Peer">The name of the sender's address.</param>
 internal sealed record ConnectionSaturated(string Peer) : INoSerializationVerificationNeeded;
 
-/// <summary>Tells the links actor that bytes from a replica are arriving over a saturated link.</summary>
+/// <summary>Tells the links actor, and then the gateway, that the link with a replica is saturated.</summary>
 internal sealed record LinkSaturated(ReplicaId Peer) : INoSerializationVerificationNeeded;

@@ -24,6 +24,11 @@ public sealed record Envelope(ReplicaId From, uint Settings, IReadOnlyList<IWire
     /// <summary>Receives the serialized length. It is not sent, and is null in a received envelope.</summary>
     internal ByteCount? Count { get; init; }
 
+    /// <summary>
+    /// An envelope without content reports that the link to its sender is saturated. Every release can read it.
+    /// </summary>
+    internal bool ReportsSaturation => Messages.Count == 0 && Stamp.IsEmpty;
+
     public int SizeHint
     {
         get

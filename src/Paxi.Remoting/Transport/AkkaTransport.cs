@@ -116,6 +116,10 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     internal void SetDuplicates(ReplicaId id, IEnumerable<Address> addresses) =>
         _duplicates[id] = [.. addresses.Select(address => new Peer(_system, address))];
 
+    /// <summary>The replicas whose address has this <see cref="PeerInfo.NameOf"/>.</summary>
+    internal IEnumerable<ReplicaId> ReplicasAt(string name) =>
+        _peers.Where(peer => PeerInfo.NameOf(peer.Value.Address) == name).Select(static peer => peer.Key);
+
     internal bool HasDuplicates(ReplicaId id) => _duplicates.TryGetValue(id, out var others) && others.Length > 0;
 
     public void Send(ReplicaId to, Envelope envelope)

@@ -20,6 +20,9 @@ internal sealed class FrameReader(int maxFrameBytes)
     /// <summary>Whether the next frame is there as a whole.</summary>
     public bool HasFrame => _to - _from >= HeaderBytes && _to - _from - HeaderBytes >= NextLength;
 
+    /// <summary>Whether every received byte belonged to a frame that was taken.</summary>
+    public bool IsEmpty => _to == _from;
+
     /// <summary>The length of the next frame, once its length prefix has arrived.</summary>
     private uint NextLength => BinaryPrimitives.ReadUInt32LittleEndian(_buffer.AsSpan(_from));
 

@@ -53,6 +53,8 @@ internal sealed partial class SocketConnection : AssociationHandle
     private readonly FrameReader _frames;
     private readonly Reading _reading;
     private readonly UnsentBytes _unsent = new();
+    private readonly ArrivalMeter _arrivals = new();
+    private readonly ActorSystem _system;
 
     private readonly object _gate = new();
     private FrameBuffer _waiting = new();
@@ -72,6 +74,7 @@ internal sealed partial class SocketConnection : AssociationHandle
     {
         (_socket, _closed, _scheduler, _backlog, _log) =
             (socket, closed, system.Scheduler.Advanced, RoleBacklog.Of(system), log);
+        _system = system;
         _frames = new FrameReader(maxFrameBytes);
         _reading = new Reading(this);
         _receiving.Completed += (_, _) => GoOnReceiving();
@@ -365,6 +368,11 @@ internal sealed partial class SocketConnection : AssociationHandle
         if (_frames.HasFrame)
         {
             InlineExecution.Run(_reading);
+        }
+
+        if (Handoffs is { Peer: var peer } && _arrivals.OnRead(endsInFrame: !_frames.IsEmpty, _system.Scheduler))
+        {
+            _system.EventStream.Publish(new ConnectionSaturated(peer));
         }
 
         return true;

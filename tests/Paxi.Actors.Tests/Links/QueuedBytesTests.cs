@@ -59,6 +59,23 @@ public sealed class QueuedBytesTests() : Akka.TestKit.Xunit2.TestKit(Settings("p
         await peer.Terminate().WaitAsync(s_patience);
     }
 
+    [Fact]
+    public async Task A_peer_behind_a_slow_relay_finds_out_whose_link_is_saturated()
+    {
+        using var relay = new Relay { Pace = TimeSpan.FromMilliseconds(20) };
+        var peer = ActorSystem.Create("peer", Settings($"port = {relay.InnerPort}, public-port = {relay.Port}"));
+        WireExtension.Attach(peer, Registry());
+        peer.EventStream.Subscribe(TestActor, typeof(ConnectionSaturated));
+        var sender = KeyValuePair.Create(s_self, ((ExtendedActorSystem)Sys).Provider.DefaultAddress);
+        var transport = new AkkaTransport(peer, [sender]);
+
+        Send(Links(AddressOf("peer", relay.Port)), 20);
+
+        Assert.Equal([s_self], transport.ReplicasAt(ExpectMsg<ConnectionSaturated>(s_patience).Peer));
+        relay.Break(isReset: true);
+        await peer.Terminate().WaitAsync(s_patience);
+    }
+
     /// <summary>While Akka waits for an answer to its handshake it keeps everything.</summary>
     [Fact]
     public async Task What_Akka_gives_up_counts_no_longer()

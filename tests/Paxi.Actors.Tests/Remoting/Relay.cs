@@ -27,6 +27,9 @@ internal sealed class Relay : IDisposable
     /// <summary>Where the system listens; free when the relay was made.</summary>
     public int InnerPort { get; } = FreePorts.Take(1)[0];
 
+    /// <summary>The delay after each 64 KiB or less, which limits the bandwidth.</summary>
+    public TimeSpan Pace { get; init; }
+
     /// <summary>Ends the connections that there are.</summary>
     /// <param name="isReset">Whether the ends hear of a fault, not of an orderly end.</param>
     public void Break(bool isReset)
@@ -109,6 +112,7 @@ internal sealed class Relay : IDisposable
                 }
 
                 await to.SendAsync(buffer.AsMemory(0, read));
+                await Task.Delay(Pace);
             }
         }
         catch (Exception fault) when (fault is SocketException or ObjectDisposedException)

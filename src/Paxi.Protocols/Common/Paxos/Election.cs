@@ -274,7 +274,8 @@ internal sealed class Election(
     /// </summary>
     private void OnTimedOut()
     {
-        var allowance = context.DiskAllowance(options.ElectionTimeout);
+        var allowance = context.DiskAllowance(options.ElectionTimeout)
+            + (context.Saturation.TimeoutStart(_progressAt) - _progressAt);
         var left = _progressAt + _timeout + allowance - _clock.MonotonicClock;
         if (allowance > TimeSpan.Zero && left > TimeSpan.Zero)
         {
@@ -317,7 +318,8 @@ internal sealed class Election(
         var before = _clock.MonotonicClock - minAge;
         for (var member = 0; member < context.Members.Length; member++)
         {
-            if (!phase1.Complete.Contains(member) && phase1.AskedAt(member) <= before)
+            if (!phase1.Complete.Contains(member)
+                && context.Saturation.TimeoutStart(phase1.AskedAt(member), context.Members[member]) <= before)
             {
                 SendPrepare(phase1, member);
             }

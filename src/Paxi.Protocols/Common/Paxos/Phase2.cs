@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Links;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 
@@ -57,7 +58,7 @@ internal sealed class Phase2
     public long Propose(Batch batch, Batch? asked, TimeSpan now)
     {
         var slot = Last + 1;
-        _proposals.Set(slot) = new Proposal { Batch = batch, Asked = asked, SentAt = now };
+        _proposals.Set(slot) = new Proposal { Batch = batch, Asked = asked, SentAt = now, Commit = Decided };
         return slot;
     }
 
@@ -141,6 +142,13 @@ internal sealed class Phase2
         return false;
     }
 
+    /// <summary>
+    /// The commit index for a retransmission of an open slot. A large batch keeps its first one, so that the links
+    /// recognize the message as a copy.
+    /// </summary>
+    public long CommitFor(long slot) =>
+        _proposals[slot].Batch!.Payload.Length >= LinkSaturation.LargeBytes ? _proposals[slot].Commit : Decided;
+
     /// <summary>Passes each undecided request to the callback.</summary>
     public void TakeAsked(Action<Batch> take)
     {
@@ -159,6 +167,7 @@ internal sealed class Phase2
         public Batch? Asked;
         public VoteSet Votes;
         public TimeSpan SentAt;
+        public long Commit;
         public bool IsDecided;
     }
 }

@@ -133,7 +133,7 @@ internal sealed partial class AcceptorActor
         if (row.Votes is { IsTracked: false } votes)
         {
             votes.IsTracked = true;
-            _tracked.Enqueue(new TrackedObject(key, row.Decided, row.Ballot, NextDeadline()));
+            _tracked.Enqueue(new TrackedObject(key, row.Decided, row.Ballot, Now, NextDeadline()));
             if (!Timers.IsTimerActive(Tick.Instance))
             {
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.ElectionTimeout);
@@ -156,12 +156,14 @@ internal sealed partial class AcceptorActor
             ref var row = ref _table.Row(tracked.Object);
             if (row.Last > row.Decided)
             {
-                if (row.Decided == tracked.Decided && row.Ballot == tracked.Ballot)
+                var isUnchanged = row.Decided == tracked.Decided && row.Ballot == tracked.Ballot;
+                var since = isUnchanged ? tracked.Since : Now;
+                if (isUnchanged && !_context.Saturation.MayBeQueued(since, Now))
                 {
                     unsettled.Add(tracked.Object);
                 }
 
-                _tracked.Enqueue(new TrackedObject(tracked.Object, row.Decided, row.Ballot, NextDeadline()));
+                _tracked.Enqueue(new TrackedObject(tracked.Object, row.Decided, row.Ballot, since, NextDeadline()));
             }
             else if (row.Votes is { } votes)
             {

@@ -404,5 +404,6 @@ internal sealed partial class AcceptorActor : RoleActor
     private sealed record Voted(Accepts Accepts, IReadOnlyList<Refused> Refused);
 
     /// <summary>If the object is still in this state at the deadline, its proposer has abandoned it.</summary>
-    private readonly record struct TrackedObject(ObjectKey Object, long Decided, Ballot Ballot, TimeSpan Until);
+    private readonly record struct TrackedObject(
+        ObjectKey Object, long Decided, Ballot Ballot, TimeSpan Since, TimeSpan Until);
 }

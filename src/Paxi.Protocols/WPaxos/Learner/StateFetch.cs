@@ -101,7 +101,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
         for (var index = 0; index < _order.Count; index++)
         {
             var wanted = _order[index];
-            if (!wanted.IsGone && wanted.Due <= now)
+            if (!wanted.IsGone && wanted.Due <= now && !IsQueued(wanted, now))
             {
                 Ask(wanted, now, table, requests);
             }
@@ -155,6 +155,9 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
             _last.Asked++;
         }
     }
+
+    private bool IsQueued(Wanted wanted, TimeSpan now) => wanted.IsInFlight
+        && context.Saturation.MayBeQueued(wanted.Due - timeout, now, context.Members[wanted.Peer]);
 
     private void Remove(Wanted wanted)
     {

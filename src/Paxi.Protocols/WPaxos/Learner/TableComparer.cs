@@ -47,7 +47,7 @@ internal sealed class TableComparer(
     {
         if (_comparison is { } comparison
             && options.RetransmitInterval + _extraTimeouts.GetValueOrDefault(comparison.Peer) is var timeout
-            && comparison.AskedAt + timeout <= Now)
+            && context.Saturation.TimeoutStart(comparison.AskedAt, comparison.Peer) + timeout <= Now)
         {
             _extraTimeouts[comparison.Peer] = timeout < MaxExtraTimeout ? timeout : MaxExtraTimeout;
             _comparison = null;

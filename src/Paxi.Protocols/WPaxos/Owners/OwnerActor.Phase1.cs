@@ -107,7 +107,7 @@ internal sealed partial class OwnerActor
             return;
         }
 
-        if (Now - _advancedAt > ElectionTimeoutsToGiveUp * _options.ElectionTimeout)
+        if (Now - _context.Saturation.TimeoutStart(_advancedAt) > ElectionTimeoutsToGiveUp * _options.ElectionTimeout)
         {
             // There is no quorum. A client's retry will check again.
             Drop();
@@ -115,8 +115,16 @@ internal sealed partial class OwnerActor
         }
 
         // The answers may be large and still in transit, and each retry causes all of them to be sent again.
-        _pause *= 2;
-        Solicit(All.Except(_phase1!.Complete), isFirst: false);
+        var silent = All.Except(_phase1!.Complete);
+        var queued = VoteSet.Empty;
+        foreach (var member in silent)
+        {
+            var isQueued = _context.Saturation.MayBeQueued(_advancedAt, Now, _context.Members[member]);
+            queued = isQueued ? queued.With(member) : queued;
+        }
+
+        _pause *= queued.IsEmpty ? 2 : 1;
+        Solicit(silent.Except(queued), isFirst: false);
         Timers.StartSingleTimer(PrepareAgain.Instance, PrepareAgain.Instance, _pause);
     }
 

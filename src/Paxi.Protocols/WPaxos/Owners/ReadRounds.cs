@@ -105,7 +105,8 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
     {
         var now = router.Now;
         foreach (var round in _rounds.GiveUp(
-            round => now - round.Began > ReadTimeouts * router.Options.ElectionTimeout))
+            round => now - router.Replica.Saturation.TimeoutStart(round.Began)
+                > ReadTimeouts * router.Options.ElectionTimeout))
         {
             for (var index = 0; index < round.Requests.Length; index++)
             {

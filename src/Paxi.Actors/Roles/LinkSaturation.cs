@@ -1,0 +1,52 @@
+using System.Collections.Concurrent;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Actors.Links;
+
+/// <summary>
+/// Records when the link with each peer was last saturated, in either direction. A saturated link is moving bytes, so
+/// the peer is alive, and a late message is probably queued and not lost. Use it for timeouts that suspect a peer or
+/// repeat a request, and never for a lease. All times are those of the scheduler's monotonic clock.
+/// </summary>
+public sealed class LinkSaturation
+{
+    /// <summary>From this size on, the links discard a message while an equal one may still be in transit.</summary>
+    public const int LargeBytes = ProgressNotice.LargeBytes;
+
+    /// <summary>Other traffic can saturate a link forever, and must not hide a lost message for that long.</summary>
+    internal static readonly TimeSpan MaxPostponement = TimeSpan.FromSeconds(30);
+
+    /// <summary>A link without a report for this long has drained. It covers a retransmission of TCP.</summary>
+    internal static readonly TimeSpan DrainTime = TimeSpan.FromMilliseconds(500);
+
+    private readonly ConcurrentDictionary<ReplicaId, long> _ticks = new();
+    private long _latestTicks = long.MinValue;
+
+    /// <summary>When any link was last saturated.</summary>
+    internal TimeSpan LastReport => TimeSpan.FromTicks(Volatile.Read(ref _latestTicks));
+
+    /// <summary>The time from which a timeout should count.</summary>
+    /// <param name="since">When the wait began.</param>
+    /// <param name="peer">The replica that is awaited, or null for any.</param>
+    /// <returns>When the link was last saturated, but between 0 and 30 s after <paramref name="since"/>.</returns>
+    public TimeSpan TimeoutStart(TimeSpan since, ReplicaId? peer = null) =>
+        Latest(since, peer) is var latest && latest > since ? latest : since;
+
+    /// <summary>Whether a request or its reply may still be queued on a saturated link.</summary>
+    /// <param name="sentAt">When the request was sent.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="peer">The replica that it was sent to, or null for any.</param>
+    public bool MayBeQueued(TimeSpan sentAt, TimeSpan now, ReplicaId? peer = null) =>
+        Latest(sentAt, peer) > now - DrainTime;
+
+    /// <summary>Only the links actor calls this. Roles may read on other threads.</summary>
+    internal void Record(ReplicaId peer, TimeSpan now)
+    {
+        _ticks[peer] = now.Ticks;
+        Volatile.Write(ref _latestTicks, now.Ticks);
+    }
+
+    private TimeSpan Latest(TimeSpan since, ReplicaId? peer) => TimeSpan.FromTicks(Math.Min(
+        peer is { } id ? _ticks.GetValueOrDefault(id, long.MinValue) : LastReport.Ticks,
+        (since + MaxPostponement).Ticks));
+}
