@@ -13,14 +13,20 @@ internal enum Growth
     /// <summary>It only reads, deletes or renews.</summary>
     None,
 
-    /// <summary>A write of a lock that expires or replaces a record. It may use the whole reserve.</summary>
+    /// <summary>
+    /// A write of a lock that expires or replaces a record, or any write of an Akka.NET lease, because a split-brain
+    /// resolver first acquires its lease during a failure. It may use the whole reserve.
+    /// </summary>
     Lock,
 
+    /// <summary>A lease of unknown purpose. It may use half of the reserve, so that it cannot stop the locks.</summary>
+    UnknownLease,
+
     /// <summary>
-    /// A write that locks need, but that can accumulate: a lease of unknown purpose, or a new key that never expires.
-    /// It may use half of the reserve, so that it cannot stop the other locks.
+    /// A new key of a lock that never expires. It may use a quarter of the reserve, because the old versions that its
+    /// renewals leave make it about three times as large.
     /// </summary>
-    Accumulating,
+    PermanentKey,
 
     /// <summary>Anything else that is stored. It must fit into the quota.</summary>
     Data,
@@ -66,10 +72,12 @@ internal static class GrowingCommands
         StoreCommand command, IReadOnlyList<Condition>? holds, bool hasTotalOrder) => command switch
     {
         GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
-        GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.Accumulating : Growth.Data,
+        GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.UnknownLease : Growth.Data,
         Put put when KeyLeases.IsRenewal(put) => Growth.None,
         Put put when holds is not null && IsOfLock(put, hasTotalOrder) =>
-            put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) ? Growth.Lock : Growth.Accumulating,
+            put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) || LockWrites.IsAkkaLease(put.Key)
+                ? Growth.Lock
+                : Growth.PermanentKey,
         Put => Growth.Data,
         Conditional branches => (Growth)Math.Max(
             (int)OfBranch(branches.Then, branches.When, hasTotalOrder),

@@ -10,7 +10,7 @@ namespace Paxi.Actors.Quotas;
 internal static class LockReserve
 {
     /// <summary>Below this size, the locks of a replica cannot cause a refusal, and it does not report them.</summary>
-    public const long ReportedFromBytes = MinBytes / 4;
+    public const long ReportedFromBytes = MinBytes / 8;
 
     private const long MinBytes = 1 << 20;
     private const int Percent = 10;
@@ -20,7 +20,13 @@ internal static class LockReserve
     public static long RoomFor(Growth growth, ReplicaFill fill, long lockBytes)
     {
         var size = Math.Max(MinBytes, Math.Max(fill.QuotaBytes, fill.UsedBytes) / 100 * Percent);
-        return (growth == Growth.Lock ? size : size / 2) - Math.Min(lockBytes, Math.Max(0, -fill.FreeBytes));
+        var share = growth switch
+        {
+            Growth.Lock => size,
+            Growth.UnknownLease => size / 2,
+            _ => size / 4,
+        };
+        return share - Math.Min(lockBytes, Math.Max(0, -fill.FreeBytes));
     }
 }
 

@@ -31,7 +31,10 @@ internal static class LockWrites
     /// <inheritdoc cref="IsLockKey(string, long)"/>
     public static bool IsLockKey(ReadOnlySpan<byte> key, long lease) => lease == 0
         ? key.EndsWith("/.lock/state"u8) || key.EndsWith("/.lock/next"u8) || key.EndsWith("/.lock/waited"u8)
-        : IsLockLease(lease) || IsNamedAfter(key, lease) || key.IndexOf("akka/leases/"u8) >= 0;
+        : IsLockLease(lease) || IsNamedAfter(key, lease) || IsAkkaLease(key);
+
+    /// <summary>Whether the key contains the default prefix of Paxi.Coordination.</summary>
+    public static bool IsAkkaLease(string key) => IsAkkaLease(Encoding.UTF8.GetBytes(key));
 
     /// <summary>Whether the conditions ensure that the key exists. One on the value fails for an absent key.</summary>
     public static bool ReplacesRecord(Put put, IReadOnlyList<Condition> when) =>
@@ -46,4 +49,6 @@ internal static class LockWrites
                 name[(isNegative ? 1 : 0)..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var id)
             && (isNegative ? unchecked(-id) : id) == lease;
     }
+
+    private static bool IsAkkaLease(ReadOnlySpan<byte> key) => key.IndexOf("akka/leases/"u8) >= 0;
 }

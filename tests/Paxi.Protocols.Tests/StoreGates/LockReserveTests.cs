@@ -100,7 +100,7 @@ public sealed class LockReserveTests
 
         var count = Enumerable.Range(0, 400).TakeWhile(name => store.Client.Execute(Lock(name)).Error is null).Count();
         Assert.InRange(count, 50, 399);
-        Assert.InRange(Used(store) - before, ReserveBytes / 4, ReserveBytes);
+        Assert.InRange(Used(store) - before, ReserveBytes / (lease == 0 ? 8 : 4), ReserveBytes);
         if (lease == 0)
         {
             Assert.True(store.Do<ConditionalResult>(held.Renew(Record with { Write = 2 })).Succeeded);
@@ -121,6 +121,32 @@ public sealed class LockReserveTests
     }
 
     [Fact]
+    public void Other_lock_names_do_not_block_the_first_use_of_an_Akka_lease()
+    {
+        using var store = StartFull("wpaxos");
+        AcquireNewNamesUntilRefused(store);
+
+        var lease = new KeyLock("akka/leases/shop-akka-sbr");
+        Assert.True(store.Do<ConditionalResult>(lease.Replace(null, Record)).Succeeded);
+    }
+
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void Admitted_locks_have_room_for_the_old_versions_that_their_renewals_leave()
+    {
+        using var store = StartFull("wpaxos");
+        foreach (var held in AcquireNewNamesUntilRefused(store))
+        {
+            for (var write = 2; write <= 16; write++)
+            {
+                Assert.True(store.Do<ConditionalResult>(held.Renew(Record with { Write = write })).Succeeded);
+            }
+
+            Assert.True(store.Do<ConditionalResult>(held.Release(Record)).Succeeded);
+        }
+    }
+
+    [Fact]
     public void The_maximum_size_of_the_store_leaves_room_for_locks_under_a_larger_quota()
     {
         using var store = new StoreCluster("paxos", new ClusterOptions
@@ -135,6 +161,14 @@ public sealed class LockReserveTests
         Assert.Contains("maximum size", line, StringComparison.Ordinal);
         var lease = Grant(store);
         Assert.True(store.Do<ConditionalResult>(Create($"job/{lease:x}", lease)).Succeeded);
+    }
+
+    private static List<KeyLock> AcquireNewNamesUntilRefused(StoreCluster store)
+    {
+        var held = Enumerable.Range(0, 1000).Select(static name => new KeyLock($"orders/{name}"))
+            .TakeWhile(keys => store.Client.Execute(keys.Replace(null, Record)).Error is null).ToList();
+        Assert.InRange(held.Count, 100, 999);
+        return held;
     }
 
     private static Conditional Create(string key, long lease) =>
