@@ -61,6 +61,12 @@ internal sealed class ClusterIdConflicts(
         }
         else if (_yieldsTo is not null)
         {
+            // A cluster sends no heartbeats to a replica that it has removed, so its silence alone proves nothing.
+            foreach (var peer in foreignPeers.Overdue)
+            {
+                heartbeats.Query(peer);
+            }
+
             // The other cluster may be gone, or replicas of this one may have come back.
             Resolve();
         }

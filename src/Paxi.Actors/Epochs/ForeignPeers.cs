@@ -34,6 +34,10 @@ internal sealed class ForeignPeers
 
     public IEnumerable<EpochIdentity> Peers => _peers.Values;
 
+    /// <summary>The peers that have missed an idle heartbeat.</summary>
+    public IEnumerable<ReplicaId> Overdue =>
+        _peers.Keys.Where(peer => _interval - _heardInInterval[peer] > EpochOptions.IdleHeartbeatIntervals);
+
     /// <summary>The voters of the epoch that have never taken part in its cluster.</summary>
     public static IEnumerable<ReplicaId> NeverJoined(Epoch epoch) =>
         epoch.Voters.Where(voter => epoch.Identity?.JournalOf(voter) == 0);

@@ -74,6 +74,38 @@ public sealed class RivalTests : IDisposable
         AssertServe(s_first);
     }
 
+    /// <summary>The others have removed it, and their file does not list it.</summary>
+    [Fact]
+    public void A_replica_stays_stopped_while_a_larger_cluster_runs_that_sends_it_no_heartbeats()
+    {
+        var cluster = Make(nodes: 3, isNew: true);
+        foreach (var id in (ReplicaId[])[s_second, s_third])
+        {
+            Store(id, number: 1, cluster.Replicas, deployment: 9);
+            cluster.Files[id] = [s_second, s_third];
+            cluster.Node(id).Start();
+        }
+
+        Run(5);
+        var answers = cluster.ChangeMembers(s_second, [], [s_first]);
+        Run(10);
+        Assert.Null(Assert.Single(answers).Error);
+
+        // With equal epoch numbers, only the identities get through, as between two clusters on Paxi's transport.
+        Store(s_first, answers[0].Epoch.Number, [s_first]);
+        cluster.Node(s_first).Start();
+        Run(5);
+        Assert.Contains("the other cluster is larger", cluster.StatusOf(s_first)!.Reason, StringComparison.Ordinal);
+
+        for (var second = 0; second < 90; second++)
+        {
+            Run(1);
+            Assert.Equal(ReplicaState.Starting, cluster.StatusOf(s_first)!.State);
+        }
+
+        AssertServe(s_second, s_third);
+    }
+
     /// <summary>The others have removed it meanwhile, but their file still lists it.</summary>
     [Fact]
     public void Who_had_a_vote_gives_way_as_well()
