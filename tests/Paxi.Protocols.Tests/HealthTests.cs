@@ -1,6 +1,8 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Stamps;
 using Paxi.TestKit.Simulation;
 using Xunit;
 
@@ -33,6 +35,37 @@ public sealed class HealthTests
         Run(cluster, 8);
         AssertReady(cluster, s_one, s_three);
         Write(cluster);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("raft")]
+    [InlineData("wpaxos")]
+    public void An_idle_replica_reports_a_hung_disk(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        AssertReady(cluster, s_three);
+        Run(cluster, 60);
+        cluster.Node(s_three).Disk.Stall(TimeSpan.FromSeconds(15));
+        Run(cluster, 11);
+        Assert.Contains("disk stalled", WhyNotReady(cluster, s_three), StringComparison.Ordinal);
+
+        Run(cluster, 5);
+        AssertReady(cluster, s_one, s_two, s_three);
+    }
+
+    [Fact]
+    public void The_probe_of_an_idle_disk_writes_a_record_without_outdating_a_copy_of_the_journal()
+    {
+        using var store = new MemoryJournalStore();
+        using var journal = new TrackedJournal(store);
+        journal.Start(nonce: 1, "address", mayHaveMoved: false);
+        journal.Commit([], Assert.Null);
+        var (position, records) = (journal.Lineage.Position, journal.Read(0).Count());
+
+        journal.ForceNextSync();
+        journal.Commit([], Assert.Null);
+        Assert.Equal((position, records + 1), (journal.Lineage.Position, journal.Read(0).Count()));
     }
 
     [Theory]

@@ -6,6 +6,9 @@ namespace Paxi.Actors.Journal;
 /// <param name="electionTimeout">A cluster that is configured for slow disks gets a higher limit.</param>
 internal sealed class DiskWatch(ReplicaId self, TimeSpan electionTimeout, ILoggingAdapter log)
 {
+    /// <summary>How often a replica syncs its journal to find out whether the disk still responds.</summary>
+    public static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
+
     private readonly TimeSpan _limit = TimeSpan.FromSeconds(Math.Max(5, 4 * electionTimeout.TotalSeconds));
     private volatile SyncTimer? _timer;
     private bool _wasStalled;

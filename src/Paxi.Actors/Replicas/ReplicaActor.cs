@@ -132,7 +132,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case GuardEvent found:
                 OnGuardEvent(found);
                 break;
-            case Persisted { Token: GuardEvent }:
+            case Persisted { Token: GuardEvent or DiskProbe }:
                 break;
             case EpochRequest when !_isWaiting:
                 Sender.Tell(EpochView.Of(_epoch));
@@ -214,7 +214,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Timers.Cancel(RetryDue.Instance);
                 AwaitStore();
                 break;
+            case DiskProbe:
+                ProbeDisk();
+                break;
             case StatusRequest:
+                StartDiskProbes();
                 var (state, reason) = (_state == ReplicaState.Running || _afterMove is not null)
                     && _guard!.Objection is { } objection
                     ? (ReplicaState.Starting, objection)
@@ -233,6 +237,25 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>Akka wraps what a role throws while it starts. The journal's own message names the file.</summary>
     private static string CauseOf(Exception failure) =>
         failure is JournalException || failure.InnerException is not { } inner ? failure.Message : CauseOf(inner);
+
+    /// <summary>The probes serve the health checks, so they start with the first request for the status.</summary>
+    private void StartDiskProbes()
+    {
+        if (!_tracked.IsVolatile && !Timers.IsTimerActive(DiskProbe.Instance))
+        {
+            Timers.StartPeriodicTimer(DiskProbe.Instance, DiskProbe.Instance, DiskWatch.ProbeInterval);
+        }
+    }
+
+    /// <summary>An idle replica would otherwise stay healthy on a hung disk. A running commit needs no probe.</summary>
+    private void ProbeDisk()
+    {
+        if (_state == ReplicaState.Running && _disk.Timer?.Age == TimeSpan.Zero)
+        {
+            _tracked.ForceNextSync();
+            _journal!.Tell(new Persist([], DiskProbe.Instance));
+        }
+    }
 
     private void OnGuardEvent(GuardEvent found)
     {
@@ -654,6 +677,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private sealed record Outdated(string Reason) : INoSerializationVerificationNeeded;
 
     private sealed record RoleFailed(string Reason) : INoSerializationVerificationNeeded;
+
+    private sealed record DiskProbe : INoSerializationVerificationNeeded
+    {
+        public static readonly DiskProbe Instance = new();
+    }
 
     private sealed record RetryDue : INoSerializationVerificationNeeded
     {

@@ -110,6 +110,15 @@ internal sealed class TrackedJournal(IJournalStore store) : IJournalStore
         }
     }
 
+    /// <summary>Makes the next commit reach the disk even if it is empty, without advancing the lineage.</summary>
+    public void ForceNextSync()
+    {
+        lock (_gate)
+        {
+            _havePeersChanged = true;
+        }
+    }
+
     /// <summary>The last known position of the peer's journal.</summary>
     public JournalPosition? PositionOf(ReplicaId peer)
     {
