@@ -14,7 +14,7 @@ public sealed class LimitedBandwidthTests(ITestOutputHelper output)
 
     private static readonly string[] s_recommended = ["paxos", "raft", "wpaxos fz=0", "wpaxos fz=1"];
 
-    /// <summary>The one-way delay between replicas.</summary>
+    /// <summary>The one-way delay of every link, including those of clients.</summary>
     private TimeSpan _delay = TimeSpan.FromMilliseconds(20);
 
     public static TheoryData<string> Recommended => [.. s_recommended];
@@ -129,6 +129,35 @@ public sealed class LimitedBandwidthTests(ITestOutputHelper output)
         cluster.ThrowIfFailed();
     }
 
+    /// <summary>The leader still reads its sockets, and reports that the links to it are saturated.</summary>
+    [Fact]
+    public void Forwarded_writes_do_not_keep_a_leader_whose_disk_hangs()
+    {
+        using var cluster = Start("raft", 1, out var leader);
+        var clients = cluster.Replicas.Remove(leader).Select(follower => cluster.AddClient([follower])).ToList();
+        clients.ForEach(static client => client.Execute(new Set("k0", new byte[1])));
+        var elections = cluster.Coverage.Elections;
+        Limit(cluster, megabits: 1);
+
+        cluster.Node(leader).Disk.Stall(TimeSpan.FromHours(1));
+
+        // Small writes fill the leader's pipeline, so that it has nothing large to send.
+        for (var write = 0; write < 100; write++)
+        {
+            clients[0].Send(new Set("k0", new byte[1]), static _ => { });
+            cluster.World.Advance(TimeSpan.FromMilliseconds(2));
+        }
+
+        for (var write = 0; write < 20 && cluster.Coverage.Elections == elections; write++)
+        {
+            clients.ForEach(static client => client.Send(new Set("k0", new byte[10_000]), static _ => { }));
+            cluster.World.Advance(TimeSpan.FromMilliseconds(100));
+        }
+
+        cluster.ThrowIfFailed();
+        Assert.NotEqual(elections, cluster.Coverage.Elections);
+    }
+
     /// <summary>Starts three replicas. The leader has written each key, so it is also their owner.</summary>
     private SimulatedCluster Start(string protocol, int keys, out ReplicaId leader, string settings = "")
     {
@@ -138,13 +167,14 @@ public sealed class LimitedBandwidthTests(ITestOutputHelper output)
         {
             ZoneSizes = hasZones ? [1, 1, 1] : [3],
             Settings = $"client.timeout = 30s\n{settings}\n{(hasZones ? $"grid.{words[1]}" : "")}",
-            Network = new NetworkOptions { Delay = DelayDistribution.Constant(TimeSpan.FromMilliseconds(20)) },
+            Network = new NetworkOptions { Delay = DelayDistribution.Constant(_delay) },
         });
         cluster.Start();
-        cluster.Network.Links.ToList().ForEach(link => link.Delay = DelayDistribution.Constant(_delay));
         cluster.World.Advance(TimeSpan.FromSeconds(3));
         leader = cluster.Leader ?? cluster.Replicas[0];
-        Assert.Equal(0, Write(cluster, leader, keys, bytes: 4));
+
+        // A retry in another zone would count as demand there, and the steal policy would move the key.
+        Assert.Equal(0, Write(cluster, leader, keys, bytes: 4, failsOver: false));
         cluster.World.Advance(TimeSpan.FromSeconds(3));
         return cluster;
     }
@@ -153,9 +183,9 @@ public sealed class LimitedBandwidthTests(ITestOutputHelper output)
         cluster.Network.Options = cluster.Network.Options with { Bandwidth = megabits * 1_000_000L };
 
     /// <summary>Writes all keys at once from three clients, and returns how many writes did not succeed.</summary>
-    private static int Write(SimulatedCluster cluster, ReplicaId through, int keys, int bytes)
+    private static int Write(SimulatedCluster cluster, ReplicaId through, int keys, int bytes, bool failsOver = true)
     {
-        var replicas = cluster.Replicas.OrderBy(replica => replica != through).ToList();
+        var replicas = failsOver ? cluster.Replicas.OrderBy(replica => replica != through).ToList() : [through];
 
         // A client ignores the leader's address if it is not local, but still retries at every replica.
         var clients = Enumerable.Range(0, 3)

@@ -62,8 +62,9 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
                 && Now - since < _options.ElectionTimeout + allowance));
 
     /// <summary>The leader's last sign of life: a heartbeat, or the bytes behind which the next one waits.</summary>
-    private TimeSpan? AliveAt =>
-        _heard is { } heard && _heardFrom is { } leader ? _context.Saturation.TimeoutStart(heard, leader) : _heard;
+    private TimeSpan? AliveAt => _heard is { } heard && _heardFrom is { } leader
+        ? _context.Saturation.InboundTimeoutStart(heard, leader)
+        : _heard;
 
     public static Props Props(ReplicaContext context, DetectorOptions options) =>
         Akka.Actor.Props.Create(() => new DetectorActor(context, options));

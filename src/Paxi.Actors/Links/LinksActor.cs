@@ -324,14 +324,14 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     {
         if (_roles is not null && _byId.TryGetValue(peer, out var link))
         {
-            RecordSaturated(peer);
+            RecordSaturated(peer, isInbound: true);
             Transmit(link, new OutgoingMessages(link.Bytes), Context.System.Scheduler.MonotonicClock, stamp: null);
         }
     }
 
-    private void RecordSaturated(ReplicaId peer)
+    private void RecordSaturated(ReplicaId peer, bool isInbound)
     {
-        _saturation.Record(peer, Context.System.Scheduler.MonotonicClock);
+        _saturation.Record(peer, Context.System.Scheduler.MonotonicClock, isInbound);
         _roles?.Role(KernelRoles.Gateway).Tell(new LinkSaturated(peer), ActorRefs.NoSender);
     }
 
@@ -448,7 +448,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
         if (envelope.ReportsSaturation)
         {
-            RecordSaturated(link.Peer);
+            RecordSaturated(link.Peer, isInbound: false);
         }
 
         var isOfEpoch = _roles is not null && envelope.Epoch == _epoch;

@@ -20,6 +20,7 @@ public sealed class LinkSaturation
     internal static readonly TimeSpan DrainTime = TimeSpan.FromMilliseconds(500);
 
     private readonly ConcurrentDictionary<ReplicaId, long> _ticks = new();
+    private readonly ConcurrentDictionary<ReplicaId, long> _inboundTicks = new();
     private long _latestTicks = long.MinValue;
 
     /// <summary>When any link was last saturated.</summary>
@@ -32,6 +33,15 @@ public sealed class LinkSaturation
     public TimeSpan TimeoutStart(TimeSpan since, ReplicaId? peer = null) =>
         Latest(since, peer) is var latest && latest > since ? latest : since;
 
+    /// <summary>
+    /// Like <see cref="TimeoutStart"/>, but only the direction from the peer counts. Use it for a leader's heartbeats:
+    /// traffic to the leader does not delay them, and a leader whose disk hangs still receives that traffic.
+    /// </summary>
+    /// <param name="since">When the wait began.</param>
+    /// <param name="peer">The replica that is awaited.</param>
+    public TimeSpan InboundTimeoutStart(TimeSpan since, ReplicaId peer) => TimeSpan.FromTicks(
+        Math.Clamp(_inboundTicks.GetValueOrDefault(peer, long.MinValue), since.Ticks, (since + MaxPostponement).Ticks));
+
     /// <summary>Whether a request or its reply may still be queued on a saturated link.</summary>
     /// <param name="sentAt">When the request was sent.</param>
     /// <param name="now">The current time.</param>
@@ -40,8 +50,13 @@ public sealed class LinkSaturation
         Latest(sentAt, peer) > now - DrainTime;
 
     /// <summary>Only the links actor calls this. Roles may read on other threads.</summary>
-    internal void Record(ReplicaId peer, TimeSpan now)
+    internal void Record(ReplicaId peer, TimeSpan now, bool isInbound = false)
     {
+        if (isInbound)
+        {
+            _inboundTicks[peer] = now.Ticks;
+        }
+
         _ticks[peer] = now.Ticks;
         Volatile.Write(ref _latestTicks, now.Ticks);
     }

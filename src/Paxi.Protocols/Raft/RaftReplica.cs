@@ -70,7 +70,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     /// <summary>While the leader's heartbeats wait on a saturated link, the time since that link moved bytes.</summary>
     private TimeSpan? LeaderDelay =>
-        !IsLeader && Leader is { } leader && Kernel.Saturation.TimeoutStart(_leaderHeardAt, leader) is var start
+        !IsLeader && Leader is { } leader && Kernel.Saturation.InboundTimeoutStart(_leaderHeardAt, leader) is var start
         && start > _leaderHeardAt && Now - start is var delay && delay < ElectionTimeout
             ? delay
             : null;
