@@ -37,7 +37,9 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
     {
         var hasQuorum = ReachesMajority(static _ => true)
             || (!hasTotalOrder && ReachesMajority(member => member.Zone == context.Self.Zone));
-        IsStale = revision < _reportedBefore || !hasQuorum;
+
+        // A replica with a stalled disk reaches its peers, but cannot follow them into another epoch.
+        IsStale = revision < _reportedBefore || !hasQuorum || context.Disk?.CheckForStall() is not null;
         (_round, _reportedBefore, _reported) = (_round + 1, _reported, 0);
 
         var body = new WireWriter();

@@ -528,6 +528,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         Store = _start.Store,
         Journal = _journal!,
         SyncTimer = _disk.Timer,
+        Disk = _disk,
         Settings = _start.Settings,
         StateMachine = () => _start.Usage.Attach(_start.StateMachine()),
         StateMachineOf = _start.StateMachineOf is { } ofLog ? log => _start.Usage.Attach(ofLog(log)) : null!,

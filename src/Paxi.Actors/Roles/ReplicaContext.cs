@@ -165,6 +165,9 @@ public sealed record ReplicaContext
     /// <summary>Null if the journal's commits are not measured.</summary>
     internal SyncTimer? SyncTimer { get; init; }
 
+    /// <summary>Null if the journal's commits are not measured.</summary>
+    internal DiskWatch? Disk { get; init; }
+
     /// <summary>In bytes, while no operator has set a quota; null where the replica has none.</summary>
     internal long? DefaultQuota { get; init; }
 

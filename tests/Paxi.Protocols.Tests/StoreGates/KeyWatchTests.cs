@@ -168,6 +168,26 @@ public sealed class KeyWatchTests
     }
 
     [Theory]
+    [InlineData("wpaxos")]
+    [InlineData("m2paxos")]
+    [InlineData("wankeeper")]
+    [InlineData("vpaxos")]
+    public void A_watcher_stays_current_while_the_disk_of_its_replica_hangs(string algorithm)
+    {
+        using var store = new StoreCluster(algorithm, s_twoZones with { SpareZones = 1 });
+        var watcher = new Listener(store, KeyRange.All);
+        store.Cluster.Node(s_serving).Disk.Stall(TimeSpan.FromMinutes(5));
+
+        // The replica cannot store the next epoch, so it no longer learns decisions.
+        store.Cluster.StartSpares();
+        store.Cluster.ChangeMembers(store.Cluster.Replicas[0], store.Cluster.Spares, []);
+        store.Advance(10);
+        store.Client.Execute(Set("k", "1"));
+        store.Advance(10);
+        Assert.Contains("k 2 1", watcher.Heard);
+    }
+
+    [Theory]
     [InlineData(6)]
     [InlineData(70)]
     [Trait("Category", "swarm")]
