@@ -39,7 +39,9 @@ internal sealed class RecordedClients : IAsyncDisposable
 
     /// <param name="pause">How long a client waits between two operations.</param>
     /// <param name="isAtHome">Whether a client that had to go to another replica comes back to the one that it asked first.</param>
-    private RecordedClients(IRestCluster cluster, int clients, TimeSpan pause, IReadOnlyList<int> replicas, Func<int, IReadOnlyList<int>> keys, bool isAtHome = false)
+    private RecordedClients(
+        IRestCluster cluster, int clients, TimeSpan pause, IReadOnlyList<int> replicas,
+        Func<int, IReadOnlyList<int>> keys, bool isAtHome = false)
     {
         _cluster = cluster;
         _clients = [.. Enumerable.Range(0, clients).Select(client => Task.Run(() => RunAsync(client, pause, replicas, keys(client), isAtHome)))];
