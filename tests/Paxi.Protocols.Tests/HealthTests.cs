@@ -54,6 +54,23 @@ public sealed class HealthTests
         AssertReady(cluster, s_one, s_two, s_three);
     }
 
+    public static TheoryData<string> Algorithms => [.. ProtocolList.All.Select(static protocol => protocol.Name)];
+
+    [Theory]
+    [MemberData(nameof(Algorithms))]
+    public void Keys_are_created_although_the_disk_of_the_clients_replica_hangs(string algorithm)
+    {
+        using var cluster = Started(algorithm);
+        cluster.Node(s_one).Disk.Stall(TimeSpan.FromHours(1));
+        foreach (var key in new[] { "a", "b", "c", "d", "key" })
+        {
+            var reply = cluster.AddClient().Execute(new Set(key, new byte[1]));
+            Assert.True(reply.Outcome == Outcome.Done, $"{key}: {reply.Error}");
+        }
+
+        cluster.ThrowIfFailed();
+    }
+
     [Fact]
     public void The_probe_of_an_idle_disk_writes_a_record_without_outdating_a_copy_of_the_journal()
     {

@@ -31,7 +31,9 @@ internal sealed class EpochComponents
         Leases = new(host, state, options, context.Random("lease"));
         Liveness = new(host, state, options, context.Saturation);
         Echoes = new(host, state, options, Liveness, context.Random("pulse"));
-        Heartbeats = new(host, state, options, configured, Journal, Peers, Liveness, Echoes, foreignPeers);
+        Heartbeats = new(
+            host, state, options, configured, Journal, Peers, Liveness, Echoes, foreignPeers,
+            () => context.IsDiskStalled);
         InSync = new(state, options, Peers, Journals, Liveness);
         var electionTimeout = context.Settings.GetTimeSpan("election-timeout");
         Proposer = new(host, state, options, acceptor, random, () => context.DiskAllowance(electionTimeout));

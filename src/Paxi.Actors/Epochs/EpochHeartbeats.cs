@@ -7,7 +7,8 @@ namespace Paxi.Actors.Epochs;
 /// <param name="configured">The voters that the configuration lists.</param>
 internal sealed class EpochHeartbeats(
     IEpochHost host, IEpochState state, EpochOptions options, ImmutableArray<ReplicaId> configured,
-    LocalJournal journal, EpochPeers peers, VoterLiveness liveness, HeartbeatEchoes echoes, ForeignPeers foreignPeers)
+    LocalJournal journal, EpochPeers peers, VoterLiveness liveness, HeartbeatEchoes echoes, ForeignPeers foreignPeers,
+    Func<bool> isDiskStalled)
 {
     private const string Timer = "heartbeat";
 
@@ -106,7 +107,9 @@ internal sealed class EpochHeartbeats(
         }
 
         host.Send(to, new EpochBeat(state.Self, ReportedNumber, state.IsSynced) { Missed = liveness.Missed() });
-        if (options.HasInSyncSet)
+
+        // Without echoes, a replica that cannot store writes is dropped from the in-sync set.
+        if (options.HasInSyncSet && !isDiskStalled())
         {
             host.Send(to, echoes.EchoTo(to));
         }

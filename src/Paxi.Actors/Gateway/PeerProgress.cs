@@ -39,7 +39,7 @@ internal sealed class PeerProgress(ReplicaContext context, ulong session, bool h
             || (!hasTotalOrder && ReachesMajority(member => member.Zone == context.Self.Zone));
 
         // A replica with a stalled disk reaches its peers, but cannot follow them into another epoch.
-        IsStale = revision < _reportedBefore || !hasQuorum || context.Disk?.CheckForStall() is not null;
+        IsStale = revision < _reportedBefore || !hasQuorum || context.IsDiskStalled;
         (_round, _reportedBefore, _reported) = (_round + 1, _reported, 0);
 
         var body = new WireWriter();

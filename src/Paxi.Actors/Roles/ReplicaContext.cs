@@ -69,6 +69,12 @@ public sealed record ReplicaContext
     public LinkSaturation Saturation { get; internal init; } = new();
 
     /// <summary>
+    /// Whether a sync of the journal has been running for 5 s, or for four election timeouts if that is longer. The
+    /// replica cannot vote then, so its heartbeats should not keep its peers waiting for it.
+    /// </summary>
+    public bool IsDiskStalled => Disk?.CheckForStall() is not null;
+
+    /// <summary>
     /// The durable state, for recovery before the first message. After that, roles write only through
     /// <see cref="Journal"/>.
     /// </summary>

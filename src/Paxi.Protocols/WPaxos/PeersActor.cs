@@ -102,7 +102,8 @@ internal sealed class PeersActor : RoleActor
         }
 
         _hearsQuorum = _context.Quorums.IsPhase2Quorum(heard);
-        if (_hearsQuorum && !_isStopping)
+        var canVote = !_isStopping && !_context.IsDiskStalled;
+        if (_hearsQuorum && canVote)
         {
             _context.Links.Broadcast(new Beat(_context.Self, _own.Objects, _own.Digest));
             return;
@@ -110,7 +111,7 @@ internal sealed class PeersActor : RoleActor
 
         foreach (var peer in _peers.OfType<Peer>())
         {
-            _context.Links.Send(peer.Id, new NoQuorum(_context.Self, HearsYou: !_isStopping && !IsSilent(peer)));
+            _context.Links.Send(peer.Id, new NoQuorum(_context.Self, HearsYou: canVote && !IsSilent(peer)));
         }
     }
 
