@@ -114,6 +114,16 @@ public abstract class SimpleReplica : RoleActor
     /// <exception cref="ArgumentOutOfRangeException">The delay is negative.</exception>
     protected void After(TimeSpan delay, Action action) => _timers.Start(action, delay, repeats: false);
 
+    /// <summary>
+    /// The time from which to count the timeout for a peer's reply. It is up to 30 s after <paramref name="since"/>
+    /// while the link is saturated, because the reply is then queued and not lost. Do not base a lease on it.
+    /// </summary>
+    protected TimeSpan ReplyTimeoutStart(TimeSpan since, ReplicaId peer) => Kernel.Saturation.TimeoutStart(since, peer);
+
+    /// <summary>Like <see cref="ReplyTimeoutStart"/>, but only traffic from the peer postpones the timeout.</summary>
+    protected TimeSpan HeartbeatTimeoutStart(TimeSpan since, ReplicaId peer) =>
+        Kernel.Saturation.InboundTimeoutStart(since, peer);
+
     /// <summary>Runs the action repeatedly, for the first time after one interval.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The interval is not positive.</exception>
     protected void Every(TimeSpan interval, Action action) => _timers.Start(action, interval, repeats: true);

@@ -70,13 +70,13 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
 
     /// <summary>While the leader's heartbeats wait on a saturated link, the time since that link moved bytes.</summary>
     private TimeSpan? LeaderDelay =>
-        !IsLeader && Leader is { } leader && Kernel.Saturation.InboundTimeoutStart(_leaderHeardAt, leader) is var start
+        !IsLeader && Leader is { } leader && HeartbeatTimeoutStart(_leaderHeardAt, leader) is var start
         && start > _leaderHeardAt && Now - start is var delay && delay < ElectionTimeout
             ? delay
             : null;
 
     private bool Answers(ReplicaId follower) =>
-        Now - Kernel.Saturation.TimeoutStart(_followers[follower].HeardAt, follower) < ElectionTimeout;
+        Now - ReplyTimeoutStart(_followers[follower].HeardAt, follower) < ElectionTimeout;
 
     private void OnElectionTimeout()
     {
