@@ -48,7 +48,7 @@ public sealed class SimulationRunTests
     public void Filled_gaps_are_common()
     {
         var coverage = new Coverage();
-        for (var seed = 1UL; seed <= 40; seed++)
+        for (var seed = 1UL; seed <= 80; seed++)
         {
             var report = SimulationRun.Run(TestProtocols.Find("paxos"), new RunOptions { Seed = seed });
             Assert.True(report.Passed, $"seed {seed}: {report.Violation?.ToString() ?? report.Undecided}");
