@@ -183,13 +183,14 @@ public sealed class EtcdLimitsTests(EtcdCluster cluster) : IDisposable
     }
 
     [Fact]
-    public async Task A_long_key_in_a_REST_read_is_a_bad_request_until_one_was_written()
+    public async Task A_new_cluster_reads_a_long_key_and_rejects_one_above_the_limit()
     {
         await using var own = new ProcessCluster(1);
         await own.StartAllAsync();
         await own.UntilLeaderAsync();
 
-        var fault = await Assert.ThrowsAsync<HttpRequestException>(() => own.GetAsync(0, new string('k', 1025)));
+        Assert.Equal("", await own.GetAsync(0, new string('k', 4096)));
+        var fault = await Assert.ThrowsAsync<HttpRequestException>(() => own.GetAsync(0, new string('k', 4097)));
 
         Assert.Equal(System.Net.HttpStatusCode.BadRequest, fault.StatusCode);
     }
