@@ -70,20 +70,20 @@ internal static class GrowingCommands
     /// <param name="holds">The conditions that hold in the command's branch; null outside a transaction.</param>
     private static Growth Of(
         StoreCommand command, IReadOnlyList<Condition>? holds, bool hasTotalOrder) => command switch
-    {
-        GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
-        GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.UnknownLease : Growth.Data,
-        Put put when KeyLeases.IsRenewal(put) => Growth.None,
-        Put put when holds is not null && IsOfLock(put, hasTotalOrder) =>
-            put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) || LockWrites.IsAkkaLease(put.Key)
-                ? Growth.Lock
-                : Growth.PermanentKey,
-        Put => Growth.Data,
-        Conditional branches => (Growth)Math.Max(
-            (int)OfBranch(branches.Then, branches.When, hasTotalOrder),
-            (int)OfBranch(branches.Else, [], hasTotalOrder)),
-        _ => Growth.None,
-    };
+        {
+            GrantLease grant when LockWrites.IsLockLease(grant.Id) => Growth.Lock,
+            GrantLease grant => grant.TimeToLive <= MaxUnknownLease ? Growth.UnknownLease : Growth.Data,
+            Put put when KeyLeases.IsRenewal(put) => Growth.None,
+            Put put when holds is not null && IsOfLock(put, hasTotalOrder) =>
+                put.Lease != 0 || LockWrites.ReplacesRecord(put, holds) || LockWrites.IsAkkaLease(put.Key)
+                    ? Growth.Lock
+                    : Growth.PermanentKey,
+            Put => Growth.Data,
+            Conditional branches => (Growth)Math.Max(
+                (int)OfBranch(branches.Then, branches.When, hasTotalOrder),
+                (int)OfBranch(branches.Else, [], hasTotalOrder)),
+            _ => Growth.None,
+        };
 
     /// <summary>A lock writes one key at a time.</summary>
     private static Growth OfBranch(IEnumerable<StoreCommand> branch, IReadOnlyList<Condition> when, bool hasTotalOrder)
