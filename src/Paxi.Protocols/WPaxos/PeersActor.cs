@@ -8,7 +8,10 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>
 /// Tells every replica with each heartbeat that this one is here, and what its table is; suspects those of which nothing is heard, and has tables compared that stay different while nothing
 /// happens. It suspects wrongly when a replica is slow: that costs a steal, never safety.
-/// <para>A replica that hears no quorum of phase 2 says that instead: who beats is sent requests, and here they would be lost.</para>
+/// <para>
+/// Peers forward requests to a replica that sends heartbeats. A replica therefore sends <see cref="NoQuorum"/> instead,
+/// unless it hears a phase-2 quorum that also hears it.
+/// </para>
 /// </summary>
 internal sealed class PeersActor : RoleActor
 {
@@ -95,23 +98,22 @@ internal sealed class PeersActor : RoleActor
 
     private void SendBeat()
     {
-        var heard = VoteSet.Empty;
+        var reached = VoteSet.Empty;
         for (var member = 0; member < _peers.Length; member++)
         {
-            heard = _peers[member] is { } peer && IsSilent(peer) ? heard : heard.With(member);
+            reached = _peers[member] is { } peer && (peer.IsSuspected || IsSilent(peer))
+                ? reached
+                : reached.With(member);
         }
 
-        _hearsQuorum = _context.Quorums.IsPhase2Quorum(heard);
+        _hearsQuorum = _context.Quorums.IsPhase2Quorum(reached);
         var canVote = !_isStopping && !_context.IsDiskStalled;
-        if (_hearsQuorum && canVote)
-        {
-            _context.Links.Broadcast(new Beat(_context.Self, _own.Objects, _own.Digest));
-            return;
-        }
-
+        var beat = new Beat(_context.Self, _own.Objects, _own.Digest);
         foreach (var peer in _peers.OfType<Peer>())
         {
-            _context.Links.Send(peer.Id, new NoQuorum(_context.Self, HearsYou: canVote && !IsSilent(peer)));
+            // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
+            var hearsPeer = canVote && !IsSilent(peer);
+            _context.Links.Send(peer.Id, _hearsQuorum && hearsPeer ? beat : new NoQuorum(_context.Self, hearsPeer));
         }
     }
 
@@ -123,7 +125,7 @@ internal sealed class PeersActor : RoleActor
 
     private void Hear(Peer peer, bool isStranded, bool hearsUs)
     {
-        var wasSilent = IsSilent(peer);
+        var (wasSilent, wasSuspected) = (IsSilent(peer), peer.IsSuspected);
         peer.HeardAt = Now;
         if (peer.IsStranded != isStranded)
         {
@@ -133,9 +135,9 @@ internal sealed class PeersActor : RoleActor
 
         SetLate(peer, false);
         Suspect(peer, !hearsUs);
-        if (wasSilent && !_hearsQuorum)
+        if (_context.Quorums.IndexOf(_context.Self) >= 0 && (wasSilent || (wasSuspected && hearsUs && !_hearsQuorum)))
         {
-            // Not with the next tick: until then others would take its objects for nothing.
+            // If this waited for the next tick, the peers would take this replica's objects in the meantime.
             SendBeat();
         }
     }

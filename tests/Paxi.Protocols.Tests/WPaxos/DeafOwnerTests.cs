@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Paxi.Protocols.Tests.WPaxos;
 
-/// <summary>Links that work one way: a replica is heard, and does not hear a quorum.</summary>
+/// <summary>Links that work one way: a replica does not hear a quorum, or a quorum does not hear it.</summary>
 public sealed class DeafOwnerTests
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMilliseconds(500);
@@ -33,6 +33,41 @@ public sealed class DeafOwnerTests
         Deafen(cluster, heard, isCut: false);
         cluster.World.Advance(s_timeout);
         AssertServedAtOnce(cluster, cluster.Replicas[0], keys);
+    }
+
+    /// <param name="listener">The only replica that still hears the owner, and would keep forwarding to it.</param>
+    [Theory]
+    [InlineData("wpaxos", 3, 3, "", "2.1")]
+    [InlineData("wpaxos", 3, 3, "grid.fz = 1", "1.2")]
+    [InlineData("m2paxos", 1, 5, "", "1.2")]
+    [InlineData("kpaxos", 1, 5, "", "1.2")]
+    public void An_owner_that_no_quorum_hears_gives_up_its_keys(
+        string algorithm, int zones, int nodes, string settings, string listener)
+    {
+        using var cluster = Start(ProtocolList.Find(algorithm), zones, nodes, settings);
+        var (keys, owner, asked) = (OwnedByFirst(cluster), cluster.Replicas[0], ReplicaId.Parse(listener));
+        foreach (var isCut in (bool[])[true, false])
+        {
+            foreach (var id in cluster.Replicas.Except([owner, asked]))
+            {
+                cluster.Network.Link(owner, id).IsCut = isCut;
+            }
+
+            cluster.World.Advance(s_timeout + (3 * s_beat));
+            AssertServedAtOnce(cluster, isCut ? asked : owner, keys);
+        }
+    }
+
+    [Fact]
+    public void An_owner_keeps_its_keys_while_a_quorum_hears_it()
+    {
+        using var cluster = Start(WPaxosProtocol.M2Paxos, 1, 5, "");
+        var (keys, owner) = (OwnedByFirst(cluster), cluster.Replicas[0]);
+        cluster.Network.Link(owner, cluster.Replicas[3]).IsCut = true;
+        cluster.Network.Link(owner, cluster.Replicas[4]).IsCut = true;
+        cluster.World.Advance(4 * s_timeout);
+        AssertServedAtOnce(cluster, cluster.Replicas[1], keys);
+        Assert.All(keys, key => Assert.Equal(owner, cluster.LeaderOf(key)));
     }
 
     /// <summary>A replica of the first release passes over what it does not know, and suspects whom it has no beat of.</summary>

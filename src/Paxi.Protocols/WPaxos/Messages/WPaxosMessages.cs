@@ -254,10 +254,11 @@ public sealed record Beat(ReplicaId From, long Objects, ulong Digest) : IWireMes
 }
 
 /// <summary>
-/// Replaces the heartbeat (<see cref="Beat"/>) when the sender hears no phase-2 quorum and can decide nothing, so its
-/// objects should be taken over. A replica that does not know this message misses the heartbeats, and reaches the same
-/// conclusion one election timeout later. A replica that is about to stop, or whose disk has stalled, sends it too,
-/// with <paramref name="HearsYou"/> false, so that its peers no longer wait for its votes either.
+/// Replaces the heartbeat (<see cref="Beat"/>) when the sender exchanges messages with no phase-2 quorum and can decide
+/// nothing, so its objects should be taken over. A replica that does not know this message misses the heartbeats, and
+/// reaches the same conclusion one election timeout later. It is also sent with <paramref name="HearsYou"/> false to
+/// each peer that the sender does not hear, and to all peers by a replica that is about to stop or whose disk has
+/// stalled. The receiver then no longer waits for the sender's votes either.
 /// </summary>
 /// <param name="HearsYou">Whether the sender hears the receiver, and so may promise and vote for it.</param>
 public sealed record NoQuorum(ReplicaId From, bool HearsYou) : IWireMessage;
