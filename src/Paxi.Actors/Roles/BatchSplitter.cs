@@ -56,6 +56,13 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
         StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) == StoreCode.ExpireKey;
 
     /// <summary>
+    /// Whether the key belongs to a lock, or has a lease as far as this replica knows. Its holder must be able to renew
+    /// it while the zone of a reader is down, so a read must not move it.
+    /// </summary>
+    protected bool HasHolder(ObjectKey key) => context.StoreMonitor is { IsStore: true } monitor
+        && (LockWrites.IsLockKey(key.Span, lease: 0) || monitor.DeadlinesOf(context).Contains(key));
+
+    /// <summary>
     /// Keeps a command for <see cref="GiveParts"/>, or returns its outcome if no other role is needed.
     /// </summary>
     /// <param name="objects">

@@ -41,6 +41,14 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
+    public bool Contains(ObjectKey key)
+    {
+        lock (_gate)
+        {
+            return _entries.ContainsKey(key);
+        }
+    }
+
     /// <param name="gateway">Gets <see cref="StoreSignal.ExpiryDue"/> when the first key is added.</param>
     public void Attach(IActorRef gateway)
     {

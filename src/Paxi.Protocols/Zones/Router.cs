@@ -109,10 +109,14 @@ internal sealed class Router(
     }
 
     /// <summary>
-    /// The zone for which a command asks. An expiry asks for the zone that has the key, so that it recalls no token.
+    /// The zone for which a command asks. One that must not move its key asks for the zone that has the key, so that it
+    /// recalls no token.
     /// </summary>
     private int ZoneOf(ReadOnlySpan<byte> command, ReplicaId asked) =>
-        IsExpiry(command) && _views[0].Wide.Zone != ZoneRules.Wide ? _views[0].Wide.Zone : asked.Zone;
+        _views[0].Wide.Zone != ZoneRules.Wide && KeepsOwner(command) ? _views[0].Wide.Zone : asked.Zone;
+
+    private bool KeepsOwner(ReadOnlySpan<byte> command) => IsExpiry(command)
+        || (_views is [var view] && HasHolder(view.Object) && _context.OwnStateMachine.IsReadOnly(command));
 
     private ReplicaId? AskedBy(ulong session)
     {
@@ -192,7 +196,7 @@ internal sealed class Router(
     /// <summary>An object stays while a transaction gathers others around it, and goes to no zone without a leader.</summary>
     private void Hit(ZoneGroup group, ReadOnlySpan<byte> command, ReplicaId asked, TimeSpan now)
     {
-        if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone) || IsExpiry(command))
+        if (!group.IsLedHere || options.Policy is null || !_rules.HandsOver(group.Zone) || KeepsOwner(command))
         {
             return;
         }

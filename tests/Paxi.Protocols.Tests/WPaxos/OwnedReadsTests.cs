@@ -61,6 +61,10 @@ public sealed class OwnedReadsTests() : OwnersSpec("retransmit-interval = 50ms, 
     {
         var ballot = Ballot(1, "1.1");
         Propose("x=?");
+
+        // Its own acceptor knows the object, so it is not absent.
+        var absence = Sent<Confirm>()[0].Message;
+        Tell(new Confirmed(Self, absence.Start, absence.Round, [new Refused(0, Key("x"), default)]));
         Promised("1.1", "x", ballot, 1, 0, new Proposal(new Place(Key("x"), Ballot(0, "2.1"), 1), Block(5, 1, "x=1")));
         foreach (var from in new[] { "1.2", "2.1", "2.2", "3.1", "3.2" })
         {

@@ -44,7 +44,7 @@ internal sealed partial class AcceptorActor
     {
         while (row.Decided < place.Slot && row.TryGetVote(row.Decided + 1, out var vote) && vote.Ballot == place.Ballot)
         {
-            _table.Decide(ref row, row.Decided + 1);
+            _table.Decide(ref row, place with { Slot = row.Decided + 1 });
             learned.Add(vote.Proposal);
         }
     }
@@ -53,7 +53,7 @@ internal sealed partial class AcceptorActor
     {
         foreach (var place in places)
         {
-            _table.Decide(ref _table.Row(place.Object), place.Slot);
+            _table.Decide(ref _table.Row(place.Object), place);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed partial class AcceptorActor
         Raise(ref row, place.Object, place.Ballot, isPromise: false);
         if (place.Slot == row.Decided + 1)
         {
-            _table.Decide(ref row, place.Slot);
+            _table.Decide(ref row, place);
         }
     }
 

@@ -59,6 +59,7 @@ internal sealed partial class AcceptorActor : RoleActor
         _random = context.Random(WPaxosRoles.Acceptor);
         _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
         _isObserved = context.Observer.Watches;
+        context.CountTowardsQuota(() => _table.UndecidedRowBytes);
     }
 
     protected override void PreStart()
@@ -67,7 +68,8 @@ internal sealed partial class AcceptorActor : RoleActor
         {
             ref var row = ref _table.Row(place.Object);
             row.See(place.Ballot);
-            (row.Decided, row.Truncated) = (place.Slot, place.Slot);
+            _table.Decide(ref row, place);
+            row.Truncated = place.Slot;
         }
 
         foreach (var (key, ballot) in WPaxosJournal.ReadPromises(_context.Store))
@@ -316,8 +318,8 @@ internal sealed partial class AcceptorActor : RoleActor
     }
 
     /// <summary>
-    /// Confirms an owner's reads. A promise counts as soon as it is in memory, durable or not, so there is nothing to
-    /// wait for.
+    /// Confirms an owner's reads, or with the zero ballot that objects are absent. A promise counts as soon as it is in
+    /// memory, durable or not, so there is nothing to wait for.
     /// </summary>
     private void OnConfirm(Confirm confirm)
     {
@@ -325,15 +327,17 @@ internal sealed partial class AcceptorActor : RoleActor
         for (var index = 0; index < confirm.Places.Count; index++)
         {
             var place = confirm.Places[index];
-            if (!Validation.IsPlace(place, confirm.From))
+            if (!place.Ballot.IsZero && !Validation.IsPlace(place, confirm.From))
             {
                 _refused++;
                 return;
             }
 
-            if (_table.Find(place.Object).Ballot is var promised && promised > place.Ballot)
+            // A row that was restored from another replica's state has decided slots, but may have no ballot.
+            var row = _table.Find(place.Object);
+            if (row.Ballot > place.Ballot || (place.Ballot.IsZero && row.Last > 0))
             {
-                (refused ??= []).Add(new Refused(index, place.Object, promised));
+                (refused ??= []).Add(new Refused(index, place.Object, row.Ballot));
             }
         }
 

@@ -31,8 +31,18 @@ internal sealed class AcceptorTable
     /// <summary>The size of the settled votes, as in <see cref="Bytes"/>.</summary>
     public long SettledBytes { get; private set; }
 
+    /// <summary>
+    /// About what the objects without a decided slot take in memory. The learner and the store count all others.
+    /// </summary>
+    public long UndecidedRowBytes { get; private set; }
+
     /// <summary>The object's row, which is created if necessary.</summary>
-    public ref AcceptorRow Row(ObjectKey key) => ref _rows[_rows.GetOrAdd(key, out _)];
+    public ref AcceptorRow Row(ObjectKey key)
+    {
+        var number = _rows.GetOrAdd(key, out var isKnown);
+        UndecidedRowBytes += isKnown ? 0 : ObjectRows.Bytes + key.Length;
+        return ref _rows[number];
+    }
 
     /// <summary>The objects in the order in which their rows were made; each keeps its index.</summary>
     public ObjectKey KeyAt(int index) => _rows.KeyAt(index);
@@ -92,14 +102,16 @@ internal sealed class AcceptorTable
         }
     }
 
-    /// <summary>Every slot of the object up to this one is decided.</summary>
-    public void Decide(ref AcceptorRow row, long slot)
+    /// <summary>Every slot of the object up to this place is decided.</summary>
+    public void Decide(ref AcceptorRow row, Place place)
     {
+        var slot = place.Slot;
         if (slot <= row.Decided)
         {
             return;
         }
 
+        UndecidedRowBytes -= row.Decided == 0 ? ObjectRows.Bytes + place.Object.Length : 0;
         if (row.Votes is { Count: > 0 } votes)
         {
             var end = votes.CountUpTo(slot);
@@ -120,7 +132,7 @@ internal sealed class AcceptorTable
     public void Truncate(ref AcceptorRow row, ObjectKey key, long slot, List<JournalWrite> writes)
     {
         const int Several = 4;
-        Decide(ref row, slot);
+        Decide(ref row, new Place(key, default, slot));
         if (row.Votes is { } votes)
         {
             var count = votes.CountUpTo(slot);

@@ -17,9 +17,6 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed partial class LearnerActor : RoleActor
 {
-    /// <summary>About what an object takes in the tables of all roles, also after it was deleted.</summary>
-    private const int ObjectOverheadBytes = 256;
-
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly ReplicaId _self;
@@ -55,7 +52,7 @@ internal sealed partial class LearnerActor : RoleActor
         _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
         _checkpointer = new Checkpointer(context, options, _table, _states, _ties, Self);
         _isObserved = context.Observer.Watches;
-        context.CountTowardsQuota(() => (long)_table.Objects * ObjectOverheadBytes);
+        context.CountTowardsQuota(() => (long)_table.Objects * ObjectRows.Bytes);
     }
 
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);

@@ -32,8 +32,11 @@ namespace Paxi.Protocols.WPaxos;
 internal readonly record struct OwnedRequest(
     Batch Batch, ReplicaId Asked, byte Hops, bool IsRead = false, byte Losses = 0)
 {
-    /// <summary>It expires the key, which is no reason to move it.</summary>
-    public bool IsExpiry { get; init; }
+    /// <summary>It expires the key, or only observes a key that has a holder, which is no reason to move it.</summary>
+    public bool KeepsOwner { get; init; }
+
+    /// <summary>It is a read that <see cref="AbsenceRounds"/> could not answer.</summary>
+    public bool NeedsOwner { get; init; }
 }
 
 /// <summary>What an owner actor may do for a request when it does not own the object.</summary>

@@ -51,7 +51,8 @@ namespace Paxi.Protocols.WPaxos;
 //      quorums of both; n + 1 to n + 2 is as within one epoch.
 //
 // A replica that is not a voter yet does the same with the current voters, to catch up before the change begins. This
-// affects only how long the joint epoch lasts.
+// affects only how long the joint epoch lasts. A voter that did not finish in the joint epoch does it afterwards, so
+// that it can confirm the absence of an object with a phase-2 quorum (AbsenceRounds.cs).
 
 /// <summary>What an acceptor holds of one object, or a part of it.</summary>
 /// <param name="Ballot">The highest ballot promised or seen.</param>
@@ -99,3 +100,9 @@ internal sealed record Cover(long Token, ReplicaId Peer, IReadOnlyList<Place> Pl
 
 /// <summary>Own learner → sync: there are such states, and the acceptor was told.</summary>
 internal sealed record CoverReached(long Token) : INoSerializationVerificationNeeded;
+
+/// <summary>Sync → router: the own acceptor has a row for each object that was written before the last epoch.</summary>
+internal sealed record OlderObjectsKnown : INoSerializationVerificationNeeded
+{
+    public static readonly OlderObjectsKnown Instance = new();
+}

@@ -188,7 +188,10 @@ public sealed record Accepted(ReplicaId From, ulong Start, long Round, IReadOnly
 /// stored.
 /// </summary>
 /// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
-/// <param name="Places">Each read's object, the ballot of its owner, and the slot before which it reads.</param>
+/// <param name="Places">
+/// Each read's object, the ballot of its owner, and the slot before which it reads. The zero ballot asks whether the
+/// object is absent (<see cref="AbsenceRounds"/>).
+/// </param>
 public sealed record Confirm(ReplicaId From, ulong Start, long Round, IReadOnlyList<Place> Places) : IWireMessage
 {
     public int SizeHint => 32 + WPaxosWire.SizeOf(Places);

@@ -57,6 +57,9 @@ internal sealed class Neighbours
     /// <summary>Every member.</summary>
     public VoteSet All { get; }
 
+    /// <summary>The members that are silent, or do not hear this replica.</summary>
+    public VoteSet Suspected => _suspected;
+
     /// <summary>A phase-2 quorum of whole zones that is believed to be alive; all members if there is none.</summary>
     public VoteSet Targets { get; private set; }
 
@@ -108,6 +111,12 @@ internal sealed class Neighbours
         ReplicaId[] stay = [.. _quorums.Members.Where(member => !IsGone(member))];
         return stay.Length == 0 ? null : stay[StableHash.Of(key) % (ulong)stay.Length];
     }
+
+    /// <summary>A live replica in the zone of the ballot's owner; null if that is this replica's zone.</summary>
+    public ReplicaId? RemoteSubstitute(Ballot ballot) => ballot.IsZero || ballot.Owner.Zone == _self.Zone
+        ? null
+        : _quorums.Members.Where(member => member.Zone == ballot.Owner.Zone && !IsGone(member))
+            .Select(static member => (ReplicaId?)member).FirstOrDefault();
 
     public void Suspect(ReplicaId peer, bool isSuspected)
     {

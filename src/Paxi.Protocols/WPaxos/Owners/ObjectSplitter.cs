@@ -85,7 +85,7 @@ internal sealed class ObjectSplitter(
                 : BatchWriter.Block(session, lowest, part.Commands);
             take(part, new OwnedRequest(own, _propose!.Asked, _propose.Hops, part.IsRead)
             {
-                IsExpiry = IsExpiry(part.Commands[0].Body.Span),
+                KeepsOwner = part.IsRead ? HasHolder(part.Object) : IsExpiry(part.Commands[0].Body.Span),
             });
         }
 

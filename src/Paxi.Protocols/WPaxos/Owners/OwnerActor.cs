@@ -189,7 +189,7 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
     /// <summary>Moves the object towards the source of its requests.</summary>
     private void Follow(OwnedRequest request, TimeSpan now, double weight)
     {
-        if (_policy is { } policy && !request.IsExpiry && IsBetterOffAt(request.Asked, policy, now, weight))
+        if (_policy is { } policy && !request.KeepsOwner && IsBetterOffAt(request.Asked, policy, now, weight))
         {
             Context.Parent.Tell(new Move(_object, request.Asked), Self);
         }

@@ -77,9 +77,10 @@ internal sealed class ActiveOwner(ObjectKey key, IActorRef actor)
 }
 
 /// <summary>
-/// The rows of all objects that were ever requested here, and the active owner actors. As in 2Q (Johnson, Shasha, VLDB
-/// 1994), actors that were used only once are in a separate, smaller queue. Otherwise, writing many objects once each
-/// would evict the busy actors, and each actor would live just long enough to be expensive to collect.
+/// The rows of all objects for which this replica has seen a ballot, and the active owner actors. As in 2Q (Johnson,
+/// Shasha, VLDB 1994), actors that were used only once are in a separate, smaller queue. Otherwise, writing many
+/// objects once each would evict the busy actors, and each actor would live just long enough to be expensive to
+/// collect.
 /// </summary>
 internal sealed class OwnerTable
 {
@@ -120,6 +121,11 @@ internal sealed class OwnerTable
         get => _rows.GetValueOrDefault(key);
         set
         {
+            if (value.Ballot.IsZero && _rows.Find(key) < 0)
+            {
+                return;
+            }
+
             ref var row = ref _rows[_rows.GetOrAdd(key, out _)];
             Owned += (value.IsOwned ? 1 : 0) - (row.IsOwned ? 1 : 0);
             if (row.Ballot != value.Ballot)

@@ -107,7 +107,10 @@ internal sealed partial class RouterActor
             BackOff(owner);
             (owner.IsPreparing, owner.MovingTo) = (false, null);
             var row = _owners.Table[lost.Object];
-            if (row.IsOwned || row.Ballot < lost.Highest)
+
+            // Without quorums, the ballot for a new object is never sent. No acceptor would count its row in the quota.
+            var isUnsent = row.Ballot.IsZero && owner.Solicited.IsZero && lost.Highest.Owner == _self;
+            if (row.IsOwned || (row.Ballot < lost.Highest && !isUnsent))
             {
                 _owners.Table[lost.Object] = OwnerRow.Seen(
                     row.Ballot > lost.Highest ? row.Ballot : lost.Highest, _router.Now);

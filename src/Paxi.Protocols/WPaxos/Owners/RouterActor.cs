@@ -125,6 +125,9 @@ internal sealed partial class RouterActor : RoleActor
             case OrphansKnown known:
                 _inheritance?.OnOrphans(known);
                 break;
+            case OlderObjectsKnown:
+                _routes.Absence.KnowsOlderObjects = true;
+                break;
             case OwnerQuery query:
                 Sender.Tell(_routes.OwnerOf(query.Object), Self);
                 break;

@@ -21,6 +21,10 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
 
     private readonly List<Passing> _passing = [];
 
+    /// <summary>Serves the reads of objects that were never written, which need no owner.</summary>
+    public AbsenceRounds Absence =>
+        field ??= new AbsenceRounds(router, owners, (key, request) => Route(key, request, hasLost: false));
+
     /// <summary>Finds who serves the request.</summary>
     /// <param name="hasLost">
     /// Whether this replica has just lost the object. If so, the winner should serve the request.
@@ -32,6 +36,11 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         {
             // The heir would send it back until it has begun phase 1, which it may never do.
             owners.Give(key, request, ServeMode.IfOwned);
+            return;
+        }
+
+        if (Absence.TryAdd(key, request))
+        {
             return;
         }
 
@@ -71,10 +80,16 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             owners.Give(key, request, ServeMode.IfOwned);
         }
         else if (active is not { IsPreparing: true } && mayPass
-            && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || request.IsExpiry || IsNew(row)))
+            && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
         {
             PassOn(row.Ballot.Owner, request);
             CorrectRoute(key, row.Ballot.Owner, request);
+        }
+        else if (active is not { IsPreparing: true } && request is { KeepsOwner: true, Hops: 0 }
+            && router.Neighbours.RemoteSubstitute(row.Ballot) is { } substitute)
+        {
+            // The owner has failed, but the key's holder is probably still in that zone.
+            PassOn(substitute, request);
         }
         else if (!mayPass && MayServe(row.Ballot, isPreferred: false))
         {
@@ -85,7 +100,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         {
             // Without quorums only an owner can serve it, and the acceptor may know one.
             var asksFirst = row.Ballot.IsZero && mayPass
-                && (router.Options.IsAdaptive || request.IsExpiry || !router.Neighbours.HasQuorums);
+                && (router.Options.IsAdaptive || request.KeepsOwner || !router.Neighbours.HasQuorums);
             owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
         }
     }

@@ -2,6 +2,13 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
+/// <summary>The rows of one object in the tables of all roles.</summary>
+internal static class ObjectRows
+{
+    /// <summary>About what they take in memory, also after the object was deleted.</summary>
+    public const int Bytes = 256;
+}
+
 /// <summary>
 /// A row for each object, numbered in order of creation. Rows are never removed. The table uses linear hashing (Litwin,
 /// VLDB 1980): each new row adds one bucket by splitting another. So a million objects take only the memory that they

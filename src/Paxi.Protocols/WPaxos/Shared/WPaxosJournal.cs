@@ -13,6 +13,7 @@ namespace Paxi.Protocols.WPaxos;
 /// table 2   length u32, object, slot u64   proposal                      the acceptor's vote in that slot
 /// table 3   object                         slot u64, ballot u64, state   the learner's checkpoint: the object and its
 ///                                                                        sessions after that slot, and its ballot
+/// table 4   (empty)                        epoch u64                     the last epoch in which the sync completed
 /// </code>
 /// The keys of table 2 use big-endian numbers, so that the votes of one object's log are adjacent and sorted by slot. A
 /// vote is deleted only when its object's checkpoint covers it, so after a restart the checkpoints show which votes
@@ -23,6 +24,7 @@ internal static class WPaxosJournal
     public const byte PromiseTable = 1;
     public const byte VoteTable = 2;
     public const byte StateTable = 3;
+    public const byte SyncTable = 4;
 
     private const int NumberBytes = sizeof(ulong);
 
@@ -32,6 +34,22 @@ internal static class WPaxosJournal
         BinaryPrimitives.WriteUInt64LittleEndian(value, ballot.Packed);
         return JournalWrite.Put(PromiseTable, key.Bytes, value);
     }
+
+    public static JournalWrite Synced(long epoch)
+    {
+        var value = new byte[NumberBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(value, epoch);
+        return JournalWrite.Put(SyncTable, ReadOnlyMemory<byte>.Empty, value);
+    }
+
+    /// <summary>Without a record it is epoch 1, before which there is nothing to copy.</summary>
+    /// <exception cref="JournalException">The stored data is inconsistent.</exception>
+    public static long ReadSynced(IJournalStore store) => store.Read(SyncTable).Select(static record =>
+        record.Value.Length == NumberBytes
+            ? BinaryPrimitives.ReadInt64LittleEndian(record.Value)
+            : throw new JournalException(
+                $"the epoch of the last sync in the journal has {record.Value.Length} bytes instead of {NumberBytes}"))
+        .FirstOrDefault(1);
 
     public static JournalWrite Vote(Proposal proposal)
     {

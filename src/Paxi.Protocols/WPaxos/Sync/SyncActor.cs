@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
@@ -43,8 +44,11 @@ internal sealed class SyncActor : RoleActor
     {
         switch (message)
         {
-            case RolesStarted when IsNeeded:
-                Begin();
+            case RolesStarted:
+                OnStarted();
+                break;
+            case Persisted:
+                TellRouter();
                 break;
             case Tick:
                 Array.ForEach(_sessions, static session => session?.Repeat());
@@ -67,6 +71,22 @@ internal sealed class SyncActor : RoleActor
                 break;
         }
     }
+
+    private void OnStarted()
+    {
+        var knowsOlderObjects = WPaxosJournal.ReadSynced(_context.Store) >= _context.Epoch.Number - 1;
+        if (knowsOlderObjects)
+        {
+            TellRouter();
+        }
+
+        if (IsNeeded || (!knowsOlderObjects && !_context.Epoch.IsJoint))
+        {
+            Begin();
+        }
+    }
+
+    private void TellRouter() => _context.Role(WPaxosRoles.Owners).Tell(OlderObjectsKnown.Instance, Self);
 
     private void Begin()
     {
@@ -144,7 +164,11 @@ internal sealed class SyncActor : RoleActor
             _isSynced = true;
             Timers.Cancel(Tick.Instance);
             Array.Clear(_sessions);
-            _context.Role(KernelRoles.Epochs).Tell(new Synced(_context.Epoch.Number), Self);
+            _context.Journal.Tell(new Persist([WPaxosJournal.Synced(_context.Epoch.Number)], this), Self);
+            if (IsNeeded)
+            {
+                _context.Role(KernelRoles.Epochs).Tell(new Synced(_context.Epoch.Number), Self);
+            }
         }
     }
 
