@@ -28,7 +28,7 @@ public sealed class BuryTests
                 new Place(s_key, new Ballot((uint)random.Next(1, 4), s_self), slot), Batch.NoOp,
                 random.Next(3) == 0 ? s_commit : null, Math.Max(0, slot - random.Next(1, 5)))).ToList();
             var phase1 = new ObjectPhase1(new Ballot(9, s_self), Executed, QuorumSystem.Majority([s_self]));
-            phase1.Take(0, new Promise(s_self, s_key, phase1.Ballot, Executed + 1, IsLast: true, 0, 0, votes));
+            phase1.Add(0, new Promise(s_self, s_key, phase1.Ballot, Executed + 1, IsLast: true, 0, 0, votes));
             phase1.DiscardDeadVotes(Executed, isTied);
 
             var left = votes.FindAll(vote => !isTied || vote.Decided >= Executed);

@@ -86,7 +86,7 @@ internal sealed class ObjectPhase1
     /// </summary>
     public bool IsWon(int self) => Complete.Contains(self) && _quorums.IsPhase1Quorum(Complete);
 
-    public PromiseOutcome Take(int member, Promise promise)
+    public PromiseOutcome Add(int member, Promise promise)
     {
         if (promise.FirstSlot != _next[member] || Complete.Contains(member) || !IsValid(promise))
         {

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -30,8 +31,23 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     /// <param name="proposal">For the slot after the last one.</param>
     /// <param name="requests">The requests that it was built from; empty for what phase 1 found.</param>
     /// <param name="isOwn">Whether clients of this replica wait for the results.</param>
-    public void Add(Proposal proposal, long slot, OwnedRequest[] requests, bool isOwn)
+    public void Add(Proposal proposal, OwnedRequest[] requests, bool isOwn)
     {
+        var (key, proposed, slot) = proposal.Place;
+        if (proposed != Ballot || slot != Last + 1)
+        {
+            throw new InvariantException(
+                "an owner proposes once in each slot, in order and in its own ballot",
+                $"slot {slot} of object {key} is proposed in {proposed} after slot {Last} in {Ballot}");
+        }
+
+        if (proposal.Decided < LastTying)
+        {
+            throw new InvariantException(
+                "a proposal follows a hold or a commit only when that is decided",
+                $"slot {slot} of object {key} is proposed while slot {LastTying} is open");
+        }
+
         _open.Set(slot) = new Entry { Proposal = proposal, Requests = requests, IsOwn = isOwn };
         Bytes += proposal.Size;
         LastTying = proposal.Share is { Ties: true } ? slot : LastTying;
@@ -51,23 +67,22 @@ internal sealed class ObjectSlots(Ballot ballot, long decided)
     public DecidedInOrder? TakeDecided()
     {
         var slot = Decided + 1;
-        if (!_open.Contains(slot) || !_open[slot].IsDecided)
+        if (!_open.Contains(slot) || _open[slot] is not { IsDecided: true, Proposal: { } proposal } entry)
         {
             return null;
         }
 
-        var entry = _open[slot];
         _open.DropTo(slot);
         Decided = slot;
-        Bytes -= entry.Proposal!.Size;
-        return new DecidedInOrder(entry.Proposal, entry.IsOwn, entry.Told);
+        Bytes -= proposal.Size;
+        return new DecidedInOrder(proposal, entry.IsOwn, entry.Told);
     }
 
     /// <summary>
     /// Collects the requests in open proposals. Whether or not they are decided, a duplicate is harmless, and clients
     /// wait for their results.
     /// </summary>
-    public void TakeRequests(List<OwnedRequest> requests)
+    public void CopyRequestsTo(List<OwnedRequest> requests)
     {
         for (var slot = Decided + 1; slot <= Last; slot++)
         {

@@ -2,7 +2,9 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners;
 using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -15,54 +17,74 @@ internal sealed record OwnerStart(
     Func<IStealPolicy>? Policy);
 
 /// <summary>
-/// Gets one object's commands decided: it runs phase 1 if this replica does not own the object, and then phase 2. It is
-/// a child of <see cref="RouterActor"/>, through which it communicates with the replicas. Its states are idle (not the
-/// owner), asking the acceptor, preparing (phase 1), backing off before another phase 1, owning (phase 2), and gone.
+/// The leader of one object (WPaxos, section 3). It steals the object with phase 1 if this replica does not own it, and
+/// then gets its commands decided with phase 2. It is a child of <see cref="RouterActor"/>, through which it
+/// communicates with the replicas.
+/// <code>
+/// Idle           → ChoosingBallot   a request, a handover or a reservation arrives
+/// Idle           → BackingOff       the same, after a lost ballot
+/// BackingOff     → ChoosingBallot   the backoff ends
+/// ChoosingBallot → Preparing        the local acceptor has reported the highest ballot; phase 1 begins
+/// ChoosingBallot → Idle             that ballot is another replica's, and the request need not steal
+/// Preparing      → Ownership        a phase-1 quorum has promised, and no state covers any slot; phase 2 begins
+/// Preparing      → FetchingState    a phase-1 quorum has promised, and a state covers the first slots
+/// FetchingState  → Ownership        the local learner has that state; phase 2 begins
+/// Preparing, FetchingState, Ownership → Idle      a higher ballot is seen, or a timeout ends
+/// Idle, Ownership                     → Retired   the router passivates the actor, and nothing is in progress
+/// </code>
 /// </summary>
-internal sealed partial class OwnerActor : UntypedActor, IWithTimers
+internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
 {
     /// <summary>In election timeouts.</summary>
     private const int StreakLength = 4;
 
-    private readonly ObjectKey _object;
-    private readonly ReplicaContext _context;
-    private readonly WPaxosOptions _options;
-    private readonly bool _isPlaced;
-    private readonly Queue<(OwnedRequest Request, TimeSpan Since)> _waiting = new();
     private readonly IStealPolicy? _policy;
-    private ReplicaStreak _streak;
-    private State _state = State.Idle;
+    private OwnerState _state = OwnerState.Idle.Instance;
+
+    /// <summary>The highest ballot seen or chosen. It never decreases, and is this replica's from phase 1 on.</summary>
     private Ballot _highest;
+
+    /// <summary>The ballots lost, minus the slots that were decided here since. It lengthens the backoff.</summary>
+    private int _losses;
+
+    /// <summary>The round-trip time to the farthest members, as of the last request.</summary>
+    private TimeSpan _roundTrip;
+
+    /// <summary>Whether a <see cref="FillDue"/> is in the mailbox.</summary>
     private bool _isFillQueued;
+    private ReplicaStreak _streak;
+    private Random? _random;
 
     public OwnerActor(OwnerStart start)
     {
-        (_object, _context, _options, _isPlaced) = (start.Object, start.Context, start.Options, start.IsPlaced);
-        _policy = start.Policy?.Invoke();
+        (Start, _policy) = (start, start.Policy?.Invoke());
         if (!start.Owned.IsZero)
         {
-            _highest = start.Owned;
-            // It was free when it was passivated.
-            _slots = new ObjectSlots(start.Owned, start.Decided);
-            (_state, _tie, _recovered) = (State.Owning, TieState.Free, start.Decided);
+            (_highest, _state) = (start.Owned, Ownership.Resume(this, start.Owned, start.Decided));
         }
     }
 
-    private enum State : byte
-    {
-        Idle,
-        Asking,
-        BackingOff,
-        Preparing,
-        Owning,
-        Gone,
-    }
+    public OwnerStart Start { get; }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private static TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+    public TimeSpan Now => Context.System.Scheduler.MonotonicClock;
+
+    public Queue<(OwnedRequest Request, TimeSpan Since)> Waiting { get; } = new();
+
+    public Reservation? Reservation { get; private set; }
+
+    private ObjectKey Key => Start.Object;
+
+    private WPaxosOptions Options => Start.Options;
+
+    private int WaitingCommands => Waiting.Sum(static waiting => waiting.Request.Batch.Count);
 
     public static Props Props(OwnerStart start) => Akka.Actor.Props.Create(() => new OwnerActor(start));
+
+    public void TellRouter(object message) => Context.Parent.Tell(message, Self);
+
+    public void TellRole(string role, object message) => Start.Context.Role(role).Tell(message, Self);
 
     protected override void OnReceive(object message)
     {
@@ -71,67 +93,51 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
             case Serve serve:
                 OnServe(serve);
                 break;
-            case SlotDecided decided:
-                OnDecided(decided);
+            case SlotDecided decided when _state is Ownership ownership:
+                _losses = Math.Max(0, _losses - ownership.OnDecided(decided));
                 break;
             case FillDue:
                 _isFillQueued = false;
-                Fill();
+                (_state as Ownership)?.Fill();
                 break;
-            case Promise promise:
-                OnPromise(promise);
+            case TakeOver:
+                OnTakeOver();
                 break;
-            case ObjectKnown known:
-                OnKnown(known);
+            case BackOffEnded when _state is OwnerState.BackingOff backingOff:
+                ChooseBallot(backingOff.MustSteal);
                 break;
-            case BallotSeen seen:
-                OnHigher(seen.Ballot);
+            case ObjectKnown known when _state is OwnerState.ChoosingBallot choosing:
+                BeginPhase1(known, choosing.MustSteal);
                 break;
-            case TakeOver when _state == State.Idle:
-                _isForced = true;
-                AskAfterBackOff();
+            case Promise promise when _state is Preparing preparing:
+                OnPromise(preparing, promise);
                 break;
-            case PrepareAgain:
-                OnPrepareAgain();
+            case Preparing.RetransmitDue when _state is Preparing preparing:
+                OnRetransmitDue(preparing);
                 break;
-            case BackOffEnded when _state == State.BackingOff:
-                Ask();
-                break;
-            case Rest:
-                OnRest();
-                break;
-            default:
-                OnTransaction(message);
-                break;
-        }
-    }
-
-    private void OnTransaction(object message)
-    {
-        switch (message)
-        {
             case TieKnown known:
                 OnTieKnown(known);
+                break;
+            case TieInquiry.RepeatDue:
+                OnInquiryDue();
+                break;
+            case BallotSeen seen:
+                OnBallotSeen(seen.Ballot);
                 break;
             case Reserve reserve:
                 OnReserve(reserve);
                 break;
-            case Put put:
-                OnPut(put);
+            case Put put when _state is Ownership ownership:
+                ownership.OnPut(put);
                 break;
             case Unreserve unreserve:
                 OnUnreserve(unreserve);
                 break;
-            case TieDue:
-                OnTieDue();
+            case Rest:
+                RetireIfIdle();
                 break;
-            case TakeOver when _tie == TieState.Tied && _reservation is null:
-                Context.Parent.Tell(new Tied(_object, _share!), Self);
-                break;
-            case TakeOver when _state == State.Owning && _reservation is null:
-                _ = IsFree();
-                break;
-            case TakeOver or BackOffEnded:
+            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put:
+                // The state that waited for it has ended.
                 break;
             default:
                 Unhandled(message);
@@ -139,87 +145,81 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         }
     }
 
+    // Requests.
+
     private void OnServe(Serve serve)
     {
         var request = serve.Request;
         _roundTrip = serve.RoundTrip;
-        if (_state == State.Gone || (_state == State.Idle && serve.Mode == ServeMode.IfOwned))
+        if (_state is OwnerState.Retired || (_state is OwnerState.Idle && serve.Mode == ServeMode.IfOwned))
         {
-            Context.Parent.Tell(new Returned(_object, request), Self);
+            TellRouter(new Returned(Key, request));
             return;
         }
 
         var now = Now;
-        if (request.IsRead && CanRead)
+        if (request.IsRead && _state is Ownership { CanRead: true } reader)
         {
-            AskRead(request);
-            Follow(request, now, serve.Weight);
+            reader.OfferRead(request);
+            ApplyStealPolicy(serve, now);
             return;
         }
 
-        if (_waiting.TryPeek(out var oldest) && now - oldest.Since > _options.MaxWait)
+        if (Waiting.TryPeek(out var oldest) && now - oldest.Since > Options.MaxWait)
         {
-            if (_tie == TieState.Tied && _reservation is null)
-            {
-                // Nobody has settled it yet, or this replica was not told.
-                StartAskingTie();
-            }
-
             // The client of a request that is queued behind it would time out before the request completes.
-            Context.Parent.Tell(new Dropped(_object, request.Batch.Count), Self);
+            (_state as Ownership)?.RecheckTie();
+            TellRouter(new Dropped(Key, request.Batch.Count));
             return;
         }
 
-        _waiting.Enqueue((request, now));
-        _isForced |= serve.Mode == ServeMode.Steal;
+        Waiting.Enqueue((request, now));
         switch (_state)
         {
-            case State.Owning:
-                FillNowOrQueue();
-                Follow(request, now, serve.Weight);
+            case Ownership ownership:
+                FillNowOrQueue(ownership);
+                ApplyStealPolicy(serve, now);
                 break;
-            case State.Idle:
-                AskAfterBackOff();
+            case OwnerState.FetchingState:
+                ApplyStealPolicy(serve, now);
+                break;
+            case OwnerState.Idle:
+                Acquire(mustSteal: serve.Mode == ServeMode.Steal);
+                break;
+            case OwnerState.Acquiring acquiring when serve.Mode == ServeMode.Steal:
+                acquiring.MustSteal = true;
                 break;
             default:
                 break;
         }
     }
 
-    /// <summary>Moves the object towards the source of its requests.</summary>
-    private void Follow(OwnedRequest request, TimeSpan now, double weight)
+    private void OnTakeOver()
     {
-        if (_policy is { } policy && !request.KeepsOwner && IsBetterOffAt(request.Asked, policy, now, weight))
+        if (_state is OwnerState.Idle)
         {
-            Context.Parent.Tell(new Move(_object, request.Asked), Self);
+            Acquire(mustSteal: true);
         }
-    }
-
-    /// <summary>
-    /// The policy decides between zones. Within a zone, the object follows its clients slowly, because phase 1 costs
-    /// more than the hop that it saves.
-    /// </summary>
-    private bool IsBetterOffAt(ReplicaId asked, IStealPolicy policy, TimeSpan now, double weight)
-    {
-        var isHit = policy is MajorityPolicy weighted ? weighted.Hit(asked, now, weight) : policy.Hit(asked, now);
-        var isStreak = _streak.Hit(asked, now, StreakLength * _options.ElectionTimeout);
-        return asked.Zone == _context.Self.Zone ? isStreak && asked != _context.Self : isHit;
+        else if (_state is Ownership ownership && Reservation is null)
+        {
+            ownership.ReportTie();
+        }
     }
 
     /// <summary>
     /// Proposes a request immediately if nothing is in flight. Otherwise it waits for the messages that are in the
     /// mailbox now, so that requests that arrive together are proposed together.
     /// </summary>
-    private void FillNowOrQueue()
+    private void FillNowOrQueue(Ownership ownership)
     {
         if (_isFillQueued)
         {
             return;
         }
 
-        if (_slots!.Open == 0)
+        if (ownership.Slots.Open == 0)
         {
-            Fill();
+            ownership.Fill();
             return;
         }
 
@@ -227,8 +227,206 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         Self.Tell(FillDue.Instance);
     }
 
-    /// <summary>Handles another replica's ballot for this object.</summary>
-    private void OnHigher(Ballot ballot)
+    /// <summary>
+    /// Moves the object towards the source of its requests (WPaxos, section 5). The policy decides between zones.
+    /// Within a zone, the object follows its clients slowly, because phase 1 costs more than the hop that it saves.
+    /// </summary>
+    private void ApplyStealPolicy(Serve serve, TimeSpan now)
+    {
+        if (_policy is not { } policy || serve.Request.KeepsOwner)
+        {
+            return;
+        }
+
+        var (asked, self) = (serve.Request.Asked, Start.Context.Self);
+        var isHit = policy is MajorityPolicy weighted ? weighted.Hit(asked, now, serve.Weight) : policy.Hit(asked, now);
+        var isStreak = _streak.Hit(asked, now, StreakLength * Options.ElectionTimeout);
+        if (asked.Zone == self.Zone ? isStreak && asked != self : isHit)
+        {
+            TellRouter(new Move(Key, asked));
+        }
+    }
+
+    // Phase 1.
+
+    /// <summary>The backoff grows with each lost ballot, so that dueling proposers do not go on forever.</summary>
+    private void Acquire(bool mustSteal)
+    {
+        if (_losses == 0)
+        {
+            ChooseBallot(mustSteal);
+            return;
+        }
+
+        _state = new OwnerState.BackingOff(mustSteal);
+        _random ??= Start.Context.Random($"owner-{Key}");
+        var longest = Neighbours.MaxBackOff(_losses, Options.HeartbeatInterval / 4, _roundTrip);
+        Timers.StartSingleTimer(BackOffEnded.Instance, BackOffEnded.Instance, TimeSpan.FromTicks(
+            _random.NextInt64(TimeSpan.TicksPerMillisecond, longest.Ticks + TimeSpan.TicksPerMillisecond)));
+    }
+
+    private void ChooseBallot(bool mustSteal)
+    {
+        _state = new OwnerState.ChoosingBallot(mustSteal);
+        TellRole(WPaxosRoles.Acceptor, new ObjectQuery(Key));
+    }
+
+    private void BeginPhase1(ObjectKnown known, bool mustSteal)
+    {
+        _highest = known.Ballot > _highest ? known.Ballot : _highest;
+        if (!mustSteal && !Start.IsPlaced && !_highest.IsZero && _highest.Owner != Start.Context.Self)
+        {
+            BecomeIdle([]);
+        }
+        else if (_highest.Counter + 1 >= Ballot.LargestCounter)
+        {
+            GiveUp();
+        }
+        else
+        {
+            var previous = _highest;
+            _highest = previous.Next(Start.Context.Self);
+            _state = Preparing.Begin(this, _highest, previous, known.Decided);
+        }
+    }
+
+    private void OnRetransmitDue(Preparing preparing)
+    {
+        if (preparing.IsOverdue)
+        {
+            GiveUp();
+        }
+        else
+        {
+            preparing.Retransmit();
+        }
+    }
+
+    private void OnPromise(Preparing preparing, Promise promise)
+    {
+        preparing.OnPromise(promise);
+        if (!preparing.IsWon)
+        {
+            return;
+        }
+
+        Timers.CancelAll();
+        var (promises, covered) = (preparing.Promises, preparing.Promises.Base);
+        TellRouter(new Won(Key, promises.Ballot, covered, promises.Knows, preparing.Previous));
+        if (covered == 0)
+        {
+            BeginPhase2(promises, covered, new TieKnown(Key, Executed: 0, Tie: null));
+        }
+        else
+        {
+            _state = new OwnerState.FetchingState(promises, TieInquiry.Begin(this, covered));
+        }
+    }
+
+    // Phase 2.
+
+    /// <param name="covered">The last slot that is not proposed again.</param>
+    /// <param name="learned">What the learner has executed, which includes that slot.</param>
+    private void BeginPhase2(ObjectPhase1 promises, long covered, TieKnown learned)
+    {
+        if (promises.Ballot != _highest)
+        {
+            throw new InvariantException(
+                "phase 2 begins in the highest ballot seen",
+                $"object {Key} has won {promises.Ballot} and seen {_highest}");
+        }
+
+        _state = Ownership.Begin(this, promises, covered, learned);
+    }
+
+    private void OnTieKnown(TieKnown known)
+    {
+        switch (_state)
+        {
+            case OwnerState.FetchingState fetching when known.Executed >= fetching.Inquiry.Slot:
+                fetching.Inquiry.End();
+                BeginPhase2(fetching.Promises, fetching.Inquiry.Slot, known);
+                break;
+            case Ownership ownership when ownership.IsOvertaken(known):
+                Lose();
+                break;
+            case Ownership ownership:
+                ownership.OnTieKnown(known);
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void OnInquiryDue()
+    {
+        switch ((_state as OwnerState.FetchingState)?.Inquiry ?? (_state as Ownership)?.Inquiry)
+        {
+            case null:
+                Timers.Cancel(TieInquiry.RepeatDue.Instance);
+                break;
+            case { IsOverdue: true }:
+                GiveUp();
+                break;
+            case var inquiry:
+                inquiry.Ask();
+                break;
+        }
+    }
+
+    // Transactions.
+
+    private void OnReserve(Reserve reserve)
+    {
+        if (_state is OwnerState.Retired)
+        {
+            TellRouter(new Lost(Key, _highest, [], 0));
+            return;
+        }
+
+        Reservation = new Reservation(reserve.Number);
+        switch (_state)
+        {
+            case OwnerState.Idle or OwnerState.BackingOff when !reserve.IsFirst:
+                Timers.Cancel(BackOffEnded.Instance);
+                ChooseBallot(mustSteal: true);
+                break;
+            case OwnerState.Idle:
+                Acquire(mustSteal: true);
+                break;
+            case OwnerState.Acquiring acquiring:
+                acquiring.MustSteal = true;
+                break;
+            case Ownership ownership:
+                ownership.Fill();
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void OnUnreserve(Unreserve unreserve)
+    {
+        if (Reservation?.Number != unreserve.Number)
+        {
+            return;
+        }
+
+        Reservation = null;
+        if (unreserve.IsStale && _state is Ownership or OwnerState.FetchingState)
+        {
+            _losses++;
+            BecomeIdle([]);
+        }
+        else
+        {
+            (_state as Ownership)?.OnUnreserved();
+        }
+    }
+
+    // Giving the object up.
+
+    private void OnBallotSeen(Ballot ballot)
     {
         if (ballot <= _highest || ballot.Counter >= Ballot.LargestCounter)
         {
@@ -236,51 +434,57 @@ internal sealed partial class OwnerActor : UntypedActor, IWithTimers
         }
 
         _highest = ballot;
-        if (_state is State.Preparing or State.Owning)
+        if (_state is Preparing or OwnerState.FetchingState or Ownership)
         {
             Lose();
         }
     }
 
-    /// <summary>
-    /// Returns the commands for the new owner, including those in flight. Whether or not they are decided, a duplicate
-    /// is harmless, and clients wait for their results.
-    /// </summary>
+    /// <summary>Returns the commands for the new owner, including those in flight.</summary>
     private void Lose()
     {
         var requests = new List<OwnedRequest>();
-        _slots?.TakeRequests(requests);
+        (_state as Ownership)?.Slots.CopyRequestsTo(requests);
         _losses++;
-        GiveBack(requests);
+        BecomeIdle(requests);
     }
 
-    private void GiveBack(List<OwnedRequest> requests)
+    /// <summary>Drops the waiting requests. Their clients retry.</summary>
+    private void GiveUp()
     {
-        var waited = _waiting.Sum(static waiting => waiting.Request.Batch.Count);
-        requests.AddRange(_waiting.Select(static waiting => waiting.Request));
-        _waiting.Clear();
-        (_state, _slots, _phase1, _isForced) = (State.Idle, null, null, false);
-        (_tie, _share, _reservation, _isReservationConfirmed, _isRecovering, _putSlot) =
-            (TieState.Unknown, null, null, false, false, 0);
+        TellRouter(new Dropped(Key, WaitingCommands));
+        Waiting.Clear();
+        BecomeIdle([]);
+    }
+
+    /// <param name="requests">The proposed requests. They go back to the router, followed by the waiting ones.</param>
+    private void BecomeIdle(List<OwnedRequest> requests)
+    {
+        var waited = WaitingCommands;
+        requests.AddRange(Waiting.Select(static waiting => waiting.Request));
+        Waiting.Clear();
+        (_state, Reservation) = (OwnerState.Idle.Instance, null);
         Timers.CancelAll();
-        Context.Parent.Tell(new Lost(_object, _highest, requests, waited), Self);
+        TellRouter(new Lost(Key, _highest, requests, waited));
     }
 
-    private void OnRest()
+    private void RetireIfIdle()
     {
-        var isAtRest = _state == State.Idle
-            || (_state == State.Owning && _slots!.Open == 0 && !HasRecovered && _tie == TieState.Free);
-        if (_waiting.Count > 0 || _reservation is not null || !isAtRest)
+        if (Waiting.Count == 0 && Reservation is null && _state is OwnerState.Idle or Ownership { IsAtRest: true })
         {
-            return;
+            var slots = (_state as Ownership)?.Slots;
+            TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0));
+            _state = OwnerState.Retired.Instance;
         }
-
-        Context.Parent.Tell(new Retire(_object, _slots?.Ballot ?? default, _slots?.Decided ?? 0), Self);
-        _state = State.Gone;
     }
 
     private sealed record FillDue : INoSerializationVerificationNeeded
     {
         public static readonly FillDue Instance = new();
+    }
+
+    private sealed record BackOffEnded : INoSerializationVerificationNeeded
+    {
+        public static readonly BackOffEnded Instance = new();
     }
 }

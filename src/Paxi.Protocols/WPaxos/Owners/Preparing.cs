@@ -1,0 +1,107 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>Phase 1 of one object: asks all members for a promise, and repeats that until a quorum gave one.</summary>
+internal sealed class Preparing : OwnerState
+{
+    private readonly IOwnerHost _host;
+
+    /// <summary>When phase 1 began or last made progress. There may be many votes to transfer.</summary>
+    private TimeSpan _advancedAt;
+
+    /// <summary>The delay before silent members are asked again. It doubles until there is progress.</summary>
+    private TimeSpan _pause;
+
+    private Preparing(IOwnerHost host, ObjectPhase1 promises, Ballot previous) =>
+        (_host, Promises, Previous, _advancedAt, _pause) =
+            (host, promises, previous, host.Now, host.Start.Options.RetransmitInterval);
+
+    public ObjectPhase1 Promises { get; }
+
+    /// <summary>The highest ballot that this replica knew of when it chose its own.</summary>
+    public Ballot Previous { get; }
+
+    public bool IsWon => Promises.IsWon(Replica.Quorums.IndexOf(Replica.Self));
+
+    /// <summary>Whether there has been no progress for so long that there is probably no quorum.</summary>
+    public bool IsOverdue => _host.Now - Replica.Saturation.TimeoutStart(_advancedAt) > _host.Timeout;
+
+    private ReplicaContext Replica => _host.Start.Context;
+
+    private VoteSet All => VoteSet.All(Replica.Members.Length);
+
+    /// <param name="decided">The last slot that the local acceptor knows to be decided.</param>
+    public static Preparing Begin(IOwnerHost host, Ballot ballot, Ballot previous, long decided)
+    {
+        var preparing = new Preparing(host, new ObjectPhase1(ballot, decided, host.Start.Context.Quorums), previous);
+        preparing.SendPrepare(preparing.All, isFirst: true);
+        preparing.ScheduleRetransmit();
+        return preparing;
+    }
+
+    public void OnPromise(Promise promise)
+    {
+        var member = Replica.Quorums.IndexOf(promise.From);
+        var outcome = promise.Ballot == Promises.Ballot ? Promises.Add(member, promise) : PromiseOutcome.Ignored;
+        if (outcome != PromiseOutcome.Ignored)
+        {
+            (_advancedAt, _pause) = (_host.Now, _host.Start.Options.RetransmitInterval);
+        }
+
+        if (outcome == PromiseOutcome.AskNext)
+        {
+            SendPrepare(VoteSet.Empty.With(member), isFirst: false);
+        }
+    }
+
+    /// <summary>
+    /// Asks the silent members again, except behind a saturated link. Their answers may be large and still in transit,
+    /// and each retry causes all of them to be sent again.
+    /// </summary>
+    public void Retransmit()
+    {
+        var silent = All.Except(Promises.Complete);
+        var queued = VoteSet.Empty;
+        foreach (var member in silent)
+        {
+            var isQueued = Replica.Saturation.MayBeQueued(_advancedAt, _host.Now, Replica.Members[member]);
+            queued = isQueued ? queued.With(member) : queued;
+        }
+
+        _pause *= queued.IsEmpty ? 2 : 1;
+        SendPrepare(silent.Except(queued), isFirst: false);
+        ScheduleRetransmit();
+    }
+
+    private void ScheduleRetransmit() =>
+        _host.Timers.StartSingleTimer(RetransmitDue.Instance, RetransmitDue.Instance, _pause);
+
+    /// <summary>Members that are at the same slot get the same message.</summary>
+    private void SendPrepare(VoteSet members, bool isFirst)
+    {
+        while (!members.IsEmpty)
+        {
+            var next = -1L;
+            var same = VoteSet.Empty;
+            foreach (var member in members)
+            {
+                var slot = Promises.NextOf(member);
+                next = next < 0 ? slot : next;
+                same = slot == next ? same.With(member) : same;
+            }
+
+            var prepare = new Prepare(Replica.Self, _host.Start.Object, Promises.Ballot, next);
+            _host.TellRouter(new Solicit(prepare, same, isFirst));
+            members = members.Except(same);
+        }
+    }
+
+    public sealed record RetransmitDue : INoSerializationVerificationNeeded
+    {
+        public static readonly RetransmitDue Instance = new();
+    }
+}

@@ -1,0 +1,65 @@
+using Akka.Actor;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>
+/// What an owner knows about the last slot of its object. A hold or a commit there ties the object to a transaction,
+/// and no command may be proposed until that is resolved.
+/// <code>
+/// Unknown    → TieInquiry      every proposal is decided, so the learner is asked
+/// Unknown    → Free            a proposal of the reserving transaction that does not tie is decided
+/// TieInquiry → Free, TiedTo    the learner has executed the last slot
+/// TiedTo     → TieInquiry      requests have waited too long
+/// TiedTo     → Free, TiedTo    the learner reports another content of the last slot
+/// TiedTo     → Unknown         a reservation ends
+/// any        → Unknown         the reserving transaction proposes
+/// </code>
+/// </summary>
+internal abstract class TieState
+{
+    public sealed class Unknown : TieState
+    {
+        public static readonly Unknown Instance = new();
+    }
+
+    public sealed class Free : TieState
+    {
+        public static readonly Free Instance = new();
+    }
+
+    public sealed class TiedTo(Share share) : TieState
+    {
+        public Share Share => share;
+    }
+}
+
+/// <summary>Asks the local learner, with each heartbeat, whether a decided slot ties the object.</summary>
+internal sealed class TieInquiry : TieState
+{
+    private readonly IOwnerHost _host;
+    private readonly TimeSpan _since;
+
+    private TieInquiry(IOwnerHost host, long slot) => (_host, Slot, _since) = (host, slot, host.Now);
+
+    public long Slot { get; }
+
+    /// <summary>Whether the learner has taken too long to fetch the state that it lacks.</summary>
+    public bool IsOverdue => _host.Now - _since > _host.Timeout;
+
+    public static TieInquiry Begin(IOwnerHost host, long slot)
+    {
+        var inquiry = new TieInquiry(host, slot);
+        host.Timers.StartPeriodicTimer(RepeatDue.Instance, RepeatDue.Instance, host.Start.Options.HeartbeatInterval);
+        inquiry.Ask();
+        return inquiry;
+    }
+
+    public void Ask() => _host.TellRole(WPaxosRoles.Learner, new TieQuery(_host.Start.Object, Slot));
+
+    public void End() => _host.Timers.Cancel(RepeatDue.Instance);
+
+    public sealed record RepeatDue : INoSerializationVerificationNeeded
+    {
+        public static readonly RepeatDue Instance = new();
+    }
+}
