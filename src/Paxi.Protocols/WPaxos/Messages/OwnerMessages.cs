@@ -35,7 +35,7 @@ internal readonly record struct OwnedRequest(
     /// <summary>It expires the key, or only observes a key that has a holder, which is no reason to move it.</summary>
     public bool KeepsOwner { get; init; }
 
-    /// <summary>It is a read that <see cref="AbsenceRounds"/> could not answer.</summary>
+    /// <summary>It is a read that <c>AbsenceRounds</c> could not answer.</summary>
     public bool NeedsOwner { get; init; }
 }
 

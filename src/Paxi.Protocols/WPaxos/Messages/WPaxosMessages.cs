@@ -190,7 +190,7 @@ public sealed record Accepted(ReplicaId From, ulong Start, long Round, IReadOnly
 /// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
 /// <param name="Places">
 /// Each read's object, the ballot of its owner, and the slot before which it reads. The zero ballot asks whether the
-/// object is absent (<see cref="AbsenceRounds"/>).
+/// object is absent (<c>AbsenceRounds</c>).
 /// </param>
 public sealed record Confirm(ReplicaId From, ulong Start, long Round, IReadOnlyList<Place> Places) : IWireMessage
 {

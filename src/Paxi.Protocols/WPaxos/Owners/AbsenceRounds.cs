@@ -2,7 +2,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners;
 
 // Reading an object that was never written, without storing anything.
 //
@@ -26,7 +26,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     /// <summary>The members that have ever answered. Releases up to 0.3.0 ignore the zero ballot.</summary>
     private VoteSet _answering;
 
-    /// <summary>An unanswered round without reads. While there is one, too few members can confirm an absence.</summary>
+    /// <summary>An unanswered round without reads. While it exists, too few members can confirm an absence.</summary>
     private ReadRound? _probe;
 
     /// <summary>Whether the own acceptor has a row for each object that was written before the last epoch.</summary>

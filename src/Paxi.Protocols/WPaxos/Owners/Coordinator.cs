@@ -1,60 +1,74 @@
-using System.Runtime.InteropServices;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
+using static Paxi.Protocols.WPaxos.Owners.TransactionStep;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
-/// Runs transactions, and resolves those that other replicas left unfinished. Their objects are acquired in ascending
-/// order and then released. The file of <see cref="Accepts"/> describes the protocol.
+/// Runs transactions over several objects, and settles those that were left unfinished. The file of
+/// <see cref="Accepts"/> describes the protocol and why it is safe.
+/// <code>
+/// ClientTransaction   Reserving → Reading → PlacingHolds → Committing → Executing → Releasing → Closing
+///                                 Reading → Closing                 if it is too large, and is refused
+/// Settlement          Reserving → Releasing → Closing               if the home has the commit
+///                     Reserving → Fencing → Releasing               if it has not; the holds are abandoned
+/// </code>
+/// An attempt fails in any step if it loses an object or makes no progress. After a backoff, a client's transaction is
+/// routed again, and a settlement begins again if <see cref="Rechecking"/> shows that it is still needed.
 /// </summary>
-internal sealed partial class Coordinator(RouterContext router, OwnerPool owners, Routes routes)
+internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes routes)
 {
     /// <summary>The most transactions that may wait for objects or be in progress.</summary>
     private const int MaxTransactions = 1024;
 
     private const int MaxAttempts = 6;
-    private const int LargestTransactionBackOff = 5;
-    private const int TransactionTimeouts = 3;
+    private const int LargestBackOff = 5;
+
+    /// <summary>The election timeouts for which an attempt may make no progress.</summary>
+    private const int ProgressTimeouts = 3;
 
     /// <summary>
-    /// The round trips from asking a replica to resolve a transaction until its last object is free again.
+    /// The round trips from asking a replica to settle a transaction until its last object is free again.
     /// </summary>
     private const int RoundTrips = 6;
 
-    private readonly SortedDictionary<long, Transaction> _transactions = [];
+    private readonly SortedDictionary<long, Transaction> _running = [];
 
-    /// <summary>The transaction that has reserved each object, or is about to.</summary>
-    private readonly Dictionary<ObjectKey, Transaction> _holders = [];
+    /// <summary>The failed attempts that wait for a retry, with at most one settlement for each tied object.</summary>
+    private readonly List<Transaction> _backingOff = [];
 
-    /// <summary>
-    /// The commands of the unfinished transactions that began here. A retry in the meantime would only add contention
-    /// for the same objects.
-    /// </summary>
-    private readonly HashSet<(ulong Session, long Sequence)> _begun = [];
+    private readonly Reservations _reservations = new();
 
     /// <summary>
-    /// The transactions that back off before another attempt. There is at most one settlement for each tied object.
+    /// The commands of the client transactions that run or back off. A client's retry in the meantime would only add
+    /// contention for the same objects.
     /// </summary>
-    private readonly List<Transaction> _pausing = [];
+    private readonly HashSet<(ulong Session, long Sequence)> _commands = [];
 
-    /// <summary>The transactions that wait for each reserved object.</summary>
-    private readonly Dictionary<ObjectKey, Queue<long>> _queues = [];
-    private long _lastTransaction;
+    /// <summary>The attempts whose question to the learner waits for the next flush.</summary>
+    private readonly List<Transaction> _toAsk = [];
+    private long _lastNumber;
 
     /// <summary>Transactions under way.</summary>
-    public int Count => _transactions.Count;
+    public int Count => _running.Count;
 
     /// <summary>Whether no transaction is under way or waits for another attempt.</summary>
-    public bool IsIdle => _transactions.Count == 0 && _pausing.Count == 0;
+    public bool IsIdle => _running.Count == 0 && _backingOff.Count == 0;
 
     public long Committed { get; private set; }
 
     public long Settled { get; private set; }
 
     public long Failed { get; private set; }
+
+    /// <summary>
+    /// Release 0.1.0 knows neither brief holds nor refusals. None of its replicas takes part in a cluster with a
+    /// cluster ID.
+    /// </summary>
+    private bool AreAllUpgraded => router.Replica.Epoch.Identity is not null;
 
     /// <summary>Returns false if the message is not about a transaction.</summary>
     public bool Receive(object message)
@@ -68,10 +82,11 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
                 OnPutDone(done);
                 return true;
             case StatesKnown known:
-                OnStates(known);
+                OnStatesKnown(known);
                 return true;
             case TieKnown known:
-                OnTieKnown(known);
+                SettleIfStillTied(known);
+                ReleaseIfExecuted(known);
                 return true;
             case Tied tied:
                 OnTied(tied);
@@ -84,17 +99,19 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
         }
     }
 
+    // Starting a client's transaction.
+
     /// <param name="objects">The objects of the request's only command, ascending.</param>
-    public void Take(ObjectKey[] objects, OwnedRequest request)
+    public void Submit(ObjectKey[] objects, OwnedRequest request)
     {
-        if (!_begun.Contains(CommandOf(request)))
+        if (!_commands.Contains(CommandOf(request)))
         {
-            RouteTransaction(objects, request);
+            Route(objects, request, failures: 0, router.Now);
         }
     }
 
     /// <summary>A transaction is served by the current or future owner of its first object.</summary>
-    private void RouteTransaction(ObjectKey[] objects, OwnedRequest request, int failures = 0, TimeSpan? since = null)
+    private void Route(ObjectKey[] objects, OwnedRequest request, int failures, TimeSpan since)
     {
         // A new owner may be working on another attempt. Each retry that a client sends to a further replica would
         // otherwise undo the previous one.
@@ -108,39 +125,18 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
             routes.PassOn(owner, request);
             routes.CorrectRoute(objects[0], owner, request);
         }
-        else if (_transactions.Count >= MaxTransactions || !MayGather(objects))
+        else if (_running.Count >= MaxTransactions || !MayReserve(objects))
         {
             router.Counts.Dropped.Add(request.Batch.Count);
         }
         else
         {
             owners.Waiting += request.Batch.Count;
-            _begun.Add(CommandOf(request));
-            Begin(new Transaction(++_lastTransaction, objects)
-            {
-                Request = request,
-                Failures = failures,
-                Since = since ?? router.Now,
-            });
+            _commands.Add(CommandOf(request));
+            Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since));
         }
     }
 
-    /// <summary>
-    /// Phase 1 without a quorum would take objects from owners that can still commit, and the reserved objects would
-    /// wait for it in vain.
-    /// </summary>
-    private bool MayGather(ObjectKey[] objects) => router.Neighbours.CanPrepare
-        || Array.TrueForAll(objects, key => owners.Table[key] is var row
-            && (row.IsOwned
-                || (router.Neighbours.HasQuorums && (row.Ballot.IsZero || row.Ballot.Owner == router.Self))));
-
-    private void Begin(Transaction transaction)
-    {
-        _transactions.Add(transaction.Number, transaction);
-        Gather(transaction);
-    }
-
-    /// <summary>A request for a transaction has one command.</summary>
     private static (ulong Session, long Sequence) CommandOf(OwnedRequest request)
     {
         var reader = new BatchReader(request.Batch);
@@ -148,130 +144,364 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
         return (reader.Session, reader.Sequence);
     }
 
-    private void Touch(Transaction transaction) =>
-        transaction.Until = router.Now + (TransactionTimeouts * router.Options.ElectionTimeout);
+    // Reserving.
 
-    /// <summary>Acquires the objects in ascending order, so that this replica's transactions never deadlock.</summary>
-    private void Gather(Transaction transaction)
+    /// <summary>
+    /// Phase 1 without a quorum would take objects from owners that can still commit, and the reserved objects would
+    /// wait for it in vain.
+    /// </summary>
+    private bool MayReserve(ObjectKey[] objects) => router.Neighbours.CanPrepare
+        || Array.TrueForAll(objects, key => owners.Table[key] is var row
+            && (row.IsOwned
+                || (router.Neighbours.HasQuorums && (row.Ballot.IsZero || row.Ballot.Owner == router.Self))));
+
+    private void Begin(Transaction transaction)
     {
-        Touch(transaction);
-        var key = transaction.Objects[transaction.Reserved.Count];
-        if (!_holders.TryAdd(key, transaction))
-        {
-            ref var queue = ref CollectionsMarshal.GetValueRefOrAddDefault(_queues, key, out _);
-            (queue ??= new Queue<long>()).Enqueue(transaction.Number);
-            return;
-        }
+        _running.Add(transaction.Number, transaction);
+        ReserveNext(transaction);
+    }
 
-        owners.Claim(key).Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
+    /// <summary>Objects are reserved in ascending order, so that this replica's transactions never deadlock.</summary>
+    private void ReserveNext(Transaction transaction)
+    {
+        ExtendDeadline(transaction);
+        var key = transaction.Objects[transaction.Reserved.Count];
+        if (_reservations.TryAcquire(key, transaction))
+        {
+            owners.Claim(key)
+                .Tell(new Reserve(transaction.Number, IsFirst: transaction.Reserved.Count == 0), router.Actor);
+        }
     }
 
     private void OnReserved(Reserved reserved)
     {
-        if (!_transactions.TryGetValue(reserved.Number, out var transaction)
-            || transaction.Step != TransactionStep.Gathering
+        if (_running.GetValueOrDefault(reserved.Number) is not { Step: Reserving } transaction
             || transaction.Objects[transaction.Reserved.Count] != reserved.Object)
         {
             return;
         }
 
         transaction.Reserved.Add(reserved);
-        if (transaction.Request is not null && reserved.Tie is { } tie)
+        switch (transaction, reserved.Tie)
         {
-            // The earlier transaction must be resolved first.
-            Fail(transaction);
-            Settle(reserved.Object, tie);
-            return;
-        }
-
-        if (reserved.Tie is { Kind: ShareKind.Commit } commit && commit.Id == transaction.Share?.Id)
-        {
-            // The home is freed only when all objects are released, and a brief hold does not name them.
-            (transaction.Share, transaction.Objects, transaction.IsCommitted) = (commit, commit.Objects(), true);
+            case (ClientTransaction, { } earlier):
+                Fail(transaction);
+                Settle(reserved.Object, earlier, failures: 0);
+                return;
+            case (Settlement settlement, { Kind: ShareKind.Commit } commit) when commit.Id == settlement.Id:
+                settlement.LearnCommit(commit);
+                break;
+            default:
+                break;
         }
 
         if (transaction.Reserved.Count < transaction.Objects.Length)
         {
-            Gather(transaction);
+            ReserveNext(transaction);
         }
-        else if (transaction.Request is not null)
+        else if (transaction is Settlement settlement)
         {
-            transaction.Step = TransactionStep.Reading;
-            AskStates(transaction);
+            Resolve(settlement);
         }
         else
         {
-            Resolve(transaction);
+            WaitForLearner(transaction, new Reading());
         }
     }
 
-    /// <summary>Resolves the transaction to which an object is tied.</summary>
-    private void OnTied(Tied tied)
+    // Reading and Executing, in which the learner is asked.
+
+    private void WaitForLearner(Transaction transaction, TransactionStep step)
     {
-        if (owners.FindSender(tied.Object) is not null)
+        transaction.Step = step;
+        _toAsk.Add(transaction);
+        router.Flusher.Queue();
+    }
+
+    /// <summary>Call this after the learner has been sent the decisions.</summary>
+    public void AskLearner()
+    {
+        foreach (var transaction in _toAsk)
         {
-            Settle(tied.Object, tied.Share);
+            AskLearner(transaction);
+        }
+
+        _toAsk.Clear();
+    }
+
+    /// <summary>With two objects, only one is held, and a brief hold would save nothing.</summary>
+    private void AskLearner(Transaction transaction) =>
+        router.Tell(WPaxosRoles.Learner, transaction is ClientTransaction { Step: Reading } client
+            ? new StatesQuery(client.Number, client.Places(after: 0), TransactionShares.MaxStateBytes,
+                Tried: client.Objects.Length > 2 && AreAllUpgraded ? client.Request.Batch : null)
+            : new TieQuery(transaction.Objects[0], 0));
+
+    private void OnStatesKnown(StatesKnown known)
+    {
+        if (_running.GetValueOrDefault(known.Number) is not ClientTransaction { Step: Reading } transaction)
+        {
+            return;
+        }
+
+        ExtendDeadline(transaction);
+        var id = new TransactionId(router.Start, transaction.Number);
+        var shares = new TransactionShares(id, transaction.Request.Batch, transaction.Places(after: 1), known);
+        if (shares.Refusal() is { } refusal)
+        {
+            Refuse(transaction, refusal);
+            return;
+        }
+
+        (transaction.Id, transaction.Step) = (id, new PlacingHolds(shares.Commit()));
+        for (var index = 1; index < transaction.Objects.Length; index++)
+        {
+            var hold = shares.Hold(index);
+            transaction.Reserved[index] = transaction.Reserved[index] with { Tie = hold };
+            Propose(transaction, index, Batch.NoOp, hold);
         }
     }
 
     /// <summary>
-    /// Resolves a transaction. Two replicas that try this steal the objects from each other, so the one that began it,
-    /// or its substitute, tries first.
+    /// A refusal is decided in a slot of the home, or not reported at all. Another attempt may have taken effect, or
+    /// could once the objects have shrunk.
     /// </summary>
-    /// <param name="met">The object that was found tied.</param>
-    private void Settle(ObjectKey met, Share share, int failures = 0)
+    private void Refuse(ClientTransaction transaction, Share refusal)
     {
-        if (_transactions.Values.Concat(_pausing.Where(static other => other.Request is null))
-            .Any(other => other.Share?.Id == share.Id && other.Objects.Contains(met)))
+        if (AreAllUpgraded)
         {
-            return;
-        }
-
-        var objects = share.Objects();
-        var mayGather = MayGather(objects);
-        var own = new Transaction(++_lastTransaction, objects)
-        {
-            Share = share,
-            Met = met,
-            Failures = mayGather ? failures : 0,
-        };
-        if (failures == 0 && routes.Settler(share.Home.Object, share.Home.Ballot) is var settler
-            && settler != router.Self)
-        {
-            router.Replica.Links.Send(
-                settler, new Handover(router.Self, share.Home.Object, owners.Table[share.Home.Object].Ballot));
-            RetryLater(own);
-        }
-        else if (mayGather)
-        {
-            Begin(own);
+            transaction.Step = new Closing();
+            Propose(transaction, 0, transaction.Request.Batch, refusal);
         }
         else
         {
-            RetryLater(own);
+            End(transaction);
+            router.Counts.Dropped.Add(transaction.Request.Batch.Count);
         }
     }
 
-    // Ending transactions.
-
-    private void GiveBack(Transaction transaction, ObjectKey key, bool isStale = false)
+    /// <summary>The commit is executed here first, so that the home comes first in every observed order.</summary>
+    private void ReleaseIfExecuted(TieKnown known)
     {
-        if (!_holders.TryGetValue(key, out var holder) || holder != transaction)
+        if (_reservations.HolderOf(known.Object) is { Step: Executing executing } transaction
+            && known.Executed >= executing.Home.Slot)
+        {
+            Release(transaction, isCommitted: true);
+        }
+    }
+
+    // The steps that wait for proposals.
+
+    private void Propose(Transaction transaction, int index, Batch batch, Share? share)
+    {
+        var key = transaction.Objects[index];
+        transaction.Undecided.Add(key);
+        owners.Tell(key, new Put(transaction.Number, batch, share));
+    }
+
+    private void OnPutDone(PutDone done)
+    {
+        if (!_running.TryGetValue(done.Number, out var transaction) || !transaction.Undecided.Remove(done.Object))
         {
             return;
         }
 
-        _holders.Remove(key);
-        owners.Tell(key, new Unreserve(transaction.Number, isStale));
-        while (_queues.TryGetValue(key, out var queue))
+        ExtendDeadline(transaction);
+        var isReleased = transaction.Step is Releasing;
+        if (transaction.Undecided.Count == 0)
         {
-            if (!queue.TryDequeue(out var number))
+            Advance(transaction, done.Slot);
+        }
+
+        if (isReleased)
+        {
+            Unreserve(transaction, done.Object);
+        }
+    }
+
+    /// <summary>Begins the next step, now that all proposals of this one are decided.</summary>
+    /// <param name="slot">The slot of the last one.</param>
+    private void Advance(Transaction transaction, long slot)
+    {
+        switch (transaction, transaction.Step)
+        {
+            case (ClientTransaction client, PlacingHolds holding):
+                client.Step = new Committing(holding.Commit.Home);
+                Propose(client, 0, client.Request.Batch, holding.Commit);
+                break;
+            case (_, Committing committing):
+                if (slot != committing.Home.Slot)
+                {
+                    throw new InvariantException("a commit is decided in the slot that its holds name",
+                        $"they name slot {committing.Home.Slot} of {committing.Home.Object}, and it is in {slot}");
+                }
+
+                Committed++;
+                WaitForLearner(transaction, new Executing(committing.Home));
+                break;
+            case (Settlement settlement, Fencing):
+                Fence(settlement, slot);
+                break;
+            case (_, Releasing releasing):
+                Close(transaction, releasing.IsCommitted);
+                break;
+            case (_, Closing):
+                End(transaction);
+                break;
+            default:
+                break;
+        }
+    }
+
+    private void Release(Transaction transaction, bool isCommitted)
+    {
+        ExtendDeadline(transaction);
+        transaction.Step = new Releasing(isCommitted);
+        for (var index = 1; index < transaction.Objects.Length; index++)
+        {
+            if (transaction.Reserved[index].Tie is { Kind: ShareKind.Hold } hold && hold.Id == transaction.Id)
             {
-                _queues.Remove(key);
+                var (batch, kind) = isCommitted ? (hold.Command, ShareKind.Release) : (Batch.NoOp, ShareKind.Abandon);
+                Propose(transaction, index, batch, hold.Of(kind));
             }
-            else if (_transactions.TryGetValue(number, out var next))
+        }
+
+        if (!isCommitted)
+        {
+            // Each brief hold is abandoned separately, and each one checks the home first.
+            Unreserve(transaction, transaction.Objects[0]);
+        }
+
+        if (transaction.Undecided.Count == 0)
+        {
+            Close(transaction, isCommitted);
+        }
+    }
+
+    private void Close(Transaction transaction, bool isCommitted)
+    {
+        if (isCommitted)
+        {
+            transaction.Step = new Closing();
+            Propose(transaction, 0, Batch.NoOp, null);
+        }
+        else
+        {
+            End(transaction);
+        }
+    }
+
+    // Settling a transaction that was left unfinished.
+
+    private void OnTied(Tied tied)
+    {
+        if (owners.FindSender(tied.Object) is not null)
+        {
+            Settle(tied.Object, tied.Share, failures: 0);
+        }
+    }
+
+    /// <summary>
+    /// Two replicas that settle the same transaction steal the objects from each other, so the one that began it, or
+    /// its substitute, tries first.
+    /// </summary>
+    /// <param name="found">The object that was found tied.</param>
+    private void Settle(ObjectKey found, Share tie, int failures)
+    {
+        if (_running.Values.Concat(_backingOff.OfType<Settlement>())
+            .Any(other => other.Id == tie.Id && other.Objects.Contains(found)))
+        {
+            return;
+        }
+
+        var mayReserve = MayReserve(tie.Objects());
+        var settlement = new Settlement(++_lastNumber, found, tie, mayReserve ? failures : 0);
+        if (failures == 0 && routes.Settler(tie.Home.Object, tie.Home.Ballot) is var settler && settler != router.Self)
+        {
+            router.Replica.Links.Send(
+                settler, new Handover(router.Self, tie.Home.Object, owners.Table[tie.Home.Object].Ballot));
+            RetryLater(settlement);
+        }
+        else if (mayReserve)
+        {
+            Begin(settlement);
+        }
+        else
+        {
+            RetryLater(settlement);
+        }
+    }
+
+    /// <summary>All objects are reserved, so the commit's slot at the home now determines the outcome.</summary>
+    private void Resolve(Settlement settlement)
+    {
+        var places = settlement.Share.Places;
+        for (var index = 1; settlement.IsCommitted && index < places.Count; index++)
+        {
+            if (settlement.Reserved[index].Decided < places[index].Slot)
             {
-                Gather(next);
+                // There is a hold that this replica does not know of, so another replica owns the object now.
+                Unreserve(settlement, settlement.Objects[index], isStale: true);
+                Fail(settlement);
+                return;
+            }
+        }
+
+        Settled++;
+        Fence(settlement, settlement.Reserved[0].Decided);
+    }
+
+    /// <summary>Fills the home with no-ops until the commit's slot is used, so that it can never be decided.</summary>
+    /// <param name="last">The last slot of the home.</param>
+    private void Fence(Settlement settlement, long last)
+    {
+        if (!settlement.IsCommitted && last < settlement.Share.Home.Slot)
+        {
+            settlement.Step = new Fencing();
+            Propose(settlement, 0, Batch.NoOp, null);
+        }
+        else
+        {
+            Release(settlement, settlement.IsCommitted);
+        }
+    }
+
+    /// <summary>
+    /// Another replica may have settled it during the backoff, unknown to the owner actor that found the tie.
+    /// </summary>
+    private void SettleIfStillTied(TieKnown known)
+    {
+        if (_backingOff.Find(other => other is Settlement { Step: Rechecking } waiting && waiting.Found == known.Object)
+            is not { } settlement)
+        {
+            return;
+        }
+
+        _backingOff.Remove(settlement);
+        if (known.Tie is { } tie && tie.Id == settlement.Id)
+        {
+            Settle(known.Object, tie, settlement.Failures + 1);
+        }
+        else
+        {
+            owners.Tell(known.Object, known);
+        }
+    }
+
+    // Ending, failing and retrying.
+
+    private void Unreserve(Transaction transaction, ObjectKey key, bool isStale = false)
+    {
+        if (!_reservations.Release(key, transaction))
+        {
+            return;
+        }
+
+        owners.Tell(key, new Unreserve(transaction.Number, isStale));
+        while (_reservations.DequeueWaiting(key) is { } number)
+        {
+            if (_running.TryGetValue(number, out var next))
+            {
+                ReserveNext(next);
                 break;
             }
         }
@@ -279,18 +509,46 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
 
     private void End(Transaction transaction)
     {
-        _transactions.Remove(transaction.Number);
-        if (transaction.Request is { } request)
+        _running.Remove(transaction.Number);
+        if (transaction is ClientTransaction client)
         {
-            owners.Waiting -= request.Batch.Count;
-            _begun.Remove(CommandOf(request));
+            owners.Waiting -= client.Request.Batch.Count;
+            _commands.Remove(CommandOf(client.Request));
         }
 
         foreach (var key in transaction.Objects)
         {
-            GiveBack(transaction, key);
+            Unreserve(transaction, key);
         }
     }
+
+    /// <summary>A transaction that has lost an object has lost them all.</summary>
+    public void OnLost(ObjectKey key)
+    {
+        if (_reservations.HolderOf(key) is { } transaction)
+        {
+            Fail(transaction);
+        }
+    }
+
+    /// <summary>Fails the attempts that are past their deadline, and repeats the questions to the learner.</summary>
+    public void OnTick()
+    {
+        foreach (var transaction in _running.Values.ToArray())
+        {
+            if (transaction.Deadline < router.Now)
+            {
+                Fail(transaction);
+            }
+            else if (transaction.Step is Reading or Executing)
+            {
+                AskLearner(transaction);
+            }
+        }
+    }
+
+    private void ExtendDeadline(Transaction transaction) =>
+        transaction.Deadline = router.Now + (ProgressTimeouts * router.Options.ElectionTimeout);
 
     /// <summary>
     /// A request is retried a few times, unless its commit may still be decided; after that, its client retries. A
@@ -301,19 +559,19 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
     {
         Failed++;
         End(transaction);
-        if (transaction.Request is not { } request)
+        if (transaction is not ClientTransaction client)
         {
             RetryLater(transaction);
         }
-        else if (transaction.Step <= TransactionStep.Holding && transaction.Failures + 1 < MaxAttempts
-            && router.Now - transaction.Since < router.Options.MaxWait && _pausing.Count < MaxTransactions)
+        else if (client.Step is Reserving or Reading or PlacingHolds && client.Failures + 1 < MaxAttempts
+            && router.Now - client.Since < router.Options.MaxWait && _backingOff.Count < MaxTransactions)
         {
-            _begun.Add(CommandOf(request));
-            RetryLater(transaction);
+            _commands.Add(CommandOf(client.Request));
+            RetryLater(client);
         }
         else
         {
-            router.Counts.Dropped.Add(request.Batch.Count);
+            router.Counts.Dropped.Add(client.Request.Batch.Count);
         }
     }
 
@@ -323,10 +581,10 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
     /// </summary>
     private void RetryLater(Transaction transaction)
     {
-        _pausing.Add(transaction);
+        _backingOff.Add(transaction);
         var meanwhile = RoundTrips * router.Neighbours.LongestRoundTrip;
         var longest = Neighbours.MaxBackOff(
-            Math.Min(transaction.Failures + 1, LargestTransactionBackOff), router.Options.HeartbeatInterval, meanwhile);
+            Math.Min(transaction.Failures + 1, LargestBackOff), router.Options.HeartbeatInterval, meanwhile);
         var retry = new Retry(transaction);
         router.Timers.StartSingleTimer(retry, retry, meanwhile
             + TimeSpan.FromTicks(TimeSpan.TicksPerMillisecond + router.Random.NextInt64(longest.Ticks)));
@@ -334,65 +592,19 @@ internal sealed partial class Coordinator(RouterContext router, OwnerPool owners
 
     private void OnRetry(Transaction transaction)
     {
-        if (transaction.Request is { } request)
+        if (transaction is ClientTransaction client)
         {
-            _pausing.Remove(transaction);
-            _begun.Remove(CommandOf(request));
-            RouteTransaction(transaction.Objects, request, transaction.Failures + 1, transaction.Since);
+            _backingOff.Remove(client);
+            _commands.Remove(CommandOf(client.Request));
+            Route(client.Objects, client.Request, client.Failures + 1, client.Since);
         }
-        else
+        else if (transaction is Settlement settlement)
         {
-            transaction.Step = TransactionStep.Looking;
-            router.Tell(WPaxosRoles.Learner, new TieQuery(transaction.Met, 0));
-        }
-    }
-
-    /// <summary>
-    /// Another replica may have settled it in the meantime, unknown to the owner actor that found the tie.
-    /// </summary>
-    private void SettleIfTied(TieKnown known)
-    {
-        if (_pausing.Find(other => other.Step == TransactionStep.Looking && other.Met == known.Object)
-            is not { } looking)
-        {
-            return;
-        }
-
-        _pausing.Remove(looking);
-        if (known.Tie is { } tie && tie.Id == looking.Share!.Id)
-        {
-            Settle(known.Object, tie, looking.Failures + 1);
-        }
-        else
-        {
-            owners.Tell(known.Object, known);
+            settlement.Step = new Rechecking();
+            router.Tell(WPaxosRoles.Learner, new TieQuery(settlement.Found, 0));
         }
     }
 
-    /// <summary>A transaction that has lost an object has lost them all.</summary>
-    public void LoseReserved(ObjectKey key)
-    {
-        if (_holders.TryGetValue(key, out var transaction))
-        {
-            Fail(transaction);
-        }
-    }
-
-    public void FailOverdue()
-    {
-        foreach (var transaction in _transactions.Values.ToArray())
-        {
-            if (transaction.Until < router.Now)
-            {
-                Fail(transaction);
-            }
-            else if (transaction.Step is TransactionStep.Reading or TransactionStep.Executing)
-            {
-                AskLearner(transaction);
-            }
-        }
-    }
-
-    /// <summary>The pause after a failed attempt is over.</summary>
+    /// <summary>The backoff after a failed attempt is over.</summary>
     private sealed record Retry(Transaction Transaction) : INoSerializationVerificationNeeded;
 }

@@ -56,7 +56,7 @@ internal sealed class Inheritance(RouterContext router, OwnerPool owners)
             }
 
             _inheriting.Add(key);
-            owners.Take(key);
+            owners.TakeOver(key);
         }
 
         if (_orphans.Count == 0 && _nextOrphan is { } next && !_isAskingOrphans)

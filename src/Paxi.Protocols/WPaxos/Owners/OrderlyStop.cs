@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -129,7 +130,7 @@ internal sealed class OrderlyStop(
         foreach (var (objects, request) in _deferred)
         {
             owners.Waiting -= request.Batch.Count;
-            coordinator.Take(objects, request);
+            coordinator.Submit(objects, request);
         }
 
         _deferred.Clear();

@@ -100,7 +100,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     /// Takes the object over. One that is already owned here may be tied to an abandoned transaction, which its owner
     /// actor reports.
     /// </summary>
-    public void Take(ObjectKey key) => Claim(key).Tell(TakeOver.Instance, router.Actor);
+    public void TakeOver(ObjectKey key) => Claim(key).Tell(WPaxos.TakeOver.Instance, router.Actor);
 
     /// <summary>Sends the message to the object's owner actor, if there is one.</summary>
     public void Tell(ObjectKey key, object message) => Table.Find(key)?.Actor.Tell(message, router.Actor);

@@ -1,6 +1,6 @@
 using Paxi.Actors.Rounds;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners;
 
 /// <summary>
 /// Reads that are confirmed together. One refusal removes a read, so the remaining ones are confirmed by every member

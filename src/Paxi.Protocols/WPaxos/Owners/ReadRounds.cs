@@ -1,5 +1,6 @@
 using Paxi.Actors.Commands;
 using Paxi.Actors.Rounds;
+using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -11,11 +12,10 @@ namespace Paxi.Protocols.WPaxos;
 /// replica. As the parent of the owner actors, it sends their messages, combines their proposals into rounds, and
 /// counts the votes.
 /// </summary>
-internal sealed partial class RouterActor : RoleActor
+internal sealed class RouterActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
-    private readonly ReplicaId _self;
     private readonly RouterContext _router;
     private readonly Neighbours _neighbours;
     private readonly ObjectSplitter _splitter;
@@ -26,6 +26,7 @@ internal sealed partial class RouterActor : RoleActor
     private readonly ReadRounds _reads;
     private readonly Coordinator _coordinator;
     private readonly OrderlyStop _stop;
+    private readonly OwnershipChanges _changes;
 
     /// <summary>Null where the owners are fixed.</summary>
     private readonly Inheritance? _inheritance;
@@ -34,10 +35,10 @@ internal sealed partial class RouterActor : RoleActor
     /// <param name="map">The fixed owners; null if objects are stolen.</param>
     public RouterActor(ReplicaContext context, WPaxosOptions options, PartitionMap? map)
     {
-        (_context, _options, _self) = (context, options, context.Self);
+        (_context, _options) = (context, options);
         _router = new RouterContext(context, options, Context, this);
         _neighbours = _router.Neighbours;
-        _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Take);
+        _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         _owners = new OwnerPool(_router, Context, isPlaced: map is not null);
         _routes = new Routes(_router, _owners, map);
         _announcer = new Announcer(_router);
@@ -46,6 +47,7 @@ internal sealed partial class RouterActor : RoleActor
         _coordinator = new Coordinator(_router, _owners, _routes);
         _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, isPlaced: map is not null);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
+        _changes = new OwnershipChanges(_router, _owners, _routes, _coordinator, _stop, _inheritance);
     }
 
     protected override void OnReceive(object message)
@@ -74,16 +76,16 @@ internal sealed partial class RouterActor : RoleActor
                 OnFlush();
                 break;
             case Solicit solicit:
-                OnSolicit(solicit);
+                _changes.OnSolicit(solicit);
                 break;
             case Promise promise:
-                OnPromise(promise);
+                _changes.OnPromise(promise);
                 break;
             case Won won:
-                OnWon(won);
+                _changes.OnWon(won);
                 break;
             case Lost lost:
-                OnLost(lost);
+                _changes.OnLost(lost);
                 break;
             case Returned returned:
                 OnReturned(returned);
@@ -102,25 +104,25 @@ internal sealed partial class RouterActor : RoleActor
         switch (message)
         {
             case Reject reject:
-                OnReject(reject);
+                _changes.OnReject(reject);
                 break;
             case Dropped dropped:
                 OnDropped(dropped);
                 break;
             case Retire retire:
-                OnRetire(retire);
+                _changes.OnRetire(retire);
                 break;
             case Move move:
-                OnMove(move);
+                _changes.OnMove(move);
                 break;
             case Handover handover:
-                OnHandover(handover);
+                _changes.OnHandover(handover);
                 break;
             case Demand demand:
                 OnDemand(demand);
                 break;
             case Unsettled unsettled:
-                OnUnsettled(unsettled);
+                _changes.OnUnsettled(unsettled);
                 break;
             case OrphansKnown known:
                 _inheritance?.OnOrphans(known);
@@ -186,7 +188,7 @@ internal sealed partial class RouterActor : RoleActor
         _splitter.Split(propose);
     }
 
-    private void Take(OwnedPart part, OwnedRequest request)
+    private void Route(OwnedPart part, OwnedRequest request)
     {
         if (request.Hops == 0)
         {
@@ -199,8 +201,20 @@ internal sealed partial class RouterActor : RoleActor
         }
         else if (!_stop.TryDefer(objects, request))
         {
-            _coordinator.Take(objects, request);
+            _coordinator.Submit(objects, request);
         }
+    }
+
+    private void OnReturned(Returned returned)
+    {
+        _owners.Unload(returned.Object, returned.Request.Batch.Count);
+        _routes.Route(returned.Object, returned.Request, hasLost: true);
+    }
+
+    private void OnDropped(Dropped dropped)
+    {
+        _router.Counts.Dropped.Add(dropped.Commands);
+        _owners.Unload(dropped.Object, dropped.Commands);
     }
 
     /// <summary>Decisions lead to new votes and to room in the pipelines, so they are announced last.</summary>
@@ -233,7 +247,7 @@ internal sealed partial class RouterActor : RoleActor
         _neighbours.ChooseTargets();
         _votes.SendAgain();
         _reads.AskAgain();
-        _coordinator.FailOverdue();
+        _coordinator.OnTick();
         _owners.PassivateIdle();
         _inheritance?.Inherit();
         _router.Counts.ShowOwned(_owners.Table.Owned);

@@ -1,77 +1,101 @@
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Protocols.WPaxos;
+namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>
-/// The coordinator's state for a transaction over several objects, which it either runs or resolves for another
-/// replica.
-/// </summary>
+/// <summary>One attempt of the <see cref="Coordinator"/> at a transaction over several objects.</summary>
 /// <param name="number">Never used again by this start of the roles.</param>
-/// <param name="objects">Ascending.</param>
-internal sealed class Transaction(long number, ObjectKey[] objects)
+/// <param name="objects">Ascending. The first one is the transaction's home.</param>
+/// <param name="failures">Attempts that failed before this one.</param>
+internal abstract class Transaction(long number, ObjectKey[] objects, int failures)
 {
     public long Number => number;
 
-    public ObjectKey[] Objects { get; set; } = objects;
+    public ObjectKey[] Objects { get; protected set; } = objects;
 
-    /// <summary>Null if the transaction is being resolved.</summary>
-    public OwnedRequest? Request { get; init; }
+    public int Failures => failures;
 
-    /// <summary>
-    /// If the transaction is being resolved, the share that an object is tied to. Otherwise the transaction's own ID
-    /// and places, once they are known.
-    /// </summary>
-    public Share? Share { get; set; }
+    /// <summary>The ID that the shares carry. Null until the first share is proposed.</summary>
+    public TransactionId? Id { get; set; }
 
-    /// <summary>Attempts that failed before this one.</summary>
-    public int Failures { get; init; }
+    public TransactionStep Step { get; set; } = new TransactionStep.Reserving();
 
-    /// <summary>When the request came.</summary>
-    public TimeSpan Since { get; init; }
-
-    /// <summary>If the transaction is being resolved, the object on which the tie was found.</summary>
-    public ObjectKey Met { get; init; }
-
-    /// <summary>The transaction fails unless it makes progress by then.</summary>
-    public TimeSpan Until { get; set; }
-
-    public TransactionStep Step { get; set; } = TransactionStep.Gathering;
+    /// <summary>The attempt fails unless it makes progress by then.</summary>
+    public TimeSpan Deadline { get; set; }
 
     /// <summary>
-    /// The state of the reserved objects, from the first on, including the holds that were proposed since.
+    /// The state of the reserved objects, in the order of <see cref="Objects"/>, including the holds that were proposed
+    /// since.
     /// </summary>
     public List<Reserved> Reserved { get; } = [];
 
-    /// <summary>Whether its commit is decided.</summary>
-    public bool IsCommitted { get; set; }
+    /// <summary>The objects in which a proposal of the current step is undecided.</summary>
+    public SortedSet<ObjectKey> Undecided { get; } = [];
 
-    /// <summary>The objects with an undecided proposal of this transaction.</summary>
-    public SortedSet<ObjectKey> Open { get; } = [];
+    /// <summary>For each reserved object, the slot that lies so far after its last decided one.</summary>
+    public Place[] Places(int after) =>
+        [.. Reserved.Select(reserved => new Place(reserved.Object, reserved.Ballot, reserved.Decided + after))];
 }
 
-internal enum TransactionStep : byte
+/// <summary>A transaction that a client has requested.</summary>
+/// <param name="request">Has one command.</param>
+/// <param name="since">When the request arrived.</param>
+internal sealed class ClientTransaction(
+    long number, ObjectKey[] objects, OwnedRequest request, int failures, TimeSpan since)
+    : Transaction(number, objects, failures)
 {
-    /// <summary>The objects are reserved, one after the other.</summary>
-    Gathering,
+    public OwnedRequest Request => request;
 
-    /// <summary>The learner is asked for the states.</summary>
-    Reading,
+    public TimeSpan Since => since;
+}
 
-    Holding,
+/// <summary>The completion of a transaction that an earlier attempt or another replica left unfinished.</summary>
+internal sealed class Settlement : Transaction
+{
+    /// <param name="found">The object that was found tied.</param>
+    /// <param name="tie">The hold or commit in its last slot.</param>
+    public Settlement(long number, ObjectKey found, Share tie, int failures)
+        : base(number, tie.Objects(), failures) => (Found, Share, Id) = (found, tie, tie.Id);
 
-    Committing,
+    public ObjectKey Found { get; }
 
-    /// <summary>The learner has not executed the commit yet.</summary>
-    Executing,
+    /// <summary>The commit if it is known, and otherwise the share that was found.</summary>
+    public Share Share { get; private set; }
 
-    /// <summary>For another replica's transaction: its slot at the home is filled with something else.</summary>
-    Fencing,
+    /// <summary>Whether the home was found with the commit in its last slot.</summary>
+    public bool IsCommitted { get; private set; }
 
-    Releasing,
+    /// <summary>The home is freed only when all objects are released, and a brief hold does not name them.</summary>
+    public void LearnCommit(Share commit) => (Share, Objects, IsCommitted) = (commit, commit.Objects(), true);
+}
 
-    /// <summary>The home gets its last slot: the one after the commit, which frees it, or the refusal.</summary>
-    Closing,
+/// <summary>What an attempt is waiting for. <see cref="Coordinator"/> shows the transitions.</summary>
+internal abstract record TransactionStep
+{
+    /// <summary>The owner actor of the next object must reserve it.</summary>
+    internal sealed record Reserving : TransactionStep;
 
-    /// <summary>After a pause the learner is asked whether there is still something to settle.</summary>
-    Looking,
+    /// <summary>The learner must report the states of the objects.</summary>
+    internal sealed record Reading : TransactionStep;
+
+    /// <summary>The holds must be decided.</summary>
+    /// <param name="Commit">What is then proposed at the home.</param>
+    internal sealed record PlacingHolds(Share Commit) : TransactionStep;
+
+    /// <summary>The commit must be decided.</summary>
+    internal sealed record Committing(Place Home) : TransactionStep;
+
+    /// <summary>The learner must execute the commit.</summary>
+    internal sealed record Executing(Place Home) : TransactionStep;
+
+    /// <summary>A no-op must be decided at the home, on the way to the slot that the commit would need.</summary>
+    internal sealed record Fencing : TransactionStep;
+
+    /// <summary>The releases must be decided, or the abandonments if there was no commit.</summary>
+    internal sealed record Releasing(bool IsCommitted) : TransactionStep;
+
+    /// <summary>The last slot of the home must be decided: the no-op that frees it, or a refusal.</summary>
+    internal sealed record Closing : TransactionStep;
+
+    /// <summary>After a backoff, the learner must report whether the object is still tied.</summary>
+    internal sealed record Rechecking : TransactionStep;
 }

@@ -1,0 +1,229 @@
+using Akka.Actor;
+using Paxi.Actors;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>
+/// The router's part when an object changes its owner. It carries the phase 1 of the owner actors, records who has won,
+/// routes the requests of an actor that has lost, and hands objects over to other replicas.
+/// </summary>
+/// <param name="inheritance">Null where the owners are fixed.</param>
+internal sealed class OwnershipChanges(
+    RouterContext router, OwnerPool owners, Routes routes, Coordinator coordinator, OrderlyStop stop,
+    Inheritance? inheritance)
+{
+    private const int MoveTimeoutIntervals = 4;
+
+    /// <summary>
+    /// With a probability of one in this many, a replica takes an unsettled object that another one should settle, in
+    /// case that one cannot.
+    /// </summary>
+    private const int OthersShare = 16;
+
+    /// <summary>
+    /// How many times a replica takes an object back for one request. Two replicas that each have a duplicate at the
+    /// hop limit would otherwise do so forever, long after the client has given up.
+    /// </summary>
+    private const int MaxLosses = 6;
+
+    /// <summary>
+    /// Every phase 1 passes through here, so no ballot is sent without quorums. The owner actor retries for a while.
+    /// </summary>
+    public void OnSolicit(Solicit solicit)
+    {
+        var ballot = solicit.Prepare.Ballot;
+        if (owners.FindSender(solicit.Prepare.Object) is { } owner
+            && (router.Neighbours.HasQuorums || owner.Solicited == ballot))
+        {
+            owner.SolicitedAt = owner.Solicited == ballot ? owner.SolicitedAt : router.Now;
+            (owner.Solicited, owner.PreparedAt) = (ballot, solicit.IsFirst ? router.Now : null);
+            router.Send(solicit.Members, solicit.Prepare);
+        }
+    }
+
+    public void OnPromise(Promise promise)
+    {
+        if (!router.IsFromMember(promise.From) || owners.Table.Find(promise.Object) is not { } owner)
+        {
+            return;
+        }
+
+        if (owner.PreparedAt is { } sent)
+        {
+            router.Neighbours.Measure(promise.From, router.Now - sent);
+        }
+        else if (owner.IsPreparing && promise.Ballot == owner.Solicited)
+        {
+            router.Neighbours.Estimate(promise.From, router.Now - owner.SolicitedAt);
+        }
+
+        owner.Actor.Tell(promise, router.Actor);
+    }
+
+    public void OnReject(Reject reject)
+    {
+        if (router.IsFromMember(reject.From))
+        {
+            owners.SeeBallot(reject.Object, reject.Promised);
+        }
+    }
+
+    public void OnWon(Won won)
+    {
+        if (owners.FindSender(won.Object) is not { } owner)
+        {
+            return;
+        }
+
+        router.Counts.CountWon(won.Before, router.Now);
+        (owner.IsPreparing, owner.PreparedAt, owner.MovingTo) = (false, null, null);
+        if (owners.Table[won.Object].Ballot <= won.Ballot)
+        {
+            owners.Table[won.Object] = OwnerRow.Owned(won.Ballot, won.Decided);
+        }
+        else
+        {
+            // The row may be older than the actor, with a ballot that no acceptor reported: one that was tried here
+            // without quorums, or a competing proposer's. An actor that owns an object that its row does not would wait
+            // forever for rounds that are not retransmitted.
+            owners.Tell(won.Object, new BallotSeen(won.Object, owners.Table[won.Object].Ballot));
+        }
+
+        if (router.Replica.Observer.Watches)
+        {
+            router.Replica.Observer.Led(router.Self, router.Replica.Observer.LogOf(won.Object), won.Ballot);
+        }
+
+        if (won.Knows is { } peer && peer != router.Self)
+        {
+            router.Tell(WPaxosRoles.Learner,
+                new Missing(peer, [new Place(won.Object, won.Ballot, won.Decided)], IsWaitedFor: true));
+        }
+
+        inheritance?.End(won.Object, isOurs: true);
+    }
+
+    public void OnLost(Lost lost)
+    {
+        if (owners.FindSender(lost.Object) is { } owner)
+        {
+            router.Counts.Losses.Add();
+            owners.Unload(lost.Object, lost.Waited);
+            BackOff(owner);
+            (owner.IsPreparing, owner.MovingTo) = (false, null);
+            var row = owners.Table[lost.Object];
+
+            // Without quorums, the ballot for a new object is never sent. No acceptor would count its row in the quota.
+            var isUnsent = row.Ballot.IsZero && owner.Solicited.IsZero && lost.Highest.Owner == router.Self;
+            if (row.IsOwned || (row.Ballot < lost.Highest && !isUnsent))
+            {
+                owners.Table[lost.Object] = OwnerRow.Seen(
+                    row.Ballot > lost.Highest ? row.Ballot : lost.Highest, router.Now);
+            }
+        }
+
+        foreach (var request in lost.Requests)
+        {
+            if (request.Losses < MaxLosses)
+            {
+                routes.Route(lost.Object, request with { Losses = (byte)(request.Losses + 1) }, hasLost: true);
+            }
+            else
+            {
+                router.Counts.Dropped.Add(request.Batch.Count);
+            }
+        }
+
+        coordinator.OnLost(lost.Object);
+        inheritance?.End(lost.Object, isOurs: false);
+    }
+
+    /// <summary>
+    /// If every replica steals immediately, the loser backs off to give the winner time, longer with each loss. Dueling
+    /// proposers would otherwise run nothing but phase 1.
+    /// </summary>
+    private void BackOff(ActiveOwner owner)
+    {
+        var now = router.Now;
+        owner.Losses = now > owner.RememberedUntil ? 1 : owner.Losses + 1;
+        var unit = Math.Max(router.Options.HeartbeatInterval.Ticks, router.Options.RetransmitInterval.Ticks / 2);
+        var longest = Neighbours.MaxBackOff(owner.Losses, TimeSpan.FromTicks(unit), router.Neighbours.LongestRoundTrip);
+        owner.BackOffUntil = now + TimeSpan.FromTicks(router.Random.NextInt64(longest.Ticks));
+
+        // The actor is not passivated before then, so that the next loss finds this one.
+        owner.RememberedUntil = owner.BackOffUntil + longest;
+    }
+
+    public void OnRetire(Retire retire)
+    {
+        if (owners.FindSender(retire.Object) is { } owner)
+        {
+            owners.Retire(owner, retire);
+            inheritance?.End(retire.Object, isOurs: false);
+        }
+    }
+
+    // Handing over.
+
+    public void OnMove(Move move)
+    {
+        if (owners.FindSender(move.Object) is not { } owner || owners.Table[move.Object] is not { IsOwned: true } row
+            || (owner.MovingTo is not null && router.Now < owner.MovingUntil) || router.Neighbours.IsGone(move.To)
+            || !router.Neighbours.CanPrepare
+            || router.Quorums.IndexOf(move.To) < 0)
+        {
+            return;
+        }
+
+        router.Counts.Handovers.Add();
+        (owner.MovingTo, owner.MovingUntil) =
+            (move.To, router.Now + (MoveTimeoutIntervals * router.Options.RetransmitInterval));
+        router.Replica.Links.Send(move.To, new Handover(router.Self, move.Object, row.Ballot));
+    }
+
+    public void OnHandover(Handover handover)
+    {
+        var row = owners.Table[handover.Object];
+        if (router.Neighbours.IsStopping && !row.IsOwned)
+        {
+            // The sender, which may be stopping too, must choose another replica.
+            stop.Announce();
+        }
+        else if (router.IsFromMember(handover.From) && (row.IsOwned || router.Neighbours.CanPrepare)
+            && (row.IsOwned
+                || (row.Ballot <= handover.Ballot && !router.Neighbours.IsLeaving
+                    && (routes.Home(handover.Object) ?? router.Self) == router.Self)))
+        {
+            owners.TakeOver(handover.Object);
+        }
+    }
+
+    /// <summary>
+    /// Handles votes whose outcome was never announced. A local owner, or an actor that is stealing the object, is
+    /// about to find out. Otherwise this replica takes the object to settle it.
+    /// </summary>
+    public void OnUnsettled(Unsettled unsettled)
+    {
+        if (router.Neighbours.IsGone(router.Self) || !router.Neighbours.CanPrepare)
+        {
+            // This replica is not a member yet, or is leaving, and others have the votes too. Without a quorum nothing
+            // can be settled, and an owner that can still commit would lose the object.
+            return;
+        }
+
+        foreach (var key in unsettled.Objects)
+        {
+            // Every acceptor detects this. If each took the object, they would steal it from each other forever over
+            // slow links.
+            if (routes.Settler(key, owners.Table[key].Ballot) is var settler
+                && (settler == router.Self || router.Random.Next(OthersShare) == 0))
+            {
+                owners.TakeOver(key);
+            }
+            else
+            {
+                router.Replica.Links.Send(settler, new Handover(router.Self, key, owners.Table[key].Ballot));
+            }
+        }
+    }
+}
