@@ -66,8 +66,9 @@ public sealed class OwnerFailureTests(ITestOutputHelper output)
             var owner = cluster.Zone(index + 1)[0];
             foreach (var key in keys)
             {
-                await cluster.UntilAsync($"key {key} lives in zone {index + 1}", async () =>
-                    await cluster.GetAsync(owner, $"/{key}") == "" && await cluster.OwnerAsync(owner, $"{key}") / Nodes == index);
+                // The recorded history begins with empty values.
+                await cluster.UntilPutAsync(owner, $"{key}", "");
+                Assert.Equal(index, await cluster.OwnerAsync(owner, $"{key}") / Nodes);
             }
         }
 
