@@ -62,6 +62,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Sink _sink;
+    private readonly HomeZone _home;
     private ClientSession[] _sessions = [];
     private long _timerAt = long.MaxValue;
     private bool _flushQueued;
@@ -72,6 +73,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     {
         (_settings, _transport, _random) = (settings, transport, random);
         _sink = new Sink(this, Context, Self);
+        _home = new HomeZone(settings, _sink);
         if (transport is AkkaTransport && settings.Replicas.Length > 1)
         {
             Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
@@ -108,6 +110,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 FlushAll(now);
                 break;
             case ClientRefusal refusal:
+                _home.Take(refusal, now);
                 Find(refusal.Session)?.Take(refusal, now);
                 break;
             case ClientInterrupted interrupted:
@@ -235,7 +238,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         if (session is null)
         {
             var position = first is { } replica ? _settings.Replicas.IndexOf(replica) : 0;
-            session = new ClientSession(mode, _settings, _sink, _random, position);
+            session = new ClientSession(mode, _settings, _sink, _home, _random, position);
             _sessions = [.. _byLaneAndMode.OfType<ClientSession>()];
         }
 

@@ -41,6 +41,8 @@ internal sealed partial class ClientSession
     private long _backOff = FirstBackOff;
     private long _heldSince = NotHeld;
 
+    /// <summary>Whether the last queued command waits for the one that follows it.</summary>
+    private bool _expectsNext;
 
     /// <summary>How many commands were recently queued or in flight.</summary>
     private int _usual;
@@ -69,6 +71,13 @@ internal sealed partial class ClientSession
         {
             EndUnsupported(refused);
             Flush(now);
+            return;
+        }
+
+        if (refusal.Request == _probe)
+        {
+            // This says nothing about the replica that the session uses.
+            ResendSoon(command => command.Request == refusal.Request, now);
             return;
         }
 
@@ -204,7 +213,7 @@ internal sealed partial class ClientSession
     private void Follow(ReplicaId leader)
     {
         var index = _settings.Replicas.IndexOf(leader);
-        if (index >= 0 && IsLocal(index))
+        if (index >= 0 && IsLocal(index) && IsLocal(_target))
         {
             _target = index;
         }
@@ -261,13 +270,13 @@ internal sealed partial class ClientSession
     /// <summary>
     /// Whether the queued commands should wait to be batched with more. A message costs both sides as much as dozens of
     /// commands, so under load about two messages are in flight, each with half of the commands, and the reply to one
-    /// releases the next. If nothing is in flight, nothing is held back.
+    /// releases the next. If nothing is in flight, only the first command of a pair is held back.
     /// </summary>
     private bool Holds(long now)
     {
         _usual = Math.Max(_usual, Waiting + Outstanding);
-        if (Outstanding == 0 || _waiting.Peek().Lane == ClientLane.Held
-            || Waiting >= Math.Min(EnoughCommands, (_usual - FewCommands) / 2))
+        if (!_expectsNext && (Outstanding == 0 || _waiting.Peek().Lane == ClientLane.Held
+            || Waiting >= Math.Min(EnoughCommands, (_usual - FewCommands) / 2)))
         {
             return false;
         }
@@ -507,8 +516,6 @@ internal sealed partial class ClientSession
 
         return now < _pausedUntil && Waiting > 0 ? Math.Min(due, _pausedUntil) : due;
     }
-
-    private int After(int target) => (target + 1) % _settings.Replicas.Length;
 
     /// <summary>Adds up to 25 % of jitter, so that clients that were cut off together do not retry together.</summary>
     private long Jittered(long time) => time + _random.NextInt64((time / 4) + 1);

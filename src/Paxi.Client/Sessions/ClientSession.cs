@@ -17,6 +17,7 @@ internal sealed partial class ClientSession
 
     private readonly ClientSettings _settings;
     private readonly IRequestSink _sink;
+    private readonly HomeZone _home;
     private readonly Random _random;
     private readonly CommandWindow _window;
     private readonly AnswerTime _answers;
@@ -39,11 +40,14 @@ internal sealed partial class ClientSession
     /// <param name="mode">The read mode of its commands.</param>
     /// <param name="settings">The limits and timeouts.</param>
     /// <param name="sink">Sends the requests.</param>
+    /// <param name="home">The client's local replicas.</param>
     /// <param name="random">The source of jitter.</param>
     /// <param name="first">The position of the replica to ask first.</param>
-    public ClientSession(ReadMode mode, ClientSettings settings, IRequestSink sink, Random random, int first)
+    public ClientSession(
+        ReadMode mode, ClientSettings settings, IRequestSink sink, HomeZone home, Random random, int first)
     {
         (Mode, _settings, _sink, _random, _target, _retryTarget) = (mode, settings, sink, random, first, first);
+        _home = home;
         _window = new CommandWindow(settings.MaxOutstanding);
         _answers = new AnswerTime(MaxTimeoutIntervals * settings.RetryInterval.Ticks);
         _interval = Jittered(settings.RetryInterval.Ticks);
@@ -84,6 +88,7 @@ internal sealed partial class ClientSession
     {
         command.Session = this;
         _waiting.Enqueue(command);
+        _expectsNext = command.Command is Store.StoreCommand { IsFollowed: true };
         Bytes += command.Body.Length;
         WakeAt(command.Deadline);
     }
@@ -150,7 +155,6 @@ internal sealed partial class ClientSession
                 if (_window.Find(reader.Sequence) is { } refused)
                 {
                     _window.Remove(refused);
-                    EndProbe(refused);
                     (expired ??= []).Add(refused);
                 }
             }
@@ -173,13 +177,14 @@ internal sealed partial class ClientSession
                 else if (!command.IsContinued && !command.IsOpening)
                 {
                     // A retry may have reached another replica that chose differently. The first answer wins.
-                    EndProbe(command);
+                    EndProbe(command, reader.Status);
                     Bytes += command.Continue(reader.Body);
                     (continued ??= []).Add(command);
                 }
             }
         }
 
+        RestartCycle();
         if (longest > 0)
         {
             _answers.Add(longest);
@@ -271,7 +276,6 @@ internal sealed partial class ClientSession
         }
 
         _window.Remove(command);
-        EndProbe(command);
         if (command.IsOpening)
         {
             Renew(0);
@@ -303,7 +307,7 @@ internal sealed partial class ClientSession
         PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
     {
         _window.Remove(command);
-        EndProbe(command);
+        EndProbe(command, status);
         if (StoreRequest.IsNeededBy(command.Command))
         {
             FinishStore(command, status, body, from, now);
@@ -319,7 +323,7 @@ internal sealed partial class ClientSession
         _opening = null;
         if (status == CommandStatus.Done)
         {
-            _isOpen = true;
+            (_isOpen, _wasOpenedLocally) = (true, from.Slot == 0 && from.Ballot == Ballot.Zero);
         }
         else
         {

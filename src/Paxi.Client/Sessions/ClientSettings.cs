@@ -23,9 +23,9 @@ public sealed record ClientSettings(
     int MaxWaiting)
 {
     /// <summary>
-    /// How many of the first <see cref="Replicas"/> are local to the client (at least 1), or null for all. The client
-    /// ignores leader hints to the others and uses them only while no local replica answers. It then probes the local
-    /// ones periodically.
+    /// How many of the first <see cref="Replicas"/> are local to the client (at least 1). The client ignores leader
+    /// hints to the others, uses them only while no local replica answers, and returns when one serves it again. If
+    /// this is null, the replicas in the zone of the first are local, and a client follows a leader wherever it is.
     /// </summary>
     public int? Own { get; init; }
 

@@ -13,6 +13,9 @@ public abstract record StoreCommand : Command
 
     /// <summary>Whether this local read goes to the replica that serves the client's watches.</summary>
     internal bool FollowsWatches { get; init; }
+
+    /// <summary>Whether the caller sends another command at once, which the client puts into the same block.</summary>
+    internal bool IsFollowed { get; init; }
 }
 
 /// <summary>A command that can be sent by itself or as part of a <see cref="Conditional"/>.</summary>

@@ -142,28 +142,56 @@ public sealed class ClientRetryTests : ClientSpec
         Answer(away);
         Ended();
         Send(new Get("b"));
-        var stays = Next();
-        Assert.Equal(other, stays.To);
-        Answer(stays);
+        Pings();
+        Answer(NextTo(other));
         Ended();
 
-        // After ten intervals one block tries an own one, which is silent: what was in it goes to whoever answers, and so does what comes meanwhile.
+        // No command goes to a replica that has not answered a ping.
         World.Advance(Defaults.RetryInterval * 10);
         Send(new Get("c"));
-        Assert.Equal(Second, Next().To);
-        var again = Next(LongestInterval);
-        Assert.Equal(other, again.To);
-        Answer(again);
+        var pings = Pings();
+        Answer(NextTo(other));
         Ended();
 
-        World.Advance(Defaults.RetryInterval * 10);
+        // A replica that answers pings and cannot serve costs one block a retry, and the client stays away.
+        Array.ForEach(pings, ping => Refuse(ping, RefusalReason.Unsupported));
+        Send(new Get("probe"));
+        var late = NextTo(First);
+        Answer(NextTo(other));
+        Ended();
+        Answer(late);
+        World.Advance(Defaults.RetryInterval * 2);
+        Send(new Get("stays"));
+        Array.ForEach(Pings(), ping => Refuse(ping, RefusalReason.Unsupported));
+        Answer(NextTo(other));
+        Ended();
+
+        World.Advance(Defaults.RetryInterval * 8);
+        Send(new Get("refused"));
+        pings = Pings();
+        Refuse(NextTo(Second), RefusalReason.NoLeader);
+        Answer(NextTo(other));
+        Ended();
+
+        World.Advance(Defaults.RetryInterval);
+        Array.ForEach(pings, ping => Refuse(ping, RefusalReason.Unsupported));
+        World.Advance(Defaults.RetryInterval * 8);
         Send(new Get("d"));
-        var back = Next();
-        Assert.Equal(First, back.To);
+        Pings();
+        var back = NextTo(First);
         Answer(back, leader: other);
         Ended();
         Send(new Get("e"));
         Assert.Equal(First, Next().To);
+
+        SentRequests[] Pings() => [NextTo(First, commands: 0), NextTo(Second, commands: 0)];
+
+        SentRequests NextTo(ReplicaId replica, int commands = 1)
+        {
+            var sent = Next(LongestInterval);
+            Assert.Equal((replica, commands), (sent.To, sent.Requests.Block.Count));
+            return sent;
+        }
     }
 
     [Fact]

@@ -14,7 +14,8 @@ public sealed class ReplacedClusterTests
         var settings = new ClientSettings(
             [new(1, 1), new(1, 2), new(1, 3)], TimeSpan.FromHours(1), TimeSpan.FromSeconds(1), ReadMode.Leader, 8, 8);
         var (sink, reply) = (new Sink(), new TaskCompletionSource<Reply>());
-        var session = new ClientSession(ReadMode.Leader, settings, sink, new Random(1), 0);
+        var home = new HomeZone(settings, sink);
+        var session = new ClientSession(ReadMode.Leader, settings, sink, home, new Random(1), 0);
         var read = PendingCommand.Of(new ReadChanges([KeyRange.All], 1), reply);
         read.Accept(settings, 0);
         session.Add(read);

@@ -17,9 +17,6 @@ internal static class KnownFaults
             // An import overwrites the record of a lock.
             KeyLockCheck.OneHolder or KeyLockCheck.FencesGrow => events.Any(step => step is Import),
 
-            // A client that has failed over does not return.
-            ZoneCheck.Title => true,
-
             // A replica learns a missed write only after 30 s. A watcher that never catches up still fails the run.
             WatchEventCheck.Current => true,
 

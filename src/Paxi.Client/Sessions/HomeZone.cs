@@ -1,0 +1,91 @@
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Clients;
+
+/// <summary>
+/// The replicas that are local to a client: its <see cref="ClientSettings.Own"/> ones, or else those in the zone of the
+/// first. While a session uses another replica, this pings the local ones, so that no command waits for one that is
+/// still down. A ping is a request without commands, which every release refuses as unsupported before any
+/// role sees it. Replicas are named by their index in the settings, and times are ticks of the monotonic clock.
+/// </summary>
+internal sealed class HomeZone
+{
+    /// <summary>Retry intervals between two rounds of pings.</summary>
+    private const int IntervalsBetweenPings = 2;
+
+    private readonly ClientSettings _settings;
+    private readonly IRequestSink _sink;
+    private readonly int[] _local;
+    private readonly int[] _others;
+    private readonly long[] _answeredAt;
+    private ulong? _session;
+    private long _pingAt = long.MinValue;
+
+    public HomeZone(ClientSettings settings, IRequestSink sink)
+    {
+        (_settings, _sink) = (settings, sink);
+        var all = Enumerable.Range(0, settings.Replicas.Length);
+        _local = [.. all.Where(Contains)];
+        _others = [.. all.Except(_local)];
+        _answeredAt = [.. all.Select(static _ => long.MinValue)];
+    }
+
+    public bool Contains(int replica) =>
+        _settings.Own is { } own ? replica < own : _settings.Replicas[replica].Zone == _settings.Replicas[0].Zone;
+
+    /// <summary>The next replica in a cycle of all local ones, from <paramref name="start"/>, and the others.</summary>
+    public int After(int replica, int start)
+    {
+        if (!Contains(replica))
+        {
+            var other = Array.IndexOf(_others, replica) + 1;
+            return other < _others.Length ? _others[other] : start;
+        }
+
+        var next = NextLocal(replica);
+        return next == start && _others.Length > 0 ? _others[0] : next;
+    }
+
+    /// <summary>Pings the local replicas, unless it has done so recently.</summary>
+    public void Ping(long now)
+    {
+        if (now < _pingAt)
+        {
+            return;
+        }
+
+        _pingAt = now + (IntervalsBetweenPings * _settings.RetryInterval.Ticks);
+        var session = _session ??= _sink.ChooseSession(0);
+        foreach (var replica in _local)
+        {
+            _sink.Send(_settings.Replicas[replica], new ClientRequests(session, replica, ReadMode.Any, Batch.NoOp));
+        }
+    }
+
+    /// <summary>Takes the answer to a ping. A replica that is stopping gives another reason.</summary>
+    public void Take(ClientRefusal refusal, long now)
+    {
+        if (refusal.Session == _session && refusal.Reason == RefusalReason.Unsupported
+            && refusal.Request >= 0 && refusal.Request < _answeredAt.Length)
+        {
+            _answeredAt[refusal.Request] = now;
+        }
+    }
+
+    /// <summary>The next local replica after the given one that has answered a ping since then, if any.</summary>
+    public int? FindReachable(int after, long since)
+    {
+        for (var left = _local.Length; left > 0; left--)
+        {
+            after = NextLocal(after);
+            if (_answeredAt[after] > since)
+            {
+                return after;
+            }
+        }
+
+        return null;
+    }
+
+    private int NextLocal(int replica) => _local[(Array.IndexOf(_local, replica) + 1) % _local.Length];
+}
