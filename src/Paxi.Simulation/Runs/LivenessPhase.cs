@@ -44,6 +44,7 @@ internal sealed class LivenessPhase(
             || !RepairDamage()
             || !RemoveMember()
             || !(run.Workload.Own is { } own ? _customMachine.InvokeEverywhere(own) : StoreServes())
+            || !new LocalityProbe(run).ClientsReturn(clients.Homes)
             || !store.LeasesExpire()
             || !keys.WatchesCatchUp()
             || !keys.LeasesExpire()

@@ -9,6 +9,10 @@ namespace Paxi.TestKit.Simulation;
 internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
 {
     private readonly List<IRunClient> _clients = [];
+    private readonly List<(SimulatedClient Client, int Zone)> _homes = [];
+
+    /// <summary>Each client actor, with the zone of the replica that it asks first.</summary>
+    public IReadOnlyList<(SimulatedClient Client, int Zone)> Homes => _homes;
 
     /// <summary>The number of operations that clients have begun.</summary>
     public int Begun { get; private set; }
@@ -51,10 +55,9 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             var order = run.Shuffled(random.Fork($"order {index}"));
             var zone = ZoneOf(index);
             order = isLocal ? [.. order.OrderBy(replica => replica.Zone != zone)] : order;
-            return run.Cluster.AddClient(
-                order,
-                settings => settings with { Timeout = run.Workload.Timeout, RetryInterval = run.Workload.Retry },
-                zone);
+            var client = run.Cluster.AddClient(order, Adjust, zone);
+            _homes.Add((client, order[0].Zone));
+            return client;
         }
     }
 
@@ -89,6 +92,12 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
         }
 
         run.Cluster.Coverage["large values"] += _clients.Sum(static client => client.LargestValues);
+    }
+
+    private ClientSettings Adjust(ClientSettings settings)
+    {
+        settings = settings with { Timeout = run.Workload.Timeout, RetryInterval = run.Workload.Retry };
+        return run.Options.DistortClient?.Invoke(settings) ?? settings;
     }
 
     /// <summary>The zone of a client actor.</summary>

@@ -44,6 +44,13 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
         }
 
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        if (names is [_, _, ..] && names.FirstOrDefault(static name => name is "none" or "swarm") is { } whole)
+        {
+            throw new ArgumentException(whole == "none"
+                ? $"--faults {text}: none cannot be combined with other faults"
+                : $"--faults {text}: swarm can be followed by only one of {string.Join(", ", s_onlyWhenNamed)}");
+        }
+
         var unknown = names.FirstOrDefault(name => !FaultPlan.Families.Contains(name));
         return unknown is null && names.Length > 0
             ? new FaultChoice([.. FaultPlan.Families.Where(names.Contains)], false)
@@ -194,6 +201,9 @@ public sealed record RunOptions
 
     /// <summary>Planted into the users of <see cref="WorkloadKind.Locks"/>.</summary>
     internal StoreRuns.LockBug? LockBug { get; init; }
+
+    /// <summary>Plants a bug in the settings of the workload's clients.</summary>
+    internal Func<Actors.Clients.ClientSettings, Actors.Clients.ClientSettings>? DistortClient { get; init; }
 
     /// <summary>The replicas of each zone.</summary>
     internal ImmutableArray<int> Sizes => ZoneSizes.IsEmpty ? [.. Enumerable.Repeat(Nodes, Zones)] : ZoneSizes;

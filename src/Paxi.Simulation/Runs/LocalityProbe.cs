@@ -1,0 +1,46 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+
+namespace Paxi.TestKit.Simulation;
+
+/// <summary>Where objects have owners, checks that the clients which faults have driven away return home.</summary>
+internal sealed class LocalityProbe(RunContext run)
+{
+    /// <summary>Each client whose zone is healthy keeps reading until a replica of that zone serves it.</summary>
+    public bool ClientsReturn(IEnumerable<(SimulatedClient Client, int Zone)> clients)
+    {
+        if (!run.Cluster.Protocol.Promises.Owners || run.ZoneSizes.Length == 1 || run.Workload.Own is not null)
+        {
+            return true;
+        }
+
+        var away = new SortedDictionary<int, string>();
+        foreach (var (client, zone) in clients.Where(home => IsHealthy(home.Zone)))
+        {
+            away[client.Number] = $"client {client.Name} gets no answer";
+            Read(client, zone);
+        }
+
+        return run.Reach(() => away.Count == 0, () => away.First().Value);
+
+        void Read(SimulatedClient client, int zone) => client.Send(new Get("k0") { Mode = ReadMode.Log }, reply =>
+        {
+            if (reply is { Outcome: Outcome.Done, Leader: var replica })
+            {
+                if (replica.Zone == zone)
+                {
+                    away.Remove(client.Number);
+                    return;
+                }
+
+                run.Cluster.Coverage["reads by clients outside their zones"]++;
+                away[client.Number] = $"client {client.Name} has not returned to zone {zone} from replica {replica}";
+            }
+
+            run.World.ScheduleOnce(ProbeClients.RetryInterval, () => Read(client, zone));
+        });
+    }
+
+    private bool IsHealthy(int zone) => run.Known.Where(replica => replica.Zone == zone)
+        .All(replica => !run.Broken.Contains(replica) && run.Cluster.Epochs.Newest.Voters.Contains(replica));
+}
