@@ -19,20 +19,27 @@ internal sealed class LeaseKey(IPaxiClient client, string key, LeaseSettings set
     private long _grant;
     private bool _hasAskedForKey;
 
-    /// <summary>Goes round only while the key changes under it, and until it is cancelled.</summary>
+    /// <summary>Whether the last read found another owner, so that a grant would probably be wasted.</summary>
+    private bool _isContended;
+
+    /// <summary>
+    /// Repeats only while the key keeps changing, and until it is cancelled. The first write assumes that the key is
+    /// absent, which saves a read. It waits for the grant, or a late pair could take the key after its revocation.
+    /// </summary>
     public async Task<LeaseRenewal?> TakeAsync(CancellationToken cancellation)
     {
-        while (true)
+        for (var reads = _isContended; ; reads = true)
         {
             cancellation.ThrowIfCancellationRequested();
-            var seen = await ReadAsync(cancellation).ConfigureAwait(false);
-            if (seen is not null && !IsOwn(seen))
+            var seen = reads ? await ReadAsync(cancellation).ConfigureAwait(false) : null;
+            _isContended = seen is not null && !IsOwn(seen);
+            if (_isContended)
             {
                 return null;
             }
 
-            _hasAskedForKey = true;
             var grant = _grant = _grant != 0 ? _grant : await GrantAsync(cancellation).ConfigureAwait(false);
+            _hasAskedForKey = true;
             if (await ReplaceAsync(seen, new Put(key, _owner) { Lease = grant }, cancellation).ConfigureAwait(false))
             {
                 return token => RenewAsync(grant, token);

@@ -57,6 +57,18 @@ public sealed class LeaseTests(ReplicaFixture replica) : IClassFixture<ReplicaFi
     }
 
     [Fact]
+    public async Task AFreeLeaseIsTakenWithoutAReadAndAWaitingOwnerOnlyReads()
+    {
+        var line = new Line(replica.Client);
+        var (ann, bob) = (Lease("ann", line), Lease("bob", line));
+        Assert.True(await ann.Acquire());
+        Assert.DoesNotContain(line.Replies, static reply => reply.Store is ScanResult);
+        Assert.False(await bob.Acquire());
+        Assert.False(await bob.Acquire());
+        Assert.Equal(2, line.Replies.Count(static reply => reply.Store is ConditionalResult));
+    }
+
+    [Fact]
     public async Task OfManyAtOnceOneWins()
     {
         var provider = LeaseProvider.Get(Start(replica.Client));

@@ -109,15 +109,19 @@ internal sealed class HeldLock : IClientLock
         options ??= new LockOptions();
         var value = Encoding.UTF8.GetBytes(options.Value);
         store.ThrowIfEnded(cancellation);
-        var lease = (HeldLease)await store.Leases.GrantAsync(options.TimeToLive, LeaseRenewer.NewLockId(), cancellation)
-            .ConfigureAwait(false);
         var lockKeys = new LockKeys(store, name);
+        var (lease, enqueuing) = await GrantAndEnqueueAsync(
+            store, lockKeys, options.TimeToLive, value, waits, cancellation).ConfigureAwait(false);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, lease.Lost);
         HeldLock? held = null;
         try
         {
-            var (position, _) = await lockKeys.EnqueueAsync(lease.Id, value, isShared: false, ended.Token)
-                .ConfigureAwait(false);
+            // The write may have been lost, or may have overtaken the grant. It is idempotent, so it can be sent again.
+            var position = await enqueuing.WaitAsync(ended.Token).ConfigureAwait(false)
+                is { Outcome: Outcome.Done, Store: ConditionalResult enqueued }
+                ? LockKeys.PositionAfter(enqueued)
+                : (await lockKeys.EnqueueAsync(lease.Id, value, isShared: false, ended.Token).ConfigureAwait(false))
+                    .Position;
             if (!position.IsFirst)
             {
                 position = waits
@@ -146,6 +150,45 @@ internal sealed class HeldLock : IClientLock
             {
                 await lease.DisposeAsync().ConfigureAwait(false);
             }
+        }
+    }
+
+    /// <summary>
+    /// Sends the grant of a lease and the write of its key in one block, so that one consensus round decides both.
+    /// Without the lease, the write has no effect. A protocol without a total order refuses both.
+    /// </summary>
+    private static async Task<(HeldLease Lease, Task<Reply> Enqueuing)> GrantAndEnqueueAsync(
+        StoreClient store, LockKeys lockKeys, TimeSpan timeToLive, byte[] value, bool waits,
+        CancellationToken cancellation)
+    {
+        // A blocking call cannot send a command before it has the reply to the previous one.
+        var grant = new GrantLease(timeToLive) { Id = LeaseRenewer.NewLockId(), IsFollowed = !BlockingCall.IsActive };
+        var granting = store.Leases.GrantAsync(grant, cancellation);
+        var enqueuing = granting is { IsCompleted: true, IsCompletedSuccessfully: false }
+            ? null
+            : store.SendAsync(lockKeys.Enqueue(grant.Id, value, isShared: false), cancellation);
+        try
+        {
+            return (await granting.ConfigureAwait(false), enqueuing!);
+        }
+        catch (Exception fault) when (enqueuing is not null
+            && (fault as PaxiException ?? fault.InnerException) is PaxiUnknownOutcomeException)
+        {
+            // Both may take effect, and the key would then block the lock for its time to live. A caller that waits
+            // for the lock does so through any outage, so it can wait for the revocation too.
+            var revoke = new RevokeLease(grant.Id);
+            if (waits && !cancellation.IsCancellationRequested)
+            {
+                await ((Task)store.SendWithRetriesAsync(revoke, cancellation))
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
+            if (!waits || cancellation.IsCancellationRequested)
+            {
+                await store.CleanUpAsync(revoke).ConfigureAwait(false);
+            }
+
+            throw;
         }
     }
 

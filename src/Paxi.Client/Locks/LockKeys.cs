@@ -21,16 +21,24 @@ internal sealed class LockKeys(StoreClient store, string name)
     public async Task<(QueuePosition Position, bool IsNew)> EnqueueAsync(
         long lease, ReadOnlyMemory<byte> value, bool isShared, CancellationToken cancellation)
     {
+        var result = await store.DoWithRetriesAsync<ConditionalResult>(Enqueue(lease, value, isShared), cancellation)
+            .ConfigureAwait(false);
+        return (PositionAfter(result), result.Succeeded);
+    }
+
+    /// <summary>The command of <see cref="EnqueueAsync"/>.</summary>
+    public Conditional Enqueue(long lease, ReadOnlyMemory<byte> value, bool isShared)
+    {
         var key = KeyOf(lease);
         var (put, own) = (new Put(key, value) { Lease = lease }, new Scan(KeyRange.Of(key)));
         var count = new Scan(_range) { CountOnly = true };
         StoreOperation[] again = isShared ? [put with { KeepsValue = value.IsEmpty }, own, count] : [own, count];
-        var enqueue = new Conditional([Condition.Absent(key)], [put, own, count], again);
-        var result = await store.DoWithRetriesAsync<ConditionalResult>(enqueue, cancellation).ConfigureAwait(false);
-        var isAlone = ((ScanResult)result.Results[^1]).Count == 1;
-        var entry = ((ScanResult)result.Results[^2]).Entries[0];
-        return (new QueuePosition(entry, isAlone, result.Revision), result.Succeeded);
+        return new Conditional([Condition.Absent(key)], [put, own, count], again) { HasPriority = true };
     }
+
+    /// <summary>Reads the result of <see cref="Enqueue"/>.</summary>
+    public static QueuePosition PositionAfter(ConditionalResult result) => new(
+        ((ScanResult)result.Results[^2]).Entries[0], ((ScanResult)result.Results[^1]).Count == 1, result.Revision);
 
     /// <summary>
     /// Removes a key, unless another waiter with its lease may rely on it: one that has written it since, or an earlier

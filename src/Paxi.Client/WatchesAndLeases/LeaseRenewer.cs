@@ -25,15 +25,15 @@ internal sealed class LeaseRenewer(StoreClient store)
     private long _wakesAt;
     private bool _isRunning;
 
-    public Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation) =>
-        GrantAsync(timeToLive, NewId(), cancellation);
+    public async Task<ILease> GrantAsync(TimeSpan timeToLive, CancellationToken cancellation) =>
+        await GrantAsync(new GrantLease(timeToLive) { Id = NewId() }, cancellation).ConfigureAwait(false);
 
-    public async Task<ILease> GrantAsync(TimeSpan timeToLive, long id, CancellationToken cancellation)
+    public async Task<HeldLease> GrantAsync(GrantLease grant, CancellationToken cancellation)
     {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(grant.TimeToLive, TimeSpan.Zero, "timeToLive");
         var sentAt = store.Now;
-        var grant = new GrantLease(timeToLive) { Id = id, HasPriority = true };
-        var granted = await store.DoAsync<LeaseResult>(grant, cancellation).ConfigureAwait(false);
+        var granted = await store.DoAsync<LeaseResult>(grant with { HasPriority = true }, cancellation)
+            .ConfigureAwait(false);
         return Keep(new HeldLease(store, granted.Id, granted.TimeToLive), sentAt);
     }
 

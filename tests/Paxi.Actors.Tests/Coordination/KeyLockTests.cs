@@ -79,7 +79,7 @@ public sealed class KeyLockTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         Assert.Equal([State], _store.Keys());
         Assert.All(
-            _store.Sent.OfType<Conditional>().Where(command => command.Mode != ReadMode.Any),
+            _store.Sent.OfType<Conditional>().Where(command => command.Mode != ReadMode.Any && !ScansRange(command)),
             command => Assert.Equal(KeyRange.Of(Next), command.When[0].Range));
     }
 
@@ -324,7 +324,12 @@ public sealed class KeyLockTests : IDisposable
     }
 
     private void Intercept(Func<Conditional, Func<Reply>, Reply> network) => _store.Network = (command, execute) =>
-        Task.FromResult(command is Conditional conditional ? network(conditional, execute) : NoOrder);
+        Task.FromResult(command is Conditional conditional && !ScansRange(conditional)
+            ? network(conditional, execute)
+            : NoOrder);
+
+    private static bool ScansRange(Conditional command) =>
+        command.Then.OfType<Scan>().Any(static scan => !scan.Range.IsSingle);
 
     private Task<IHeldLock> AcquireAsync() => Client.AcquireLockAsync("job", null, _timeout.Token);
 

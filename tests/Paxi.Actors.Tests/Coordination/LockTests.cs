@@ -89,6 +89,48 @@ public sealed class LockTests : IDisposable
     }
 
     [Fact]
+    public async Task A_write_that_overtakes_its_grant_is_sent_again()
+    {
+        var written = new TaskCompletionSource();
+        _store.Network = async (command, execute) =>
+        {
+            await (command is GrantLease ? written.Task : Task.CompletedTask);
+            var reply = execute();
+            written.TrySetResult();
+            return reply;
+        };
+        await using var held = await Client.TryAcquireLockAsync("job", cancellation: Soon);
+        Assert.Equal([held!.Key], _store.Keys());
+        Assert.Equal(2, _store.Sent.OfType<Conditional>().Count());
+    }
+
+    [Theory]
+    [InlineData("cancelled")]
+    [InlineData("tries")]
+    [InlineData("waits")]
+    public async Task A_grant_whose_reply_is_lost_leaves_no_lease_and_no_key(string caller)
+    {
+        using var impatience = CancellationTokenSource.CreateLinkedTokenSource(Soon);
+        var (granted, lost) = (new TaskCompletionSource(), new TaskCompletionSource<Reply>());
+        _store.Network = async (command, execute) =>
+        {
+            await (command is GrantLease ? Task.CompletedTask : granted.Task);
+            var reply = execute();
+            return command is GrantLease && granted.TrySetResult() ? await lost.Task : reply;
+        };
+        var call = caller == "tries"
+            ? (Task)Client.TryAcquireLockAsync("job", cancellation: impatience.Token)
+            : Client.AcquireLockAsync("job", cancellation: impatience.Token);
+        await UnsteadyClient.UntilAsync(() => _store.Keys().Length == 1);
+        await (caller == "cancelled" ? impatience.CancelAsync() : Task.CompletedTask);
+        lost.SetResult(UnsteadyClient.Silence);
+
+        Assert.Equal(caller == "waits", await Record.ExceptionAsync(() => call) is null);
+        var left = caller == "waits" ? 1 : 0;
+        Assert.Equal((left, left), (_store.Keys().Length, _store.Do<StoreStatus>(new GetStoreStatus()).Leases));
+    }
+
+    [Fact]
     public async Task A_deleted_key_loses_the_lock_and_a_waiter_without_a_key_goes_to_the_end()
     {
         await using var holder = await Client.AcquireLockAsync("job");
