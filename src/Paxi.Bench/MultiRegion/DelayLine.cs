@@ -4,20 +4,21 @@ using Paxi.Bench.Loads;
 namespace Paxi.Bench.MultiRegion;
 
 /// <summary>
-/// Holds chunks of bytes for a fixed time, between one thread that adds and one that takes. It waits on a monitor,
+/// Holds chunks of traffic for a fixed time, between one thread that adds and one that takes. It waits on a monitor,
 /// because the framework's blocking collections spin first, which would take processor time from the members.
 /// </summary>
-internal sealed class DelayLine(TimeSpan delay)
+internal sealed class DelayLine<T>(TimeSpan delay)
+    where T : class
 {
     private const int MaxChunks = 256;
 
-    private readonly Queue<(long Due, byte[] Bytes)> _chunks = new();
+    private readonly Queue<(long Due, T Chunk)> _chunks = new();
     private readonly long _ticks = (long)Math.Ceiling(delay.TotalSeconds * Stopwatch.Frequency);
     private bool _isClosed;
 
     /// <summary>Waits while the line is full.</summary>
     /// <returns>False if the line is closed.</returns>
-    public bool Add(byte[] bytes)
+    public bool Add(T chunk)
     {
         var due = Stopwatch.GetTimestamp() + _ticks;
         lock (_chunks)
@@ -29,7 +30,7 @@ internal sealed class DelayLine(TimeSpan delay)
 
             if (!_isClosed)
             {
-                _chunks.Enqueue((due, bytes));
+                _chunks.Enqueue((due, chunk));
                 Monitor.PulseAll(_chunks);
             }
 
@@ -39,9 +40,9 @@ internal sealed class DelayLine(TimeSpan delay)
 
     /// <summary>Waits until the next chunk is due.</summary>
     /// <returns>Null when the line is closed and empty.</returns>
-    public byte[]? Take()
+    public T? Take()
     {
-        (long Due, byte[] Bytes) next;
+        (long Due, T Chunk) next;
         lock (_chunks)
         {
             while (!_chunks.TryDequeue(out next))
@@ -58,7 +59,7 @@ internal sealed class DelayLine(TimeSpan delay)
         }
 
         PreciseWait.Until(next.Due, CancellationToken.None);
-        return next.Bytes;
+        return next.Chunk;
     }
 
     /// <summary>Refuses further chunks. Those that wait can still be taken.</summary>

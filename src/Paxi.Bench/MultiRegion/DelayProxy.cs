@@ -78,7 +78,7 @@ internal sealed class DelayProxy : IDisposable
     /// <summary>Reads while earlier chunks wait, so that the delay does not limit the rate.</summary>
     private static void CopyLater(Socket from, Socket to, TimeSpan delay, CancellationTokenSource closed)
     {
-        var line = new DelayLine(delay);
+        var line = new DelayLine<byte[]>(delay);
         var writer = Start(() =>
         {
             UntilClosed(() =>

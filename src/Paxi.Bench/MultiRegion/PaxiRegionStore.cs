@@ -1,8 +1,10 @@
-using Microsoft.Extensions.Logging.Abstractions;
+using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Links;
 using Paxi.Actors.Store;
+using Paxi.Bench.Drivers;
 using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.MultiRegion;
@@ -17,6 +19,8 @@ internal sealed class PaxiRegionStore : IRegionStore
     private const string Follower = "paxi.election-timeout = 10s";
 
     private readonly LocalCluster _cluster;
+    private readonly ActorSystem _system;
+    private readonly RegionTransport[] _transports;
     private readonly PaxiClient[] _clients;
     private readonly int _leader;
 
@@ -48,12 +52,19 @@ internal sealed class PaxiRegionStore : IRegionStore
             network.Place(process, RegionOf(ReplicaId.Parse(name)));
         }
 
-        // A client knows only the replicas of its region, which forward to the leader or owner over the delayed links.
+        // As in an application, a client knows all replicas, and asks those of its own region first.
+        _system = ActorSystem.Create("paxi-bench", QuietConfiguration.Client(settings));
+        var transport = new AkkaTransport(_system, settings);
+        var firsts = settings.Ids.DistinctBy(static id => id.Zone).OrderBy(RegionOf).ToList();
+        _transports =
+        [
+            .. firsts.Select(from => new RegionTransport(transport, firsts.Where(to => to != from)
+                .Select(to => ((int)to.Zone, spec.Regions.RoundTrip(RegionOf(from), RegionOf(to)))))),
+        ];
         _clients =
         [
-            .. settings.Replicas.GroupBy(replica => RegionOf(replica.Id)).OrderBy(static zone => zone.Key)
-                .Select(zone => settings with { Replicas = [.. zone] })
-                .Select(static own => PaxiClient.Connect(own, first: null, "127.0.0.1", NullLoggerFactory.Instance)),
+            .. firsts.Zip(_transports, (first, delayed) => PaxiClient.Start(
+                _system, ClientSettings.Create(settings.Section, settings.IdsFrom(first)), delayed, $"client-{first}")),
         ];
     }
 
@@ -76,6 +87,8 @@ internal sealed class PaxiRegionStore : IRegionStore
     public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_clients.Select(static client => client.DisposeAsync().AsTask()));
+        Array.ForEach(_transports, static transport => transport.Dispose());
+        await _system.Terminate();
         await _cluster.DisposeAsync();
     }
 
