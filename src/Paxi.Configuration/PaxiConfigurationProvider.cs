@@ -1,3 +1,4 @@
+using System.Threading.Channels;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -9,7 +10,7 @@ namespace Paxi.Configuration;
 
 /// <summary>
 /// Scans the prefix at one revision and watches it from the next. What it shows is always the store at some revision.
-/// Per-object protocols have no such revision, so there it scans again whenever the watch reports something.
+/// Per-object protocols have no such revision, so there it merges the watch's changes and its scans key by key.
 /// </summary>
 internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) : ConfigurationProvider, IDisposable
 {
@@ -19,28 +20,32 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     private static readonly Action<ILogger, string, Exception> LogFault = LoggerMessage.Define<string>(
         LogLevel.Warning, new EventId(1, "LoadFailed"), "Loading the configuration below '{Prefix}' failed.");
 
+    private static readonly Action<ILogger, string, Exception> LogLocalScan = LoggerMessage.Define<string>(
+        LogLevel.Warning, new EventId(2, "LoadedLocally"),
+        "The configuration below '{Prefix}' is one replica's copy, which may be stale until a complete scan succeeds.");
+
     private readonly ILoggerFactory _loggers = source.LoggerFactory ?? NullLoggerFactory.Instance;
     private readonly string _prefix = source.Prefix is "" or [.., '/'] ? source.Prefix : source.Prefix + "/";
     private readonly CancellationTokenSource _disposed = new();
     private readonly Lock _gate = new();
+    private readonly KeyEntries _keys = new();
+
+    /// <summary>The keys at a revision of the store. While that is 0, <see cref="_keys"/> has the keys.</summary>
     private Dictionary<string, StoreEntry> _entries = [];
     private long _revision;
-
-    /// <summary>How many scans have begun, and the number of the one that is shown.</summary>
-    private long _scans;
-    private long _shownScan;
     private PaxiClient? _own;
     private int _isFollowing;
 
     public override void Load()
     {
-        long? revision = null;
+        Scanned? scanned = null;
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token);
         try
         {
             var client = Connect();
             patience.CancelAfter(source.LoadTimeout);
-            revision = ScanAsync(client, patience.Token).GetAwaiter().GetResult().Revision;
+            scanned = ScanAsync(client, source.LoadTimeout / 2, patience.Token).GetAwaiter().GetResult();
+            Publish();
         }
         catch (Exception fault)
             when (fault is PaxiException or OperationCanceledException or Actors.Configuration.ConfigurationException)
@@ -62,9 +67,10 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             Report(error);
         }
 
+        ReportIfLocal(scanned);
         if (source.ReloadOnChange && Interlocked.Exchange(ref _isFollowing, 1) == 0)
         {
-            _ = Task.Run(() => FollowAsync(revision, _disposed.Token));
+            _ = Task.Run(() => FollowAsync(scanned?.Revision, _disposed.Token));
         }
     }
 
@@ -75,6 +81,8 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
     }
 
     public override string ToString() => $"{nameof(PaxiConfigurationProvider)} for '{_prefix}'";
+
+    private static TimeSpan Longer(TimeSpan pause) => pause * 2 < LongestPause ? pause * 2 : LongestPause;
 
     private IPaxiClient Connect()
     {
@@ -106,19 +114,15 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
                 var client = Connect();
                 if (revision is null)
                 {
-                    (revision, var hasChanged) = await ScanAsync(client, disposed).ConfigureAwait(false);
-                    Announce(hasChanged);
+                    var scanned = await ScanAsync(client, Timeout.InfiniteTimeSpan, disposed).ConfigureAwait(false);
+                    revision = scanned.Revision;
+                    Announce(Publish());
+                    ReportIfLocal(scanned);
                 }
 
                 if (revision == 0)
                 {
-                    // The first batch counts too, since a key may have changed before the watch began.
-                    var batches = client.WatchBatchesAsync(KeyRange.Prefix(_prefix), new WatchOptions(), disposed);
-                    await foreach (var _ in batches.ConfigureAwait(false))
-                    {
-                        Announce((await ScanAsync(client, disposed).ConfigureAwait(false)).HasChanged);
-                        pause = FirstPause;
-                    }
+                    await FollowKeysAsync(client, () => pause = FirstPause, disposed).ConfigureAwait(false);
                 }
 
                 // A revision that is larger than a page comes in several batches.
@@ -148,14 +152,182 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             }
 
             await Task.Delay(pause, disposed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            pause = pause * 2 < LongestPause ? pause * 2 : LongestPause;
+            pause = Longer(pause);
         }
     }
 
-    private async Task<(long Revision, bool HasChanged)> ScanAsync(IPaxiClient client, CancellationToken cancellation)
+    /// <summary>Applies the changes of a watch without a total order. They never wait for a scan.</summary>
+    private async Task FollowKeysAsync(IPaxiClient client, Action progressed, CancellationToken disposed)
     {
-        var (before, number) = (Interlocked.Read(ref _revision), Interlocked.Increment(ref _scans));
-        var scan = new Scan(KeyRange.Prefix(_prefix)) { Mode = ReadMode.Log };
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(disposed);
+        var gaps = Channel.CreateBounded<bool>(1);
+        var reconciling = ReconcileAsync(client, gaps.Reader, ended.Token);
+        try
+        {
+            // A key may have changed before the watch began, so its start counts as a gap.
+            var isFirst = true;
+            var batches = client.WatchBatchesAsync(KeyRange.Prefix(_prefix), new WatchOptions(), disposed);
+            await foreach (var batch in batches.ConfigureAwait(false))
+            {
+                if (isFirst || batch.HasGap)
+                {
+                    gaps.Writer.TryWrite(true);
+                }
+
+                isFirst = false;
+                lock (_gate)
+                {
+                    foreach (var change in batch.Changes)
+                    {
+                        _keys.Apply(change);
+                    }
+                }
+
+                Announce(Publish());
+                progressed();
+            }
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+            await reconciling.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>After each gap, scans until a complete scan succeeds. It reports the first failure.</summary>
+    private async Task ReconcileAsync(IPaxiClient client, ChannelReader<bool> gaps, CancellationToken ended)
+    {
+        await foreach (var _ in gaps.ReadAllAsync(ended).ConfigureAwait(false))
+        {
+            for (var pause = FirstPause; ; pause = Longer(pause))
+            {
+                try
+                {
+                    var scanned = await ScanAsync(client, Timeout.InfiniteTimeSpan, ended).ConfigureAwait(false);
+                    Announce(Publish());
+                    if (scanned.Obstacle is null)
+                    {
+                        break;
+                    }
+
+                    ReportIfLocal(pause == FirstPause ? scanned : null);
+                }
+                catch (Exception fault) when (!ended.IsCancellationRequested)
+                {
+                    if (pause == FirstPause)
+                    {
+                        Report(fault);
+                    }
+                }
+
+                await Task.Delay(pause, ended).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Scans the prefix, and leaves publishing to the caller. Without a total order, a complete scan may need every
+    /// zone, so a local one takes its place if it fails or takes longer than <paramref name="localAfter"/>.
+    /// </summary>
+    private async Task<Scanned> ScanAsync(IPaxiClient client, TimeSpan localAfter, CancellationToken cancellation)
+    {
+        using var abandoned = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var complete = ScanCompletelyAsync(client, abandoned.Token);
+        try
+        {
+            return await complete.WaitAsync(localAfter, cancellation).ConfigureAwait(false);
+        }
+        catch (Exception fault) when (fault is PaxiException or TimeoutException)
+        {
+            // With a total order, the complete scan may still succeed in time.
+            var local = ScanLocallyAsync(client, abandoned.Token);
+            await Task.WhenAny(local, complete).ConfigureAwait(false);
+            if (!complete.IsCompletedSuccessfully && await local.ConfigureAwait(false))
+            {
+                return new Scanned(0, fault);
+            }
+
+            return await complete.ConfigureAwait(false);
+        }
+        finally
+        {
+            await abandoned.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task<Scanned> ScanCompletelyAsync(IPaxiClient client, CancellationToken cancellation)
+    {
+        var (before, number) = BeginScan();
+        var (entries, revision) = await ReadAsync(client, ReadMode.Log, cancellation).ConfigureAwait(false);
+        lock (_gate)
+        {
+            if (revision == 0)
+            {
+                _keys.MergeComplete(number, entries);
+                entries = [];
+            }
+            else if (revision >= before && revision < _revision)
+            {
+                // The watch has overtaken a scan that the application asked for. A scan that is behind what was known
+                // before it began is of a store that was reset.
+                return new Scanned(revision);
+            }
+
+            (_entries, _revision) = (entries, revision);
+            return new Scanned(revision);
+        }
+    }
+
+    /// <summary>Merges one replica's copy into the keys. False if it cannot be read, or has a total order.</summary>
+    private async Task<bool> ScanLocallyAsync(IPaxiClient client, CancellationToken cancellation)
+    {
+        var (before, number) = BeginScan();
+        try
+        {
+            if (before != 0
+                || await ReadAsync(client, ReadMode.Any, cancellation).ConfigureAwait(false) is not (var entries, 0))
+            {
+                return false;
+            }
+
+            List<string> missing;
+            lock (_gate)
+            {
+                missing = _keys.MergeLocal(number, entries);
+            }
+
+            foreach (var key in missing)
+            {
+                var read = new Scan(KeyRange.Of(key)) { Mode = ReadMode.Any, KeysOnly = true };
+                if (await client.ScanPageAsync(read, cancellation).ConfigureAwait(false) is { Entries: [] } absent)
+                {
+                    lock (_gate)
+                    {
+                        _keys.Remove(key, absent.Revision);
+                    }
+                }
+            }
+
+            return true;
+        }
+        catch (PaxiException)
+        {
+            return false;
+        }
+    }
+
+    private (long Revision, long Number) BeginScan()
+    {
+        lock (_gate)
+        {
+            return (_revision, _keys.BeginScan());
+        }
+    }
+
+    private async Task<(Dictionary<string, StoreEntry> Entries, long Revision)> ReadAsync(
+        IPaxiClient client, ReadMode mode, CancellationToken cancellation)
+    {
+        var scan = new Scan(KeyRange.Prefix(_prefix)) { Mode = mode };
         var entries = new Dictionary<string, StoreEntry>(StringComparer.Ordinal);
         ScanResult page;
         do
@@ -174,18 +346,7 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
         while (page.HasMore);
 
-        lock (_gate)
-        {
-            // The watch may have overtaken a scan that the application asked for. One that is behind what was known before it
-            // began is of a store that has begun anew.
-            if (scan.Revision == 0 ? number < _shownScan : scan.Revision >= before && scan.Revision < _revision)
-            {
-                return (scan.Revision, false);
-            }
-
-            (_entries, _revision, _shownScan) = (entries, scan.Revision, number);
-            return (scan.Revision, Publish());
-        }
+        return (entries, scan.Revision);
     }
 
     /// <summary>Takes the changes up to that revision out of the list; whether the configuration is another now.</summary>
@@ -213,19 +374,25 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
     }
 
-    /// <summary>Readers take no lock, so they get a new dictionary.</summary>
+    /// <summary>Returns whether the configuration has changed. Readers take no lock, so they get a copy.</summary>
     private bool Publish()
     {
-        var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        foreach (var entry in _entries.Values.Where(entry => entry.Key.Length > _prefix.Length)
-            .OrderByDescending(static entry => entry.ModRevision).ThenBy(static entry => entry.Key, StringComparer.Ordinal))
+        lock (_gate)
         {
-            data.TryAdd(entry.Key[_prefix.Length..].Replace('/', ':'), entry.Text);
-        }
+            var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+            foreach (var entry in (_revision == 0 ? _keys.Present : _entries.Values)
+                .Where(entry => entry.Key.Length > _prefix.Length)
+                .OrderByDescending(static entry => entry.ModRevision)
+                .ThenBy(static entry => entry.Key, StringComparer.Ordinal))
+            {
+                data.TryAdd(entry.Key[_prefix.Length..].Replace('/', ':'), entry.Text);
+            }
 
-        var before = Data;
-        Data = data;
-        return data.Count != before.Count || data.Any(pair => !before.TryGetValue(pair.Key, out var value) || value != pair.Value);
+            var before = Data;
+            Data = data;
+            return data.Count != before.Count
+                || data.Any(pair => !before.TryGetValue(pair.Key, out var value) || value != pair.Value);
+        }
     }
 
     private void Announce(bool hasChanged)
@@ -244,11 +411,19 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
         }
     }
 
-    private void Report(Exception fault)
+    private void ReportIfLocal(Scanned? scanned)
+    {
+        if (scanned?.Obstacle is { } obstacle)
+        {
+            Report(obstacle, LogLocalScan);
+        }
+    }
+
+    private void Report(Exception fault, Action<ILogger, string, Exception>? log = null)
     {
         try
         {
-            LogFault(_loggers.CreateLogger<PaxiConfigurationSource>(), _prefix, fault);
+            (log ?? LogFault)(_loggers.CreateLogger<PaxiConfigurationSource>(), _prefix, fault);
             source.OnError?.Invoke(fault);
         }
         catch (Exception) when (_isFollowing == 1)
@@ -256,4 +431,8 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             // There is nobody to throw it to, and reloading must go on.
         }
     }
+
+    /// <param name="Revision">The store's revision, or 0 if it has none.</param>
+    /// <param name="Obstacle">Why the scan was only local; null if it was complete.</param>
+    private sealed record Scanned(long Revision, Exception? Obstacle = null);
 }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.Configuration;
 using Xunit;
@@ -43,6 +44,86 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
         await Eventually.TrueAsync(() => configuration["b"] == "2");
         await other.Client.DeleteAsync("app/a");
         await Eventually.TrueAsync(() => configuration["a"] is null);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task WithoutCompleteScansAPerObjectSourceStartsFollowsAndLaterReconciles(bool hangs)
+    {
+        await using var other = await TestKit.InMemoryReplica.StartAsync(Protocols.ProtocolList.Find("wpaxos"));
+        await other.Client.SetAsync("app/a", "1");
+        await other.Client.SetAsync("app/early", "1");
+        var (log, watched, healed) = (new RecordingLoggers(), new TaskCompletionSource(), new TaskCompletionSource());
+        var line = new Line(other.Client);
+        line.Intercept = command => command switch
+        {
+            ReadChanges => SendAfterAsync(watched.Task, command),
+            StoreCommand { Mode: ReadMode.Log } and not Scan when !healed.Task.IsCompleted =>
+                hangs && _errors.IsEmpty ? SendAfterAsync(healed.Task, command) : Task.FromResult(Line.Lost),
+            _ => null,
+        };
+        using var configuration = Build(source => (source.Client, source.Prefix, source.LoggerFactory,
+            source.LoadTimeout) = (line, "app", log, TimeSpan.FromSeconds(hangs ? 3 : 60)));
+        Assert.Equal(("1", "1"), (configuration["a"], configuration["early"]));
+        Assert.Contains(log.Lines, static text => text.Contains("may be stale", StringComparison.Ordinal));
+
+        // The watch never reports this delete.
+        await other.Client.DeleteAsync("app/early");
+        watched.SetResult();
+        await Eventually.TrueAsync(() => configuration["early"] is null);
+        await other.Client.SetAsync("app/b", "2");
+        await other.Client.DeleteAsync("app/a");
+        await Eventually.TrueAsync(() => configuration["b"] == "2" && configuration["a"] is null);
+
+        var scans = 0;
+        line.Intercept = command =>
+        {
+            Interlocked.Add(ref scans, command is StoreCommand { Mode: ReadMode.Log } ? 1 : 0);
+            return null;
+        };
+        healed.SetResult();
+        await Eventually.TrueAsync(() => scans > 0);
+
+        async Task<Reply> SendAfterAsync(Task first, Command command)
+        {
+            await first;
+            return await other.Client.SendAsync(command);
+        }
+    }
+
+    [Fact]
+    public void ScansAndChangesOfSingleKeysAreMergedByRevision()
+    {
+        var keys = new KeyEntries();
+        keys.MergeComplete(keys.BeginScan(), Scanned(("deleted", 2), ("missed", 2), ("newer", 2), ("restored", 9)));
+        var (older, scan) = (keys.BeginScan(), keys.BeginScan());
+        keys.Apply(new KeyChange("deleted", 3, null, null));
+        keys.Apply(new KeyChange("newer", 4, Entry("newer", 4), null));
+        keys.Apply(new KeyChange("created", 2, Entry("created", 2), null));
+        keys.MergeComplete(scan, Scanned(("deleted", 2), ("newer", 3), ("restored", 2)));
+        keys.MergeComplete(older, Scanned(("missed", 2)));
+        keys.Apply(new KeyChange("newer", 3, Entry("newer", 3), null));
+
+        // A replica that lags has neither the delete nor the new key.
+        Assert.Equal(
+            ["created"], keys.MergeLocal(keys.BeginScan(), Scanned(("deleted", 2), ("newer", 2), ("restored", 2))));
+        keys.Remove("created", 0);
+        Assert.Equal(
+            [("created", 2L), ("newer", 4L), ("restored", 2L)],
+            keys.Present.Select(static entry => (entry.Key, entry.ModRevision)).Order());
+
+        static StoreEntry Entry(string key, long revision) => new(key, default, 2, revision, 1, 0);
+
+        static Dictionary<string, StoreEntry> Scanned(params (string Key, long Revision)[] entries) =>
+            entries.ToDictionary(static entry => entry.Key, static entry => Entry(entry.Key, entry.Revision));
+    }
+
+    [Fact]
+    public void WithATotalOrderOneReplicasCopyDoesNotSuffice()
+    {
+        _line.Intercept = command => command.Mode == ReadMode.Log ? Task.FromResult(Line.Lost) : null;
+        Assert.Throws<InvalidOperationException>(() => Build());
     }
 
     [Fact]

@@ -1,0 +1,113 @@
+using Paxi.Actors.Store;
+
+namespace Paxi.Configuration;
+
+/// <summary>
+/// The keys of a protocol that has no revision of the whole store. It merges a watch's changes with scans that run at
+/// the same time, by the revision of each key. Not thread-safe.
+/// </summary>
+internal sealed class KeyEntries
+{
+    /// <summary>So many deleted keys are remembered, so that a scan that is behind does not bring them back.</summary>
+    private const int MaxDeleted = 65_536;
+
+    private readonly Dictionary<string, Row> _rows = new(StringComparer.Ordinal);
+    private readonly Queue<(string Key, long Revision)> _deleted = new();
+
+    /// <summary>The number of the last scan that has begun, and of the last complete one that was merged.</summary>
+    private long _scans;
+    private long _complete;
+
+    public IEnumerable<StoreEntry> Present => _rows.Values.Select(static row => row.Entry).OfType<StoreEntry>();
+
+    /// <summary>Returns the number of a scan that is about to be sent.</summary>
+    public long BeginScan() => ++_scans;
+
+    public void Apply(KeyChange change)
+    {
+        var known = _rows.GetValueOrDefault(change.Key);
+
+        // Revisions 0 and 1 mark values from before revisions were enabled, so they say nothing about order.
+        var row = change.Revision > known.Revision || known.Revision <= 1
+            ? new Row(change.Entry, change.Revision)
+            : known;
+        _rows[change.Key] = row with { ChangedAfter = _scans };
+        if (row.Entry is null)
+        {
+            RememberDelete(change.Key, row.Revision);
+        }
+    }
+
+    /// <summary>A complete scan replaces all keys, except those that the watch has reported since it began.</summary>
+    public void MergeComplete(long scan, Dictionary<string, StoreEntry> entries)
+    {
+        if (scan < _complete)
+        {
+            return;
+        }
+
+        _complete = scan;
+        foreach (var (key, row) in _rows)
+        {
+            if (row.ChangedAfter < scan)
+            {
+                _rows.Remove(key);
+            }
+        }
+
+        foreach (var entry in entries.Values)
+        {
+            Add(entry);
+        }
+    }
+
+    /// <summary>A local scan may be stale, so it removes nothing and replaces only older revisions.</summary>
+    /// <returns>The keys that it lacks, and whose revisions can show whether they were deleted.</returns>
+    public List<string> MergeLocal(long scan, Dictionary<string, StoreEntry> entries)
+    {
+        if (scan < _complete)
+        {
+            return [];
+        }
+
+        foreach (var entry in entries.Values.Where(entry => entry.ModRevision > 0 || _complete == 0))
+        {
+            Add(entry);
+        }
+
+        return [.. Present.Where(entry => entry.ModRevision > 0 && !entries.ContainsKey(entry.Key))
+            .Select(static entry => entry.Key)];
+    }
+
+    /// <summary>Removes a key that a replica has deleted in that revision, unless it has a later one.</summary>
+    public void Remove(string key, long revision)
+    {
+        if (_rows.TryGetValue(key, out var known) && revision > known.Revision)
+        {
+            _rows[key] = known with { Entry = null, Revision = revision };
+            RememberDelete(key, revision);
+        }
+    }
+
+    private void Add(StoreEntry entry)
+    {
+        if (!_rows.TryGetValue(entry.Key, out var known) || entry.ModRevision > known.Revision)
+        {
+            _rows[entry.Key] = known with { Entry = entry, Revision = entry.ModRevision };
+        }
+    }
+
+    private void RememberDelete(string key, long revision)
+    {
+        _deleted.Enqueue((key, revision));
+        if (_deleted.Count > MaxDeleted && _deleted.Dequeue() is var oldest
+            && _rows.TryGetValue(oldest.Key, out var row) && row.Entry is null && row.Revision == oldest.Revision)
+        {
+            _rows.Remove(oldest.Key);
+        }
+    }
+
+    /// <param name="Entry">Null for a deleted key.</param>
+    /// <param name="ChangedAfter">The last scan that had begun when the watch last reported the key.</param>
+    private readonly record struct Row(StoreEntry? Entry, long Revision, long ChangedAfter = 0);
+}
