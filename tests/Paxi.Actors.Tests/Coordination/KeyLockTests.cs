@@ -138,7 +138,7 @@ public sealed class KeyLockTests : IDisposable
         Put(Old);
         var (attempt, leader) = (Client.TryAcquireLockAsync("job"), Client.LeaderAsync("job"));
         await UnsteadyClient.UntilAsync(
-            () => _store.Sent.Count(command => command is Conditional { Mode: ReadMode.Log }) == 2);
+            () => _store.Sent.Count(sent => sent is Conditional { Mode: ReadMode.Log } one && !ScansRange(one)) == 2);
         await PolledAsync();
         Put(Old with { Write = 2 });
         Assert.Null(await attempt.WaitAsync(_timeout.Token));
