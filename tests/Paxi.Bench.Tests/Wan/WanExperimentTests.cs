@@ -125,7 +125,7 @@ public class WanExperimentTests
             Matrix = RegionMatrix.Composite,
             Workload = WanWorkload.Normal(5, new() { K = 100, Sigma = 10 }),
             Nodes = 1,
-            WarmUp = TimeSpan.FromSeconds(10),
+            WarmUp = TimeSpan.FromSeconds(25),
             Configuration = $"steal.policy = {policy}",
             IsChecked = true,
         });
