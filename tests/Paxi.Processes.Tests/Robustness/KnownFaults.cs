@@ -1,5 +1,3 @@
-using Paxi.TestKit.StoreRuns;
-
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>Faults of <c>wpaxos</c> that are printed but do not fail a run. Delete each entry with its fix.</summary>
@@ -8,14 +6,11 @@ internal static class KnownFaults
     /// <summary>How long a run waits for a condition that a known fault may prevent.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
-    public static bool Cover(string check, Topology topology, IEnumerable<ClusterEvent> events) =>
+    public static bool Cover(string check, Topology topology) =>
         topology.Protocol == "wpaxos" && check switch
         {
             // A watch trusts the local scan of a replica that lags.
             IdleKeyCheck.Title => true,
-
-            // An import overwrites the record of a lock.
-            KeyLockCheck.OneHolder or KeyLockCheck.FencesGrow => events.Any(step => step is Import),
 
             // A replica learns a missed write only after 30 s. A watcher that never catches up still fails the run.
             WatchEventCheck.Current => true,

@@ -45,7 +45,7 @@ internal sealed class RoundRunner
             await stop.CancelAsync();
             foreach (var finding in _workloads.SelectMany(workload => workload.Findings))
             {
-                _verdicts.Add(finding, _plan.Events);
+                _verdicts.Add(finding);
             }
         }
 

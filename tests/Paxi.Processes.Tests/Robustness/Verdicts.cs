@@ -7,9 +7,9 @@ internal sealed class Verdicts(Sandbox sandbox, Topology topology)
 
     public List<Finding> Known { get; } = [];
 
-    public void Add(Finding finding, params ClusterEvent[] events)
+    public void Add(Finding finding)
     {
-        var isKnown = KnownFaults.Cover(finding.Check, topology, events);
+        var isKnown = KnownFaults.Cover(finding.Check, topology);
         (isKnown ? Known : Failures).Add(finding);
         sandbox.Log($"{(isKnown ? "known fault" : "FAILED")}: {finding}");
     }
@@ -17,7 +17,7 @@ internal sealed class Verdicts(Sandbox sandbox, Topology topology)
     /// <summary>Polls until <paramref name="obstacle"/> returns null, and adds a finding if it never does.</summary>
     public async Task ExpectAsync(string check, Func<Task<string?>> obstacle)
     {
-        var limit = KnownFaults.Cover(check, topology, []) ? KnownFaults.Timeout : sandbox.Timeout;
+        var limit = KnownFaults.Cover(check, topology) ? KnownFaults.Timeout : sandbox.Timeout;
         if (await sandbox.PollAsync(limit, obstacle) is { } last)
         {
             Add(new Finding(check, last));

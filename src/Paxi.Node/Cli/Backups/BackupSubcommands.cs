@@ -99,7 +99,8 @@ internal static class BackupSubcommands
             InShell = false,
             Notes =
             [
-                "The format and checksum are verified before anything is written. Keys that had a lease are skipped.",
+                "The format and checksum are verified before anything is written. Keys that had a lease are skipped. "
+                + "A lock that is held or has been used since is not changed.",
                 "If the protocol has a total order, new revisions and fencing tokens are higher than those of "
                 + "the old cluster, and every running watch fails.",
                 "A snapshot or db file of etcd 3.4 to 3.6 is an exception: its revisions and leases are restored.",
@@ -280,17 +281,16 @@ internal static class BackupSubcommands
         CliContext context, StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
     {
         await RevisionBump.BeforeRestoreAsync(context, call, summary.Revision, cancellation);
-        var written = 0L;
+        var (written, locks) = (0L, new LockImport(SendAsync));
         try
         {
             var entries = source.Entries().Where(static entry => !entry.IsLeased);
             foreach (var batch in ExportSubcommands.Batches(entries, WritesAtOnce, BytesAtOnce))
             {
-                var replies = await Task.WhenAll(batch.Select(entry => RepeatedWrite.SendAsync(
-                    () => call.Client.SendAsync(
-                        new Set(entry.Key, entry.Value) { Timeout = call.Timeout }, cancellation),
-                    cancellation)));
-                written += replies.Count(static reply => reply.Outcome == Outcome.Done);
+                var skipped = locks.Skipped;
+                var replies = await Task.WhenAll(batch.Select(entry =>
+                    LockImport.Takes(entry) ? locks.WriteAsync(entry) : SendAsync(new Set(entry.Key, entry.Value))));
+                written += replies.Count(static reply => reply.Outcome == Outcome.Done) - (locks.Skipped - skipped);
                 var worst = replies.Where(static reply => reply.Outcome != Outcome.Done)
                     .MaxBy(static reply => reply.Outcome == Outcome.Unknown);
                 if (worst is not null)
@@ -304,9 +304,11 @@ internal static class BackupSubcommands
             return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
         }
 
-        return call.Done(
-            $"restored {Keys(written)}{(summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease")}",
-            Write);
+        var leased = summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease";
+        return call.Done($"restored {Keys(written)}{leased}{locks.Summary}", Write);
+
+        Task<Reply> SendAsync(Actors.Clients.Command command) => RepeatedWrite.SendAsync(
+            () => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation), cancellation);
 
         int Stopped(Outcome outcome, string? error) => call.Stopped(
             outcome, written, Keys(summary.Keys - summary.Leased), $"{error}; run it again with --overwrite", Write);
@@ -315,6 +317,7 @@ internal static class BackupSubcommands
         {
             json.WriteNumber("restored", written);
             json.WriteNumber("leased", summary.Leased);
+            json.WriteNumber("locks", locks.Skipped);
         }
     }
 

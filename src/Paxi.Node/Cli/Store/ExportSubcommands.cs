@@ -70,8 +70,8 @@ internal static class ExportSubcommands
             [
                 "The whole file is verified before anything is written. Its keys overwrite existing keys with the same "
                 + "names. Other keys are kept.",
-                "Keys that had a lease are skipped, because no client would renew it. The import is not atomic; "
-                + "after a failure, run it again.",
+                "Keys that had a lease are skipped, because no client would renew it. A lock that is held or has been "
+                + "used since is not changed. The import is not atomic; after a failure, run it again.",
                 "Exit status: 0 success, 1 failed, 2 the file is truncated or damaged, 3 unknown whether the last keys "
                 + "were written.",
             ],
@@ -140,6 +140,8 @@ internal static class ExportSubcommands
         StoreCall call, ExportSource source, ExportSummary summary, CancellationToken cancellation)
     {
         var written = 0L;
+        var locks = new LockImport(
+            command => call.Client.SendAsync(command with { Timeout = call.Timeout }, cancellation));
         try
         {
             // Without a total order, a transaction acquires its keys one after another, which is slow between regions.
@@ -148,15 +150,21 @@ internal static class ExportSubcommands
             var keysInCommand = status.Store is StoreRefusal { Fault: StoreFault.NoOrder } ? 1 : KeysOfBatch;
             foreach (var batch in Batches(source.Entries().Where(static entry => !entry.IsLeased)))
             {
-                var writes = batch.Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
-                    .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))).ToArray();
-                Task all = Task.WhenAll(writes);
+                var skipped = locks.Skipped;
+                Task[] writes =
+                [
+                    .. batch.Where(static entry => !LockImport.Takes(entry))
+                        .Select(static entry => new Put(entry.Key, entry.Value)).Chunk(keysInCommand)
+                        .Select(puts => call.DoAsync<ConditionalResult>(new Conditional([], puts, []))),
+                    .. batch.Where(LockImport.Takes).Select(WriteLockAsync),
+                ];
+                var all = Task.WhenAll(writes);
                 await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
                 // An unknown outcome is reported before a failure.
                 await (writes.FirstOrDefault(static write =>
                     write.Exception?.InnerException is PaxiUnknownOutcomeException) ?? all);
-                written += batch.Length;
+                written += batch.Length - (locks.Skipped - skipped);
             }
         }
         catch (PaxiException fault)
@@ -170,8 +178,16 @@ internal static class ExportSubcommands
             return Stopped(Outcome.Failed, $"the file was verified, but cannot be read again: {problem.Message}");
         }
 
-        return call.Done(
-            $"imported {written}{(summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease")}", Write);
+        var leased = summary.Leased == 0 ? "" : $"; skipped {summary.Leased} with a lease";
+        return call.Done($"imported {written}{leased}{locks.Summary}", Write);
+
+        async Task WriteLockAsync(ExportedKey entry)
+        {
+            if (await locks.WriteAsync(entry) is { Outcome: not Outcome.Done } reply)
+            {
+                throw StoreClient.Fault(reply);
+            }
+        }
 
         int Stopped(Outcome outcome, string? error) =>
             call.Stopped(outcome, written, $"{summary.Keys - summary.Leased} keys", error, Write);
@@ -180,6 +196,7 @@ internal static class ExportSubcommands
         {
             json.WriteNumber("imported", written);
             json.WriteNumber("leased", summary.Leased);
+            json.WriteNumber("locks", locks.Skipped);
         }
     }
 

@@ -69,16 +69,16 @@ public sealed class ClusterCheckTests : IDisposable
     }
 
     [LinuxFact]
-    public void Two_holders_are_a_known_fault_only_during_an_import_into_wpaxos()
+    public void A_known_fault_covers_only_its_check_and_only_wpaxos()
     {
-        var finding = new Finding(KeyLockCheck.OneHolder, "two holders");
+        var finding = new Finding(SizeCheck.Title, "a row remains");
         var paxos = new Verdicts(_cluster.Sandbox, _cluster.Topology);
         var wpaxos = new Verdicts(_cluster.Sandbox, new Topology("wpaxos", 2, 3));
-        paxos.Add(finding, new Import(null));
-        wpaxos.Add(finding, new Import(null));
+        paxos.Add(finding);
+        wpaxos.Add(finding);
         Assert.Single(paxos.Failures);
         Assert.Empty(wpaxos.Failures);
-        wpaxos.Add(finding, new KillAll());
+        wpaxos.Add(new Finding(KeyLockCheck.OneHolder, "two holders"));
         Assert.Single(wpaxos.Failures);
     }
 

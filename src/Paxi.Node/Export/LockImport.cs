@@ -1,0 +1,70 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Export;
+
+/// <summary>
+/// Writes the keys of locks from an export or a backup, without taking a lock from its holder or lowering a fence. A
+/// record is written only where the key is absent, or holds an earlier record that is released. A held record stays
+/// held, because its holder may still be running, and the replicas expire it.
+/// </summary>
+/// <param name="send">May repeat a command.</param>
+internal sealed class LockImport(Func<Command, Task<Reply>> send)
+{
+    private static readonly Reply Unchanged = new() { Outcome = Outcome.Done };
+
+    private long _skipped;
+
+    /// <summary>How many keys were left as they are.</summary>
+    public long Skipped => Interlocked.Read(ref _skipped);
+
+    /// <summary>Follows the count of written keys in a summary.</summary>
+    public string Summary => Skipped == 0 ? "" : $"; skipped {Skipped} of locks";
+
+    public static bool Takes(ExportedKey entry) =>
+        LockWrites.IsLockKey(entry.Key, lease: 0) || LockWrites.IsAkkaLease(entry.Key);
+
+    /// <returns>The outcome is <see cref="Outcome.Done"/> if the key was written or skipped.</returns>
+    public async Task<Reply> WriteAsync(ExportedKey entry)
+    {
+        var isState = entry.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal);
+        if (!isState && LockWrites.IsLockKey(entry.Key, lease: 0))
+        {
+            // The waiter that wrote it has gone, or will write it again.
+            return Skip();
+        }
+
+        var read = await send(new Get(entry.Key) { Mode = ReadMode.Log });
+        if (read is { Outcome: Outcome.Done, Value: { } stored } && !(isState && Follows(entry.Value, stored)))
+        {
+            return Skip();
+        }
+
+        var write = read.Outcome == Outcome.Done
+            ? await send(new CompareAndSet(entry.Key, read.Value, entry.Value))
+            : read with { Outcome = Outcome.Failed };
+        if (write.Outcome == Outcome.Failed && await HasNoLocksAsync())
+        {
+            return await send(new Set(entry.Key, entry.Value));
+        }
+
+        // A repeated command finds its own value. Any other value is a contender's, which must stay.
+        var isWritten = write.Swapped || write.Value?.Span.SequenceEqual(entry.Value) == true;
+        return write.Outcome == Outcome.Done && !isWritten ? Skip() : write;
+    }
+
+    private static bool Follows(byte[] value, ReadOnlyMemory<byte> stored) =>
+        LockRecord.Parse(stored) is { IsHeld: false } released && LockRecord.Parse(value)?.IsAfter(released) == true;
+
+    private Reply Skip()
+    {
+        Interlocked.Increment(ref _skipped);
+        return Unchanged;
+    }
+
+    /// <summary>Whether the protocol has no compare-and-set, so that the key is ordinary data there.</summary>
+    private async Task<bool> HasNoLocksAsync() =>
+        (await send(new KeyLock("import").ReadState(ReadMode.Any))).Store is StoreRefusal { Fault: StoreFault.NoOrder };
+}
