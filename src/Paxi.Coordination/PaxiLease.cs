@@ -194,7 +194,7 @@ public sealed class PaxiLease : Lease
     private async Task<ILeaseKey> KeyAsync(CancellationToken timeout) =>
         await _locks.IsNeededAsync(timeout).WaitAsync(timeout).ConfigureAwait(false) ? _recordKey : _key;
 
-    /// <summary>Without a total order nothing removes the key of a dead owner, so each lease watches for one.</summary>
+    /// <summary>Replicas up to release 0.3.0 expire no key locks, so each lease watches for a dead owner.</summary>
     private async Task ObserveAsync(CancellationToken terminated)
     {
         while (_locks.IsNeeded != false && !terminated.IsCancellationRequested)

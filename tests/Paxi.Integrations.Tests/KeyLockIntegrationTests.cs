@@ -66,6 +66,17 @@ public sealed class KeyLockIntegrationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task ANewLeaseThatAsksOnceGetsTheLeaseOfADeadOwner()
+    {
+        var ann = Lease("ann", section: Short);
+        await Eventually.TrueAsync(() => ann.Acquire());
+        await _systems[0].Terminate();
+        await Eventually.TrueAsync(async () =>
+            (await _replica.Client.GetStringAsync("akka/leases/one/.lock/state"))!.Contains(" released "));
+        Assert.True(await Lease("bob").Acquire());
+    }
+
+    [Fact]
     public async Task DistributedLockExcludesWaitsAndGuards()
     {
         var locks = new PaxiDistributedLockProvider(_replica.Client);

@@ -15,12 +15,13 @@ namespace Paxi.Actors.StoreGates;
 /// </summary>
 /// <param name="owned">Whether it serves the keys that this replica owns, or all others.</param>
 /// <param name="gateway">Acts as the client. Replies to it are passed to <see cref="Take"/>.</param>
+/// <param name="admit">Gives an encoded command the form in which it enters the log.</param>
 /// <param name="pass">Takes a block on its way to the log.</param>
 internal sealed class KeyExpirer(
     ReplicaContext context, KeyDeadlines deadlines, bool owned, IActorRef gateway, ITimeProvider clock,
-    Action<IncomingBatch> pass)
+    Func<ReadOnlyMemory<byte>, byte[]> admit, Action<IncomingBatch> pass)
 {
-    /// <summary>How often the gateway calls <see cref="Propose"/> while there are keys with a lease.</summary>
+    /// <summary>How often the gateway calls <see cref="Propose"/> while any key can expire.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
     private const int MaxKeysPerBlock = 128;
@@ -29,21 +30,23 @@ internal sealed class KeyExpirer(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly int _blockSize = Math.Min(MaxKeysPerBlock, context.Settings.GetInt("sessions.max-outstanding"));
-    private readonly long _revisionFloor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
     private readonly Random _random = context.Random(owned ? "expiry of owned keys" : "expiry of other keys");
-    private readonly Dictionary<long, ExpireKey> _unanswered = [];
+    private readonly Dictionary<long, ExpiringKey> _unanswered = [];
     private readonly WireWriter _writer = new();
     private TimeSpan _sentAt;
     private ulong? _session;
     private ulong _floor;
     private long _sequence;
 
+    /// <summary>Whether each block starts with the empty command, for protocols that open sessions with it.</summary>
+    public bool OpensSession { get; init; }
+
     /// <summary>Sends the keys that are due, unless the last block is still under way.</summary>
     public void Propose()
     {
-        var now = clock.MonotonicClock;
+        var (now, count) = (clock.MonotonicClock, Math.Max(1, _blockSize - (OpensSession ? 1 : 0)));
         if ((_unanswered.Count > 0 && now < _sentAt + Timeout)
-            || deadlines.TakeDue(owned, _blockSize, now, Timeout) is not [_, ..] due || !TryOpen(out var session))
+            || deadlines.TakeDue(owned, count, now, Timeout) is not [_, ..] due || !TryOpen(out var session))
         {
             return;
         }
@@ -51,12 +54,17 @@ internal sealed class KeyExpirer(
         _unanswered.Clear();
         _sentAt = now;
         var (lowest, commands) = (_sequence + 1, new List<(long, ReadOnlyMemory<byte>)>(due.Count));
-        foreach (var expire in due)
+        if (OpensSession)
+        {
+            commands.Add((++_sequence, default));
+        }
+
+        foreach (var key in due)
         {
             _writer.Clear();
-            StoreCommandWriter.Write(expire, _writer);
-            _unanswered.Add(++_sequence, expire);
-            commands.Add((_sequence, StoreBodies.Keyed(_writer.WrittenSpan, _revisionFloor)));
+            StoreCommandWriter.Write(key.Expiry, _writer);
+            _unanswered.Add(++_sequence, key);
+            commands.Add((_sequence, admit(_writer.WrittenMemory)));
         }
 
         var block = BatchWriter.Block(session, lowest, commands);

@@ -96,6 +96,10 @@ internal sealed class StoreAdmission(
         if (_hasKeyLogs)
         {
             context.StoreMonitor?.Raise(FeatureNegotiation.InJournal(context));
+        }
+
+        if (protocol.Promises.HasKeyLocks)
+        {
             StartExpiry();
         }
 
@@ -222,10 +226,22 @@ internal sealed class StoreAdmission(
     private void ExpireKeys()
     {
         var deadlines = context.StoreMonitor!.DeadlinesOf(context);
+        if (!Consent.IsGiven(FeatureLevel.Revisions))
+        {
+            // This replica has missed the agreement, or a restore has written a held lock with a plain command.
+            if (Agrees && context.Epoch.Identity is not null)
+            {
+                Consent.Ask(FeatureLevel.Revisions);
+            }
+
+            gateway.Timers.StartSingleTimer(StoreSignal.ExpiryDue, StoreSignal.ExpiryDue, BeginInterval);
+            return;
+        }
+
         _expirers ??=
         [
-            new(context, deadlines, owned: true, _self, Time, Pass),
-            new(context, deadlines, owned: false, _self, Time, Pass),
+            new(context, deadlines, owned: true, _self, Time, OnSingleKeys, Pass) { OpensSession = !_hasKeyLogs },
+            new(context, deadlines, owned: false, _self, Time, OnSingleKeys, Pass) { OpensSession = !_hasKeyLogs },
         ];
         Array.ForEach(_expirers, static expirer => expirer.Propose());
         ScheduleExpiry(deadlines);
@@ -433,13 +449,13 @@ internal sealed class StoreAdmission(
             : StoreRefusals.Body(StoreFault.NoOrder,
                 _hasKeyLogs
                 ? $"{protocol.Name} has no order of all commands, which this command needs; it offers revisions and "
-                    + "conditions on single keys, and a lease for each key (GrantLeaseAsync, "
+                    + $"conditions on single keys, {LockExpiry.Offer}, and a lease for each key (GrantLeaseAsync, "
                     + "paxi put --ttl, paxi lease "
                     + "renew --key); docs/concepts/per-object-store.md lists what differs"
                 : $"{protocol.Name} has no order of all commands, which revisions, ranges, leases and watches need; "
                 + "it offers get, set"
                 + (hasTransactions
-                    ? ", delete, compare-and-set, and transactions with conditions on single keys"
+                    ? $", delete, compare-and-set, {LockExpiry.Offer}, and transactions with conditions on single keys"
                     : " and delete")
                 + "; docs/concepts/store.md lists the protocols that offer all");
     }
@@ -455,6 +471,9 @@ internal sealed class StoreAdmission(
         var command = StoreRequest.CommandOf(body);
         return StoreBodies.CodeOf(command.Span) == StoreCode.Begin ? MarkedBegin()
             : _hasTotalOrder ? command
-            : CountsKeys ? StoreBodies.Keyed(command.Span, _floor) : StoreBodies.Mark(command.Span);
+            : OnSingleKeys(command);
     }
+
+    private byte[] OnSingleKeys(ReadOnlyMemory<byte> command) =>
+        CountsKeys ? StoreBodies.Keyed(command.Span, _floor) : StoreBodies.Mark(command.Span);
 }

@@ -463,6 +463,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         context = _start.OwnMachine is { } own
             ? context.WatchedBy((isNext ? _context?.MachineMonitor : null) ?? NewWatch(own))
             : context.WatchedBy((isNext ? _context?.StoreMonitor : null) ?? new StoreMonitor());
+        context = _start.Protocol.Promises is { HasKeyLocks: true, HasKeyLogs: false }
+            ? context.FollowingLocks(Context.System.Scheduler)
+            : context;
         _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
         _start.Position.Follow(context.StoreMonitor);
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);

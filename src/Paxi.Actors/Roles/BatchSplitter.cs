@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Clients;
 
@@ -50,17 +51,19 @@ public abstract class BatchSplitter(ReplicaContext context, IObjectStateMachine 
     }
 
     /// <summary>
-    /// Whether the command expires a key. A replica sends it, not a client, so it must not move the key.
+    /// Whether the command expires a key or a lock. A replica sends it, not a client, so it must not move the key.
     /// </summary>
     protected static bool IsExpiry(ReadOnlySpan<byte> body) =>
-        StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) == StoreCode.ExpireKey;
+        StoreBodies.CodeOf(StoreBodies.Unwrapped(body)) == StoreCode.ExpireKey
+        || LockExpiry.IsOne(StoreBodies.Unwrapped(body));
 
     /// <summary>
-    /// Whether the key belongs to a lock, or has a lease as far as this replica knows. Its holder must be able to renew
-    /// it while the zone of a reader is down, so a read must not move it.
+    /// Whether the key is the record of a lock, or has a lease as far as this replica knows. Its holder must be able to
+    /// renew it while the zone of a reader is down, so a read must not move it. The key for a lock's claims has no
+    /// holder. An uncontended acquisition only reads it, so reads must be able to bring it to the acquirer's zone.
     /// </summary>
     protected bool HasHolder(ObjectKey key) => context.StoreMonitor is { IsStore: true } monitor
-        && (LockWrites.IsLockKey(key.Span, lease: 0) || monitor.DeadlinesOf(context).Contains(key));
+        && (LockWrites.IsStateKey(key.Span) || monitor.DeadlinesOf(context).Contains(key));
 
     /// <summary>
     /// Keeps a command for <see cref="GiveParts"/>, or returns its outcome if no other role is needed.

@@ -1,22 +1,35 @@
 using Akka.Actor;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StoreGates;
 
 // Why a key never expires early. A replica starts to count when it has executed or restored the decided state, which
 // is after the write or renewal was sent. It counts the time to live plus the allowed drift on its monotonic clock. Its
 // ExpireKey names the revision and the number of renewals that it has seen, so it is void after a later one of either.
+// The expiry of a lock names the record instead, so it needs no revisions.
+
+/// <summary>The state of a key that expires unless it changes.</summary>
+/// <param name="Revision">0 if the key has none.</param>
+/// <param name="Lock">The held record, without its value; null for a key with a lease.</param>
+internal readonly record struct ExpiringKey(ObjectKey Key, long Revision, long Renewals, LockRecord? Lock)
+{
+    public StoreCommand Expiry => Lock is null ? new ExpireKey(Key, Revision, Renewals) : LockExpiry.Of(Key.Span, Lock);
+}
 
 /// <summary>
-/// When this replica proposes the expiry of each key with a lease. The roles that execute write it, and the gateway
-/// reads it. It lasts through epochs.
+/// When this replica proposes the expiry of each key with a lease, and of each held lock. The roles that execute write
+/// it, and the gateway reads it. It lasts through epochs.
 /// </summary>
 /// <param name="maxDrift">How much faster than true time the clock may run, as a fraction.</param>
 internal sealed class KeyDeadlines(double maxDrift)
 {
     /// <summary>About what a key takes in these tables, in addition to its name.</summary>
     private const int EntryBytes = 192;
+
+    /// <summary>About what the record of a lock adds.</summary>
+    private const int LockBytes = 96;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ObjectKey, Entry> _entries = [];
@@ -58,16 +71,25 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
-    /// <summary>The key has this decided state. One that is not newer than the last one changes nothing.</summary>
+    /// <summary>
+    /// The key has this decided state. The same state or a lower revision changes nothing. Without revisions, an old
+    /// state may replace a newer one. Its expiry then has no effect, except that the newer state is reported again.
+    /// </summary>
+    /// <param name="lockRecord">Null unless the key holds the record of a lock.</param>
     /// <param name="delay">How long this replica leaves the expiry to others; zero at the owner.</param>
-    public void Note(ObjectKey key, in KeyRecord record, TimeSpan delay, TimeSpan now)
+    public void Note(ObjectKey key, in KeyRecord record, LockRecord? lockRecord, TimeSpan delay, TimeSpan now)
     {
+        var held = record.Facts.Lease == 0 && lockRecord is { IsHeld: true }
+            ? lockRecord with { Value = default }
+            : null;
+        var state = new ExpiringKey(key, record.Facts.Mod, record.Renewals, held);
         IActorRef? gateway;
         lock (_gate)
         {
             if (_entries.TryGetValue(key, out var known))
             {
-                if ((record.Facts.Mod, record.Renewals).CompareTo((known.Revision, known.Renewals)) <= 0)
+                if (state == known.State
+                    || (state.Revision, state.Renewals).CompareTo((known.State.Revision, known.State.Renewals)) < 0)
                 {
                     return;
                 }
@@ -75,17 +97,17 @@ internal sealed class KeyDeadlines(double maxDrift)
                 Remove(known);
             }
 
-            if (record.Facts.Lease == 0)
+            if (record.Facts.Lease == 0 && held is null)
             {
                 return;
             }
 
-            var due = now + (KeyLeases.TimeToLiveOf(record.Facts.Lease) * (1 + maxDrift)) + delay;
-            var entry = new Entry(key, record.Facts.Mod, record.Renewals, ++_numbers) { Due = due };
+            var timeToLive = held?.TimeToLive ?? KeyLeases.TimeToLiveOf(record.Facts.Lease);
+            var entry = new Entry(state, ++_numbers) { Due = now + (timeToLive * (1 + maxDrift)) + delay };
             gateway = known is null && IsEmpty ? _gateway : null;
             _entries.Add(key, entry);
             (delay == TimeSpan.Zero ? _owned : _others).Add(entry);
-            Bytes += EntryBytes + key.Length;
+            Bytes += entry.Bytes;
         }
 
         // Outside the lock, because the gateway may run on this thread.
@@ -93,9 +115,9 @@ internal sealed class KeyDeadlines(double maxDrift)
     }
 
     /// <summary>Takes keys that are due. Each is due again after <paramref name="retry"/>, among the others.</summary>
-    public List<ExpireKey> TakeDue(bool owned, int count, TimeSpan now, TimeSpan retry)
+    public List<ExpiringKey> TakeDue(bool owned, int count, TimeSpan now, TimeSpan retry)
     {
-        var (due, queue) = (new List<ExpireKey>(), owned ? _owned : _others);
+        var (due, queue) = (new List<ExpiringKey>(), owned ? _owned : _others);
         lock (_gate)
         {
             while (due.Count < count && queue.Min is { } entry && entry.Due <= now)
@@ -103,20 +125,19 @@ internal sealed class KeyDeadlines(double maxDrift)
                 queue.Remove(entry);
                 entry.Due = now + retry;
                 _others.Add(entry);
-                due.Add(new ExpireKey(entry.Key, entry.Revision, entry.Renewals));
+                due.Add(entry.State);
             }
         }
 
         return due;
     }
 
-    /// <summary>The command was executed, so the key is deleted or has a newer state.</summary>
-    public void Forget(ExpireKey done)
+    /// <summary>The expiry was executed, so the key no longer has that state.</summary>
+    public void Forget(ExpiringKey done)
     {
         lock (_gate)
         {
-            if (_entries.TryGetValue(done.Key, out var entry)
-                && (entry.Revision, entry.Renewals) == (done.Revision, done.Renewals))
+            if (_entries.TryGetValue(done.Key, out var entry) && entry.State == done)
             {
                 Remove(entry);
             }
@@ -125,22 +146,20 @@ internal sealed class KeyDeadlines(double maxDrift)
 
     private void Remove(Entry entry)
     {
-        _entries.Remove(entry.Key);
+        _entries.Remove(entry.State.Key);
         _ = _owned.Remove(entry) || _others.Remove(entry);
-        Bytes -= EntryBytes + entry.Key.Length;
+        Bytes -= entry.Bytes;
     }
 
     /// <param name="number">Orders entries that are due at the same time.</param>
-    private sealed class Entry(ObjectKey key, long revision, long renewals, long number)
+    private sealed class Entry(ExpiringKey state, long number)
     {
         public static readonly Comparer<Entry> ByDue = Comparer<Entry>.Create(
             static (left, right) => (left.Due, left.Number).CompareTo((right.Due, right.Number)));
 
-        public ObjectKey Key => key;
+        public ExpiringKey State => state;
 
-        public long Revision => revision;
-
-        public long Renewals => renewals;
+        public int Bytes => EntryBytes + state.Key.Length + (state.Lock is null ? 0 : LockBytes);
 
         public long Number => number;
 

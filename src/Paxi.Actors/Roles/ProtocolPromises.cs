@@ -49,6 +49,9 @@ public sealed record ProtocolPromises(
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;
 
+    /// <summary>Whether a lock is a record in a single key, which the replicas expire.</summary>
+    internal bool HasKeyLocks => Transactions && !OneLog;
+
     /// <summary>
     /// For a protocol with slots: whether they are decided without any leader or owner, so that none is expected.
     /// </summary>

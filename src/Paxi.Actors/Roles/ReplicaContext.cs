@@ -282,6 +282,13 @@ public sealed record ReplicaContext
         ObjectStates = (machine, limits) => monitor.Attach(ObjectStates(machine, limits), this),
     };
 
+    /// <summary>A copy whose replicated states report their locks to the <see cref="StoreMonitor"/>.</summary>
+    internal ReplicaContext FollowingLocks(ITimeProvider clock) => this with
+    {
+        ReplicatedState = (machine, limits) =>
+            ReplicatedState(StoreMonitor?.FollowLocks(machine, this, clock) ?? machine, limits),
+    };
+
     /// <summary>Called before the roles are stopped for the next epoch.</summary>
     internal void EndEpoch() => Volatile.Write(ref _endsEpoch.Value, true);
 

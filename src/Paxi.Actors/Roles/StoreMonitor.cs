@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StoreGates;
 
@@ -83,17 +84,17 @@ internal sealed class StoreMonitor
         }
     }
 
-    /// <summary>Follows the decided states of keys, for their leases.</summary>
+    /// <summary>Follows the decided states of keys, for their leases and locks.</summary>
     /// <returns>The same states.</returns>
     public ObjectStates Attach(ObjectStates states, ReplicaContext context)
     {
         var (deadlines, self, members) = (DeadlinesOf(context), context.Self, context.Members);
-        states.Decided = (key, record, owner, now) =>
+        states.Decided = (key, record, lockRecord, owner, now) =>
         {
-            Raise(FeatureLevel.PerKey);
-            if (record.Facts.Lease != 0 || !deadlines.IsEmpty)
+            Raise(record.Facts.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);
+            if (record.Facts.Lease != 0 || lockRecord is not null || !deadlines.IsEmpty)
             {
-                deadlines.Note(key, record, owner == self ? TimeSpan.Zero : DelayAfter(owner), now);
+                deadlines.Note(key, record, lockRecord, owner == self ? TimeSpan.Zero : DelayAfter(owner), now);
             }
         };
         return states;
@@ -101,6 +102,18 @@ internal sealed class StoreMonitor
         // The owner's zone comes first, so that the key stays there if only the owner has failed.
         TimeSpan DelayAfter(ReplicaId owner) => FirstDelay + (DelayStep * members.Count(member => member != owner
             && (member.Zone != owner.Zone, member).CompareTo((self.Zone != owner.Zone, self)) < 0));
+    }
+
+    /// <summary>
+    /// Follows the locks of a store whose keys have no owners. Every replica that has a lock proposes its expiry.
+    /// </summary>
+    /// <returns>The same machine.</returns>
+    public IStateMachine FollowLocks(IStateMachine machine, ReplicaContext context, ITimeProvider clock)
+    {
+        var deadlines = DeadlinesOf(context);
+        IWrappedMachine.StoreWithin(machine)?.FollowLocks((key, value) =>
+            deadlines.Note(key, default, LockRecord.ParseHeader(value, out _), TimeSpan.Zero, clock.MonotonicClock));
+        return machine;
     }
 
     /// <returns>The same one.</returns>

@@ -2,6 +2,7 @@ using System.Buffers;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -97,7 +98,7 @@ public abstract class ObjectStates
 
     /// <summary>
     /// Tells the replica that an object has a new decided state, after a slot or a restore, so that it can expire keys
-    /// that have a time to live. Never call it for a state that is only tried or borrowed.
+    /// and locks that have a time to live. Never call it for a state that is only tried or borrowed.
     /// </summary>
     /// <param name="key">The object.</param>
     /// <param name="state">What <see cref="WriteObject"/> wrote; null for the state that this instance has.</param>
@@ -105,14 +106,18 @@ public abstract class ObjectStates
     /// <param name="now">The monotonic clock of the actor system.</param>
     public void ReportDecided(ObjectKey key, byte[]? state, ReplicaId owner, TimeSpan now)
     {
-        if (Decided is { } decided && RecordOf(key, state) is { Facts.Mod: > 0 } record)
+        var (record, lockRecord) = Decided is null ? default : (RecordOf(key, state), LockOf(key, state));
+        if (record.Facts.Mod > 0 || lockRecord is not null)
         {
-            decided(key, record, owner, now);
+            Decided!(key, record, lockRecord, owner, now);
         }
     }
 
-    /// <summary>Gets what <see cref="ReportDecided"/> is told of keys that have a revision.</summary>
-    internal Action<ObjectKey, KeyRecord, ReplicaId, TimeSpan>? Decided { get; set; }
+    /// <summary>Gets what <see cref="ReportDecided"/> is told of locks, and of keys that have a revision.</summary>
+    internal Action<ObjectKey, KeyRecord, LockRecord?, ReplicaId, TimeSpan>? Decided { get; set; }
+
+    /// <summary>Null unless the object is a key of the key-value store that holds the record of a lock.</summary>
+    internal virtual LockRecord? LockOf(ObjectKey key, byte[]? state) => null;
 
     /// <summary>All 0 unless the object is a key of the key-value store that has a revision.</summary>
     internal virtual KeyRecord RecordOf(ObjectKey key, byte[]? state) => default;

@@ -6,6 +6,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;
@@ -255,10 +256,29 @@ public sealed class ReplicatedObjects : ObjectStates
     public override bool LoadsEagerly(ObjectKey key) => _store is not null && LockWrites.IsLockKey(key.Span, lease: 0);
 
     internal override KeyRecord RecordOf(ObjectKey key, byte[]? state) =>
-        state is null ? _store?.RecordOf(key) ?? default : RecordIn(state);
+        state is null ? _store?.RecordOf(key) ?? default : RecordIn(state, out _);
 
-    private KeyRecord RecordIn(byte[] state)
+    internal override LockRecord? LockOf(ObjectKey key, byte[]? state)
     {
+        if (_store is null || !LockWrites.IsStateKey(key.Span))
+        {
+            return null;
+        }
+
+        if (state is null)
+        {
+            var versions = _store.VersionsOf(key);
+            return versions.IsAbsent ? null : LockRecord.ParseHeader(versions.Newest, out _);
+        }
+
+        RecordIn(state, out var newest);
+        return LockRecord.ParseHeader(newest.Span, out _);
+    }
+
+    /// <param name="newest">The key's value; empty if it has none.</param>
+    private KeyRecord RecordIn(byte[] state, out ReadOnlyMemory<byte> newest)
+    {
+        newest = default;
         if (_store is null || state.Length <= ChecksumBytes)
         {
             return default;
@@ -268,7 +288,11 @@ public sealed class ReplicatedObjects : ObjectStates
         {
             var reader = new WireReader(state.AsMemory(..^ChecksumBytes));
             ObjectSessions.Read(ref reader, _maxSessions);
-            return KeyRevisions.ReadHeader(IWrappedMachine.StateWithin(_machine, reader.Raw(reader.Remaining)), out _);
+            var record = KeyRevisions.ReadHeader(
+                IWrappedMachine.StateWithin(_machine, reader.Raw(reader.Remaining)), out var versions);
+            reader = new WireReader(versions);
+            newest = versions.IsEmpty || reader.VarUInt() == 0 ? default : reader.Bytes();
+            return record;
         }
         catch (WireFormatException)
         {

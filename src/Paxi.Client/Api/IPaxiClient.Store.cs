@@ -120,7 +120,7 @@ public partial interface IPaxiClient
         ClientLocks.AcquireAsync(StoreClient.Of(this), name, options, cancellation);
 
     /// <summary>Acquires a lock if nobody holds it or waits for it. Otherwise returns null.</summary>
-    /// <remarks>Without a total order, it may wait for the time to live of a holder that seems dead.</remarks>
+    /// <remarks>A replica of a release that expires no locks makes it wait for a holder that seems dead.</remarks>
     /// <exception cref="PaxiException">The store did not answer. The lock is not held.</exception>
     Task<IHeldLock?> TryAcquireLockAsync(
         string name, LockOptions? options = null, CancellationToken cancellation = default) =>
@@ -135,7 +135,7 @@ public partial interface IPaxiClient
         ClientLocks.ElectAsync(StoreClient.Of(this), name, value, options, cancellation);
 
     /// <summary>Reads the entry of the current leader or lock holder. Returns null if there is none.</summary>
-    /// <remarks>Without a total order, it may wait for the time to live of a holder that seems dead.</remarks>
+    /// <remarks>A replica of a release that expires no locks makes it wait for a holder that seems dead.</remarks>
     Task<StoreEntry?> LeaderAsync(string name, CancellationToken cancellation = default) =>
         ClientLocks.LeaderAsync(StoreClient.Of(this), name, cancellation);
 

@@ -56,7 +56,7 @@ internal sealed class HeldKeyLock(KeyLockClient locks, LockTenure tenure, HeldLe
     public async ValueTask DisposeAsync()
     {
         await lease.DisposeAsync().ConfigureAwait(false);
-        locks.RememberRelease(Name, tenure.First);
+        locks.RememberRelease(Name, tenure.Released);
     }
 
     private StoreRefusedException Deposed() =>

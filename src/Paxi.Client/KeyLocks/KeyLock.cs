@@ -20,9 +20,6 @@ internal sealed class KeyLock(string name)
     /// </summary>
     public string Next { get; } = name + "/.lock/next";
 
-    /// <summary>Holds the <see cref="EarlierWaits"/> for a holder that seems dead.</summary>
-    public string Waited { get; } = name + "/.lock/waited";
-
     /// <summary>
     /// The value that a command of this class found; null if the key was absent or the command wrote.
     /// </summary>
@@ -32,6 +29,12 @@ internal sealed class KeyLock(string name)
     public Conditional ReadState(ReadMode mode) => new([], [Read(State)], []) { Mode = mode };
 
     public Conditional ReadClaim(ReadMode mode) => new([], [Read(Next)], []) { Mode = mode };
+
+    /// <summary>
+    /// Reads a past revision, which the nearest replica refuses with a list of what it offers instead. See
+    /// <see cref="LockExpiry.Offer"/>.
+    /// </summary>
+    public Conditional AskAboutExpiry() => new([], [Read(State) with { Revision = 1 }], []) { Mode = ReadMode.Any };
 
     /// <param name="expected">Null if the key must be absent.</param>
     public Conditional Replace(LockRecord? expected, LockRecord record) =>
@@ -43,8 +46,9 @@ internal sealed class KeyLock(string name)
         [Write(record)],
         [Read(State)]);
 
-    public Conditional Release(LockRecord record) =>
-        new(BeginsWith(record.TenurePrefix), [Write(record.Released())], []);
+    /// <param name="released">What to write, if it is not the plain released form of the record.</param>
+    public Conditional Release(LockRecord record, LockRecord? released = null) =>
+        new(BeginsWith(record.TenurePrefix), [Write(released ?? record.Released())], []);
 
     /// <summary>Undoes a <see cref="Replace"/> of unknown outcome, or prevents it if it has not arrived yet.</summary>
     public Conditional Abandon(LockRecord? expected, LockRecord record) =>
@@ -61,12 +65,6 @@ internal sealed class KeyLock(string name)
 
     public Conditional RemoveClaim(ReadOnlyMemory<byte> claim) =>
         new([Condition.Holds(Next, claim)], [new DeleteRange(KeyRange.Of(Next))], []);
-
-    public Conditional ReadWaited() => new([], [Read(Waited)], []) { Mode = ReadMode.Any };
-
-    public Conditional WriteWaited(string text) => new([], [new Put(Waited, Encoding.ASCII.GetBytes(text))], []);
-
-    public Conditional RemoveWaited() => new([], [new DeleteRange(KeyRange.Of(Waited))], []);
 
     private static Scan Read(string key) => new(KeyRange.Of(key));
 

@@ -113,8 +113,8 @@ internal sealed class KeyLockClient
     /// The replica that this client reads from may not have heard of the release yet. If the release has failed, the
     /// next acquisition finds that out.
     /// </summary>
-    public void RememberRelease(string name, LockRecord record) =>
-        Remember(name, new LockSighting(record.Released(), Store.Now), unlessLater: true);
+    public void RememberRelease(string name, LockRecord released) =>
+        Remember(name, new LockSighting(released, Store.Now), unlessLater: true);
 
     /// <summary>Sends the commands of the steps and makes their pauses.</summary>
     /// <exception cref="PaxiException">
@@ -127,6 +127,12 @@ internal sealed class KeyLockClient
         long? failingSince = null;
         foreach (var step in steps)
         {
+            if (step.Posted is not null)
+            {
+                StoreClient.Detach(() => PostAsync(step));
+                continue;
+            }
+
             var sentAt = Store.Now;
             if (step.Commands.Count == 0)
             {
@@ -169,6 +175,14 @@ internal sealed class KeyLockClient
                 Error = $"locks need a linearizable compare-and-set, which this protocol lacks: {reply.Error}",
             }
             : reply);
+
+    private async Task PostAsync(LockStep step)
+    {
+        if (await Store.SendAsync(step.Commands[0], Store.Closed).ConfigureAwait(false) is { Outcome: Outcome.Done })
+        {
+            step.Posted!();
+        }
+    }
 
     private bool IsTransient(Reply reply) =>
         Store.IsTransient(reply) || (_hasBegun && reply.Store is StoreRefusal { Fault: StoreFault.NotBegun });
@@ -226,7 +240,10 @@ internal sealed class KeyLockClient
 
             if (sighting is not null)
             {
-                _sightings[name] = sighting with { Record = sighting.Record with { Value = default } };
+                var claim = sighting.Record is { IsHeld: false, Value: { Length: <= LockTurn.MaxClaimBytes } value }
+                    ? value.ToArray()
+                    : null;
+                _sightings[name] = sighting with { Record = sighting.Record with { Value = claim } };
             }
         }
     }

@@ -2,9 +2,7 @@ using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
-/// <summary>
-/// Finds out who holds a lock, without writing. Nothing removes the record of a holder that has died.
-/// </summary>
+/// <summary>Finds out who holds a lock, without writing.</summary>
 internal sealed class LeaderReader(LockView view)
 {
     /// <summary>How often an observer checks that its replica is not merely cut off, while nobody leads.</summary>
@@ -14,8 +12,8 @@ internal sealed class LeaderReader(LockView view)
     public LockRecord? Leader { get; private set; }
 
     /// <summary>
-    /// Reads linearizably. If the wall clocks suggest that the holder has died, it goes on until the record changes or
-    /// has stayed the same for its time to live.
+    /// Reads linearizably. If it <see cref="LockView.MustOutwait"/>, it goes on until the record changes or has stayed
+    /// the same for its time to live.
     /// </summary>
     public IEnumerable<LockStep> Read()
     {
@@ -30,7 +28,17 @@ internal sealed class LeaderReader(LockView view)
             }
 
             Leader = view.Record is { IsHeld: true } held && !(wasFree && held.IsSameWrite(before)) ? held : null;
-            if (Leader?.SeemsAbandoned(view.Clock.WallTime) != true || (isRepeated && !Leader.IsSameWrite(first)))
+            if (Leader is null || (isRepeated && !Leader.IsSameWrite(first)))
+            {
+                yield break;
+            }
+
+            foreach (var step in view.AskAboutExpiry())
+            {
+                yield return step;
+            }
+
+            if (!view.MustOutwait)
             {
                 yield break;
             }

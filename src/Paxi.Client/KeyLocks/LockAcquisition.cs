@@ -8,7 +8,9 @@ internal enum LockWait : byte
     /// <summary>Until it has the lock.</summary>
     UntilAcquired,
 
-    /// <summary>Only to find out whether the holder, or the waiter whose turn it is, has died.</summary>
+    /// <summary>
+    /// Only if it <see cref="LockView.MustOutwait"/>. It leaves a lock that was just released to its claimant.
+    /// </summary>
     ForTheDead,
 
     /// <summary>
@@ -27,10 +29,7 @@ internal sealed class LockAcquisition(
 {
     private readonly TimeSpan _timeToLive = KeyLockLimits.Checked(timeToLive);
     private readonly ReadOnlyMemory<byte> _value = KeyLockLimits.Checked(value);
-    private readonly LockTurn _turn = new(view, id);
-
-    /// <summary>Null for a caller that keeps its view, and so needs no other process's waits.</summary>
-    private readonly EarlierWaits? _earlier = wait == LockWait.Never ? null : new(view);
+    private readonly LockTurn _turn = new(view, id, waits: wait == LockWait.UntilAcquired);
 
     /// <summary>The replacement that has been sent, and has not been seen to fail.</summary>
     private (LockRecord? Expected, LockRecord Record)? _sent;
@@ -48,11 +47,7 @@ internal sealed class LockAcquisition(
 
     /// <summary>What to send if the steps were not run to their end, or the tenure is not used.</summary>
     public IEnumerable<Conditional> Cleanup =>
-        new[]
-        {
-            _sent is var (expected, record) ? Keys.Abandon(expected, record) : _earlier?.Handover,
-            _turn.Withdrawal,
-        }.OfType<Conditional>();
+        _sent is var (expected, record) ? _turn.Cleanup.Prepend(Keys.Abandon(expected, record)) : _turn.Cleanup;
 
     private KeyLock Keys => view.Keys;
 
@@ -90,7 +85,7 @@ internal sealed class LockAcquisition(
     }
 
     /// <summary>
-    /// It gives up only if a linearizable read shows a holder, or the record changes after such a read.
+    /// It gives up only if linearizable reads show a holder or a claimant, or the record changes after such a read.
     /// </summary>
     private IEnumerable<LockStep> Try()
     {
@@ -104,14 +99,18 @@ internal sealed class LockAcquisition(
             yield return step;
         }
 
-        var (since, confirmed) = (Now, view.Record);
-        while (Tenure is null && IsUnchanged())
+        var confirmation = Tenure is not null || wait == LockWait.Never ? []
+            : !IsAvailable ? view.AskAboutExpiry()
+            : _turn.IsAnothers ? _turn.Confirm()
+            : [];
+        foreach (var step in confirmation)
         {
-            if (!IsAvailable && (wait == LockWait.Never || !confirmed!.SeemsAbandoned(view.Clock.WallTime)))
-            {
-                yield break;
-            }
+            yield return step;
+        }
 
+        var (since, confirmed) = (Now, view.Record);
+        while (Tenure is null && IsUnchanged() && (IsAvailable ? !_turn.IsAnothers : view.MustOutwait))
+        {
             foreach (var step in AcquireIfAvailable())
             {
                 yield return step;
@@ -121,6 +120,12 @@ internal sealed class LockAcquisition(
             {
                 yield return step;
             }
+        }
+
+        // While it waited, a replica of a later release may have expired the lock.
+        foreach (var step in Tenure is null && view.MustOutwait ? AcquireIfAvailable() : [])
+        {
+            yield return step;
         }
 
         bool IsUnchanged() => confirmed?.IsSameWrite(view.Record) ?? view.Record is null;
@@ -136,18 +141,13 @@ internal sealed class LockAcquisition(
         {
             yield return step;
         }
-
-        foreach (var step in _earlier?.Read() ?? [])
-        {
-            yield return step;
-        }
     }
 
     private IEnumerable<LockStep> AcquireIfAvailable()
     {
-        foreach (var step in IsAvailable && _turn.IsAnothers ? _turn.Defer() : [])
+        if (IsAvailable && _turn.IsAnothers)
         {
-            yield return step;
+            _turn.Defer();
         }
 
         foreach (var step in IsAvailable && !_turn.IsAnothers ? Replace() : [])
@@ -183,12 +183,12 @@ internal sealed class LockAcquisition(
         }
 
         view.Take(record);
-        foreach (var removal in new[] { _turn.Withdrawal, _earlier?.Removal }.OfType<Conditional>())
+        foreach (var step in _turn.End(tenure))
         {
-            yield return LockStep.TrySend(removal);
+            yield return step;
         }
 
-        // If all that took long, the holder would begin with little time left.
+        // If the write took long, the holder would begin with little time left.
         if (Now - RenewedAt > _timeToLive.Ticks / 3)
         {
             var sentAt = Now;

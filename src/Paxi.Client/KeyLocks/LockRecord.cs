@@ -4,7 +4,7 @@ using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.Store;
 
-// Without a total order of all commands there are no leases, so a lock is a record in one key, NAME/.lock/state:
+// Without a total order of all commands, a lock is a record in one key, NAME/.lock/state:
 //
 //   paxi-lock/1 FENCE held|released HOLDER WRITE TTL WRITTEN VERSION VALUE
 //
@@ -12,20 +12,23 @@ namespace Paxi.Actors.Store;
 // late or twice changes nothing, and "this holder still holds" is a comparison of the value.
 //
 //   acquire   Replace the exact record that was read. It must be released, or the contender must have seen it
-//             unchanged for its time to live on the contender's own monotonic clock. Contenders that follow each
-//             other may add up their waits (EarlierWaits).
+//             unchanged for its time to live on the contender's own monotonic clock.
 //   renew     Write the same fence and holder with a greater WRITE. The holder relies on the lock for nine tenths of
 //             the time to live from before it made that record. No contender can have seen the record earlier.
 //   release   Write "released". The key stays, so that the next fence is greater.
+//   expire    A replica that has seen a held record unchanged for its time to live releases exactly that record
+//             (LockExpiry). This is safe for the same reason as a contender's replacement.
 //
 // Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether the
-// holder may have died. A fence is at least the wall time, so that it also grows after the key was deleted or restored.
+// holder or a claimant may have died. A fence is at least the wall time, so that it also grows after the key was
+// deleted, or restored from an old backup.
 
 /// <summary>One value of a lock's key.</summary>
 /// <param name="Holder">The random ID of the acquisition.</param>
 /// <param name="Write">Counts the writes of one holder.</param>
 /// <param name="WrittenAt">By the holder's wall clock, in microseconds since 1970.</param>
 /// <param name="Version">Counts the values of one holder, from 1.</param>
+/// <param name="Value">The holder's value. After a release, it may be a claim that is void (see LockTurn).</param>
 internal sealed record LockRecord(
     long Fence, bool IsHeld, long Holder, long Write, TimeSpan TimeToLive, long WrittenAt, long Version,
     ReadOnlyMemory<byte> Value)
@@ -44,9 +47,14 @@ internal sealed record LockRecord(
         FormattableString.Invariant($"{Format} {Fence:D19} {(IsHeld ? "held" : "released")} {Holder:x16} {Write:D19}");
 
     /// <summary>Returns null if the bytes are not a record, as this class would write it.</summary>
-    public static LockRecord? Parse(ReadOnlyMemory<byte> bytes)
+    public static LockRecord? Parse(ReadOnlyMemory<byte> bytes) =>
+        ParseHeader(bytes.Span, out var length) is { } record ? record with { Value = bytes[length..] } : null;
+
+    /// <summary>The same, without the value.</summary>
+    public static LockRecord? ParseHeader(ReadOnlySpan<byte> bytes, out int length)
     {
-        var head = Encoding.Latin1.GetString(bytes.Span[..Math.Min(bytes.Length, MaxHeaderBytes)]);
+        length = 0;
+        var head = Encoding.Latin1.GetString(bytes[..Math.Min(bytes.Length, MaxHeaderBytes)]);
         if (head.Split(' ', Fields + 1) is not
             [Format, var fence, var state, var holder, var write, var timeToLive, var written, var version, _])
         {
@@ -64,9 +72,8 @@ internal sealed record LockRecord(
             Number(fence), state == "held", Number(holder, NumberStyles.AllowHexSpecifier), Number(write),
             TimeSpan.FromMilliseconds(milliseconds), Number(written), Number(version), default);
         var header = record.Header();
-        return head.StartsWith(header, StringComparison.Ordinal)
-            ? record with { Value = bytes[header.Length..] }
-            : null;
+        length = header.Length;
+        return head.StartsWith(header, StringComparison.Ordinal) ? record : null;
     }
 
     public byte[] ToBytes() => [.. Encoding.ASCII.GetBytes(Header()), .. Value.Span];
@@ -90,8 +97,10 @@ internal sealed record LockRecord(
     /// <summary>
     /// Whether the wall clocks suggest that the holder has died. They may be wrong in either direction.
     /// </summary>
-    public bool SeemsAbandoned(long wallTime) =>
-        Math.Abs((double)wallTime - WrittenAt) > TimeToLive.TotalMicroseconds;
+    public bool SeemsAbandoned(long wallTime) => SeemsOlder(TimeToLive, wallTime);
+
+    public bool SeemsOlder(TimeSpan age, long wallTime) =>
+        Math.Abs((double)wallTime - WrittenAt) > age.TotalMicroseconds;
 
     /// <summary>Text that is no number gives 0, which is written differently, so the record is refused.</summary>
     private static long Number(string text, NumberStyles style = NumberStyles.None) =>

@@ -24,6 +24,11 @@ internal sealed class LockStep
     /// </summary>
     public bool IsRequired { get; private init; }
 
+    /// <summary>
+    /// If it is set, whoever runs the steps does not wait for the one command, and calls this when that is done.
+    /// </summary>
+    public Action? Posted { get; private init; }
+
     /// <summary>Whoever runs the steps fills in one for each command.</summary>
     public Reply[] Replies { get; }
 
@@ -34,6 +39,8 @@ internal sealed class LockStep
         new([required, .. optional.Select(Brief)], default) { IsRequired = true };
 
     public static LockStep TrySend(Conditional optional) => new([Brief(optional)], default);
+
+    public static LockStep Post(Conditional optional, Action done) => new([Brief(optional)], default) { Posted = done };
 
     /// <summary>The pause before the next poll, which grows with the time that has been waited, in ticks.</summary>
     public static LockStep Poll(long waited) =>

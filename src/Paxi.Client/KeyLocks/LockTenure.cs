@@ -7,6 +7,7 @@ internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first
 {
     private readonly Lock _gate = new();
     private LockRecord _last = first;
+    private volatile byte[]? _voidClaim;
 
     public KeyLock Keys => keys;
 
@@ -14,6 +15,16 @@ internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first
     public LockRecord First { get; } = first;
 
     public Condition IsHeld => keys.IsHeld(First);
+
+    /// <summary>A claim that this holder has passed over and has not yet managed to remove.</summary>
+    public byte[]? VoidClaim
+    {
+        get => _voidClaim;
+        set => _voidClaim = value;
+    }
+
+    /// <summary>The record that a release writes now.</summary>
+    public LockRecord Released => First.Released() with { WrittenAt = clock.WallTime, Value = VoidClaim };
 
     /// <summary>It carries the latest value, so it also completes a proclamation.</summary>
     public Conditional Renewal()
@@ -29,7 +40,7 @@ internal sealed class LockTenure(KeyLock keys, LockClock clock, LockRecord first
     public bool IsRenewed(ConditionalResult result) =>
         result.Succeeded || (KeyLock.Found(result) is { } bytes && First.IsSameTenure(LockRecord.Parse(bytes)));
 
-    public Conditional Release() => keys.Release(First);
+    public Conditional Release() => keys.Release(First, Released);
 
     /// <summary>Sets the value that all later renewals write.</summary>
     /// <exception cref="PaxiFailedException">It is too long.</exception>

@@ -1,4 +1,5 @@
 using System.Text;
+using Paxi.Actors.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -6,9 +7,17 @@ namespace Paxi.Actors.Store;
 /// Keeps a contender near the owner from shutting out a distant one. A waiter writes a claim to a second key, so the
 /// lock's own key gets no request from it. The claim begins with the fence that the waiter first saw, and the smallest
 /// claim wins. The others leave a free lock to that waiter. Later waiters see greater fences, so each gets its turn.
+/// <para>
+/// A claim is void once its waiter has held the lock, or another holder has passed it over. The lock's record shows
+/// both, so a claim that cannot be removed, because its key's zone is down, delays only one acquisition.
+/// </para>
 /// </summary>
-internal sealed class LockTurn(LockView view, long id)
+/// <param name="waits">Whether the contender can wait for <see cref="ClaimTimeout"/> on its own clock.</param>
+internal sealed class LockTurn(LockView view, long id, bool waits)
 {
+    /// <summary>More than a claim takes.</summary>
+    public const int MaxClaimBytes = 64;
+
     /// <summary>How long a free lock is left to the waiter that has claimed it, which may have died.</summary>
     public static readonly TimeSpan ClaimTimeout = TimeSpan.FromSeconds(2);
 
@@ -17,33 +26,68 @@ internal sealed class LockTurn(LockView view, long id)
 
     private static readonly TimeSpan ClaimInterval = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>A waiter does not look at the lock while its claim is unanswered, so it rarely repeats one.</summary>
+    private static readonly TimeSpan FailedClaimInterval = TimeSpan.FromSeconds(5);
+
     private long _claimAt = view.Clock.Now + FirstClaimDelay.Ticks;
     private string? _own;
     private ReadOnlyMemory<byte>? _claim;
     private (LockRecord? Record, long Since)? _deferring;
 
-    /// <summary>Whether the last claim that was seen is another waiter's.</summary>
-    public bool IsAnothers => _claim is not null && !IsOwn;
+    /// <summary>Whether a free lock must be left to another waiter.</summary>
+    public bool IsAnothers =>
+        _claim is { } claim && !IsOwn && !IsVoid(claim.Span) && (waits || !SeemsLapsed)
+        && !(DeferringSince is { } since && view.Clock.Now - since >= ClaimTimeout.Ticks);
 
     public bool IsOwn => _claim is { } claim && _own is not null && Ascii.Equals(claim.Span, _own);
 
-    /// <summary>Takes its claim back; null if it has made none.</summary>
-    public Conditional? Withdrawal => _own is null ? null : view.Keys.RemoveClaim(Encoding.ASCII.GetBytes(_own));
+    /// <summary>
+    /// What a contender sends when it gives up. It also removes a lapsed claim that it was waiting for, or calls with a
+    /// timeout below <see cref="ClaimTimeout"/> would all fail.
+    /// </summary>
+    public IEnumerable<Conditional> Cleanup => new[]
+    {
+        Withdrawal,
+        IsAnothers && DeferringSince is not null && SeemsLapsed ? view.Keys.RemoveClaim(_claim!.Value) : null,
+    }.OfType<Conditional>();
+
+    private Conditional? Withdrawal => _own is null ? null : view.Keys.RemoveClaim(Encoding.ASCII.GetBytes(_own));
+
+    /// <summary>Whether the wall clocks suggest that the claimant has had its time since the release.</summary>
+    private bool SeemsLapsed =>
+        view.Record is not { IsHeld: false } released || released.SeemsOlder(ClaimTimeout, view.Clock.WallTime);
+
+    private long? DeferringSince =>
+        _deferring is var (record, since) && (record?.IsSameWrite(view.Record) ?? view.Record is null) ? since : null;
 
     /// <param name="read">Of the claim's key; null if that could not be read.</param>
-    public void Take(ConditionalResult? read) => Take(read is null ? null : KeyLock.Found(read));
-
-    /// <summary>While the lock is free: removes another's claim after <see cref="ClaimTimeout"/>.</summary>
-    public IEnumerable<LockStep> Defer()
+    public void Take(ConditionalResult? read)
     {
-        if (_deferring is not var (record, since) || !(record?.IsSameWrite(view.Record) ?? view.Record is null))
+        var claim = read is null ? null : KeyLock.Found(read);
+        if (claim is not { } now || _claim is not { } before || !now.Span.SequenceEqual(before.Span))
         {
-            _deferring = (view.Record, view.Clock.Now);
+            _deferring = null;
         }
-        else if (view.Clock.Now - since >= ClaimTimeout.Ticks)
+
+        _claim = claim;
+    }
+
+    /// <summary>The lock is free and left to another. This starts the <see cref="ClaimTimeout"/>.</summary>
+    public void Defer() => _deferring = (view.Record, DeferringSince ?? view.Clock.Now);
+
+    /// <summary>Reads the claim linearizably, because the nearest replica may not know that it was withdrawn.</summary>
+    public IEnumerable<LockStep> Confirm()
+    {
+        var read = LockStep.TrySend(view.Keys.ReadClaim(ReadMode.Log));
+        yield return read;
+        if (read.Result is { } result)
         {
-            yield return LockStep.TrySend(view.Keys.RemoveClaim(_claim!.Value));
-            Take(claim: null);
+            Take(result);
+        }
+        else
+        {
+            // No waiter can write or withdraw a claim now, so it counts as timed out.
+            _deferring = (view.Record, view.Clock.Now - ClaimTimeout.Ticks);
         }
     }
 
@@ -58,18 +102,29 @@ internal sealed class LockTurn(LockView view, long id)
         _own ??= FormattableString.Invariant($"{view.Record?.Fence ?? 0:D19} {id:x16}");
         if (_claim is not { } claim || claim.Span.SequenceCompareTo(Encoding.ASCII.GetBytes(_own)) > 0)
         {
-            yield return LockStep.TrySend(view.Keys.Claim(_own));
-            _claimAt = view.Clock.Now + ClaimInterval.Ticks;
+            var write = LockStep.TrySend(view.Keys.Claim(_own));
+            yield return write;
+            _claimAt = view.Clock.Now + (write.Result is null ? FailedClaimInterval : ClaimInterval).Ticks;
         }
     }
 
-    private void Take(ReadOnlyMemory<byte>? claim)
+    /// <summary>Removes the new holder's claim and one that it has passed over, without waiting.</summary>
+    public IEnumerable<LockStep> End(LockTenure tenure)
     {
-        if (claim is not { } now || _claim is not { } before || !now.Span.SequenceEqual(before.Span))
+        if (Withdrawal is { } withdrawal)
         {
-            _deferring = null;
+            yield return LockStep.Post(withdrawal, static () => { });
         }
 
-        _claim = claim;
+        if (_claim is { } claim && !IsOwn)
+        {
+            // After the removal, the same claim can only be the new one of a living waiter.
+            tenure.VoidClaim = claim.Length <= MaxClaimBytes ? claim.ToArray() : null;
+            yield return LockStep.Post(view.Keys.RemoveClaim(claim), () => tenure.VoidClaim = null);
+        }
     }
+
+    private bool IsVoid(ReadOnlySpan<byte> claim) => view.Record is { } record
+        && (claim.EndsWith(Encoding.ASCII.GetBytes(FormattableString.Invariant($" {record.Holder:x16}")))
+            || (!record.IsHeld && claim.SequenceEqual(record.Value.Span)));
 }

@@ -37,6 +37,12 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
         Sighting is not { Record.IsHeld: true } held || clock.Now - held.Since >= held.Record.TimeToLive.Ticks;
 
     /// <summary>
+    /// Whether the holder seems dead and the replica is of a release up to 0.3.0, which expires no locks. Only waiting
+    /// for the time to live can then show that the lock is free.
+    /// </summary>
+    public bool MustOutwait { get; private set; }
+
+    /// <summary>
     /// Takes the result of a read in mode <see cref="ReadMode.Any"/>, unless it is older than the view.
     /// </summary>
     /// <returns>
@@ -68,9 +74,18 @@ internal sealed class LockView(KeyLock keys, LockClock clock, LockSighting? know
     public void Take(LockRecord? record) =>
         Sighting = record is null ? null : new(record, record.IsSameWrite(Record) ? Sighting!.Since : clock.Now);
 
-    /// <summary>The record of the view is known to have existed for at least this long.</summary>
-    public void TakeAge(TimeSpan age) =>
-        Sighting = Sighting! with { Since = Math.Min(Sighting.Since, clock.Now - age.Ticks) };
+    /// <summary>Sets <see cref="MustOutwait"/> for the held record of the view.</summary>
+    public IEnumerable<LockStep> AskAboutExpiry()
+    {
+        MustOutwait = false;
+        if (Record?.SeemsAbandoned(clock.WallTime) == true)
+        {
+            var ask = LockStep.TrySend(keys.AskAboutExpiry());
+            yield return ask;
+            MustOutwait = ask.Replies[0] is { Store: StoreRefusal { Fault: StoreFault.NoOrder }, Error: { } offers }
+                && !offers.Contains(LockExpiry.Offer, StringComparison.Ordinal);
+        }
+    }
 
     /// <summary>Reads linearizably, until that is done.</summary>
     public IEnumerable<LockStep> Confirm()

@@ -14,6 +14,7 @@ public sealed partial class KeyValueStore
     private StoreExecutor? _executor;
     private byte[] _command = [];
     private bool _hasNoOrder;
+    private Action<ObjectKey, ReadOnlySpan<byte>>? _lockChanged;
 
     /// <summary>The state to report to the replica. All fields are 0 until revisions are enabled.</summary>
     internal StoreNotification Notification => _mvcc is null ? default : Executor.Notification;
@@ -37,6 +38,17 @@ public sealed partial class KeyValueStore
     private StoreExecutor Executor =>
         _executor ??= new StoreExecutor(
             this, _mvcc ?? new MvccStore(_keys, 0, new History(0, 0)) { PerKey = _keyRevisions });
+
+    /// <summary>
+    /// Reports the record of each lock now, after each restore, and after each command that has changed it. The value
+    /// of a deleted key is empty. The rules of <see cref="StateChanged"/> apply.
+    /// </summary>
+    internal void FollowLocks(Action<ObjectKey, ReadOnlySpan<byte>> changed)
+    {
+        _lockChanged = changed;
+        _keys.TrackLocks();
+        ReportLocks();
+    }
 
     /// <summary>Freezes a range at the current revision. Several may be open at a time.</summary>
     /// <param name="range">The keys to read.</param>
@@ -139,6 +151,25 @@ public sealed partial class KeyValueStore
         _keyRevisions = new KeyRevisions();
         StateChanged?.Invoke(Notification);
         ReportRetention();
+        if (_lockChanged is { } changed)
+        {
+            FollowLocks(changed);
+        }
+    }
+
+    private void ReportLocks()
+    {
+        if (_keys.ChangedLocks is not { Count: > 0 } changed)
+        {
+            return;
+        }
+
+        foreach (var key in changed)
+        {
+            _lockChanged!(key, _keys.Find(key.Span, out var versions) >= 0 ? versions.Newest : []);
+        }
+
+        changed.Clear();
     }
 
     private void ReportRetention() => Retained?.Invoke(new RetentionNotification(

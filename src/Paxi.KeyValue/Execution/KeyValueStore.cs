@@ -144,6 +144,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
         }
 
         ReportRetention();
+        ReportLocks();
     }
 
     /// <inheritdoc/>

@@ -34,12 +34,26 @@ internal sealed class StoredKeys
     /// <summary>The memory that the keys of locks take. No command's effect may depend on it.</summary>
     public long LockBytes { get; private set; }
 
+    /// <summary>The keys of lock records that were written or removed. The reader clears it.</summary>
+    public List<ObjectKey>? ChangedLocks { get; private set; }
+
+    /// <summary>Starts <see cref="ChangedLocks"/> with the locks that exist.</summary>
+    public void TrackLocks()
+    {
+        ChangedLocks = [];
+        foreach (var number in _locks)
+        {
+            NoteLockChange(number);
+        }
+    }
+
     /// <summary>If the key with that number and lease belongs to a lock, counts it until it is removed.</summary>
     public void CountIfLock(int number, long lease)
     {
         if (LockWrites.IsLockKey(KeyOf(number), lease) && _locks.Add(number))
         {
             LockBytes += LockSizeOf(number);
+            NoteLockChange(number);
         }
     }
 
@@ -136,6 +150,7 @@ internal sealed class StoredKeys
         var versions = _table.VersionsOf(number);
         Bytes -= BufferWriting.SizeOfBytes(_table.KeyOf(number).Length) + versions.Size;
         OldVersionBytes -= versions.OldSize;
+        NoteLockChange(number);
         LockBytes -= _locks.Remove(number) ? LockSizeOf(number) : 0;
         _order.Remove(number);
         _table.Remove(number);
@@ -177,6 +192,15 @@ internal sealed class StoredKeys
     {
         Bytes += bytes;
         LockBytes += _locks.Contains(number) ? bytes : 0;
+        NoteLockChange(number);
+    }
+
+    private void NoteLockChange(int number)
+    {
+        if (ChangedLocks is not null && LockWrites.IsStateKey(KeyOf(number)))
+        {
+            ChangedLocks.Add(new ObjectKey(KeyOf(number)));
+        }
     }
 
     private long LockSizeOf(int number) => LockOverheadBytes + KeyOf(number).Length + VersionsOf(number).Size;

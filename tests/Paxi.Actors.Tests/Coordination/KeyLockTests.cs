@@ -1,18 +1,21 @@
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Coordination;
 
 /// <summary>
-/// Locks and elections on a store that refuses whatever needs a total order. Only the test moves the clock.
+/// Locks and elections on a store that refuses whatever needs a total order. Only the test moves the clock. The store
+/// expires no locks, like a replica of release 0.3.0.
 /// </summary>
 public sealed class KeyLockTests : IDisposable
 {
     private const string State = "job/.lock/state";
     private const string Next = "job/.lock/next";
+    private const string DeadClaim = "0000000000000000000 0000000000000001";
 
     private static readonly Reply NoOrder =
         Replies.Failed("no order") with { Store = new StoreRefusal(StoreFault.NoOrder, 0) };
@@ -24,6 +27,9 @@ public sealed class KeyLockTests : IDisposable
 
     private readonly UnsteadyClient _store = new();
     private readonly CancellationTokenSource _timeout = new(UnsteadyClient.Patience);
+
+    /// <summary>What the store says that it offers.</summary>
+    private string _offers = "conditions on single keys";
 
     public KeyLockTests() => Intercept(static (_, execute) => execute());
 
@@ -54,7 +60,7 @@ public sealed class KeyLockTests : IDisposable
         var second = await waiting;
         Assert.True(second.Fence > first.Fence);
         Assert.Equal((false, true), (await HoldsAsync(first), await HoldsAsync(second)));
-        Assert.Equal([State], _store.Keys());
+        await UnsteadyClient.UntilAsync(() => !_store.Keys().Contains(Next));
     }
 
     [Fact]
@@ -79,7 +85,7 @@ public sealed class KeyLockTests : IDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
         Assert.Equal([State], _store.Keys());
         Assert.All(
-            _store.Sent.OfType<Conditional>().Where(command => command.Mode != ReadMode.Any && !ScansRange(command)),
+            _store.Sent.OfType<Conditional>().Where(command => command.Mode != ReadMode.Any && !NeedsOrder(command)),
             command => Assert.Equal(KeyRange.Of(Next), command.When[0].Range));
     }
 
@@ -99,37 +105,18 @@ public sealed class KeyLockTests : IDisposable
         Assert.True(Record is { IsHeld: true, Fence: > 7 });
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Processes_that_give_up_early_add_up_their_waits_for_the_same_record(bool isRenewed)
+    [Fact]
+    public async Task Where_replicas_expire_locks_a_try_and_an_observer_only_read_and_answer_at_once()
     {
+        _offers = LockExpiry.Offer;
         Put(Old);
-        var now = 0L;
-        Assert.False(Attempt(seconds: 4));
-        Put(isRenewed ? Old with { Write = 2 } : Old);
-        Assert.False(Attempt(seconds: 4));
-        Assert.False(Attempt(seconds: 1.5));
-        Assert.Equal(!isRenewed, Attempt(seconds: 1));
-        Assert.Equal(isRenewed, _store.Keys().Contains("job/.lock/waited"));
+        Assert.Null(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
+        Assert.Equal("old", (await Client.LeaderAsync("job", _timeout.Token))!.Text);
+        Assert.All(_store.Sent.OfType<Conditional>(), command => Assert.True(StoreBodies.IsReadOnly(command)));
 
-        bool Attempt(double seconds)
-        {
-            var view = new LockView(new KeyLock("job"), new LockClock(() => now, _store.Clock.GetUtcNow));
-            var acquisition = new LockAcquisition(view, id: 2, Old.TimeToLive, default, LockWait.UntilAcquired);
-            var end = now + TimeSpan.FromSeconds(seconds).Ticks;
-            foreach (var step in acquisition.Steps().TakeWhile(_ => now < end))
-            {
-                now += step.Pause.Ticks;
-                step.Commands.Select(Execute).ToArray().CopyTo(step.Replies, 0);
-            }
-
-            _ = acquisition.Tenure is null ? acquisition.Cleanup.Select(Execute).ToArray() : null;
-            return acquisition.Tenure is not null;
-        }
-
-        Reply Execute(Conditional command) =>
-            new() { Outcome = Outcome.Done, Store = _store.Do<ConditionalResult>(command) };
+        _store.Do<ConditionalResult>(LockExpiry.Of(Encoding.UTF8.GetBytes(State), Old));
+        Assert.Null(await Client.LeaderAsync("job", _timeout.Token));
+        Assert.NotNull(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
     }
 
     [Fact]
@@ -138,7 +125,7 @@ public sealed class KeyLockTests : IDisposable
         Put(Old);
         var (attempt, leader) = (Client.TryAcquireLockAsync("job"), Client.LeaderAsync("job"));
         await UnsteadyClient.UntilAsync(
-            () => _store.Sent.Count(sent => sent is Conditional { Mode: ReadMode.Log } one && !ScansRange(one)) == 2);
+            () => _store.Sent.Count(sent => sent is Conditional { Mode: ReadMode.Log } one && !NeedsOrder(one)) == 2);
         await PolledAsync();
         Put(Old with { Write = 2 });
         Assert.Null(await attempt.WaitAsync(_timeout.Token));
@@ -158,15 +145,48 @@ public sealed class KeyLockTests : IDisposable
     }
 
     [Fact]
-    public async Task A_free_lock_is_left_to_a_waiter_until_its_claim_times_out()
+    public async Task A_waiter_leaves_a_free_lock_to_a_claimant_until_the_claim_times_out()
     {
-        _store.Put(Next, "0000000000000000000 0000000000000001");
-        var attempt = Client.TryAcquireLockAsync("job", null, _timeout.Token);
+        _store.Put(Next, DeadClaim);
+        var attempt = AcquireAsync();
         await PolledAsync();
         Assert.False(attempt.IsCompleted);
         _store.Clock.Advance(LockTurn.ClaimTimeout.TotalSeconds);
-        Assert.NotNull(await attempt);
-        Assert.Equal([State], _store.Keys());
+        await attempt;
+        await UnsteadyClient.UntilAsync(() => !_store.Keys().Contains(Next));
+    }
+
+    [Fact]
+    public async Task A_waiter_that_gives_up_removes_a_lapsed_claim()
+    {
+        _store.Put(Next, DeadClaim);
+        using var cancellation = new CancellationTokenSource();
+        var attempt = Client.AcquireLockAsync("job", null, cancellation.Token);
+        await PolledAsync();
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => attempt);
+        Assert.Empty(_store.Keys());
+    }
+
+    [Fact]
+    public async Task A_try_leaves_only_a_lock_that_was_just_released_to_its_claimant()
+    {
+        _store.Clock.Wall = DateTimeOffset.UnixEpoch.AddYears(50);
+        await (await AcquireAsync()).DisposeAsync();
+        _store.Put(Next, DeadClaim);
+        Assert.Null(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
+        _store.Clock.Wall += LockTurn.ClaimTimeout + TimeSpan.FromMilliseconds(10);
+        Assert.NotNull(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
+    }
+
+    [Fact]
+    public async Task A_claim_that_cannot_be_removed_is_passed_over_for_good()
+    {
+        _store.Put(Next, DeadClaim);
+        Intercept(static (command, execute) => command.Then is [DeleteRange] ? UnsteadyClient.Silence : execute());
+        await (await Client.TryAcquireLockAsync("job", null, _timeout.Token))!.DisposeAsync();
+        await (await AcquireAsync()).DisposeAsync();
+        Assert.NotNull(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
     }
 
     [Theory]
@@ -324,12 +344,12 @@ public sealed class KeyLockTests : IDisposable
     }
 
     private void Intercept(Func<Conditional, Func<Reply>, Reply> network) => _store.Network = (command, execute) =>
-        Task.FromResult(command is Conditional conditional && !ScansRange(conditional)
+        Task.FromResult(command is Conditional conditional && !NeedsOrder(conditional)
             ? network(conditional, execute)
-            : NoOrder);
+            : NoOrder with { Error = _offers });
 
-    private static bool ScansRange(Conditional command) =>
-        command.Then.OfType<Scan>().Any(static scan => !scan.Range.IsSingle);
+    private static bool NeedsOrder(Conditional command) =>
+        command.Then.OfType<Scan>().Any(static scan => !scan.Range.IsSingle || scan.Revision > 0);
 
     private Task<IHeldLock> AcquireAsync() => Client.AcquireLockAsync("job", null, _timeout.Token);
 

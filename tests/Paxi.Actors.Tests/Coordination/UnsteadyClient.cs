@@ -176,6 +176,11 @@ internal sealed class HandClock : TimeProvider
     /// <summary>Where it is set no timer fires, as when the thread pool is starved. It is told of the first.</summary>
     public TaskCompletionSource? Unserved { get; set; }
 
+    /// <summary>If it is set, the wall clock stands at this time.</summary>
+    public DateTimeOffset? Wall { get; set; }
+
+    public override DateTimeOffset GetUtcNow() => Wall ?? base.GetUtcNow();
+
     public void Advance(double seconds) => Interlocked.Add(ref _ticks, TimeSpan.FromSeconds(seconds).Ticks);
 
     public override long GetTimestamp() => Interlocked.Read(ref _ticks);

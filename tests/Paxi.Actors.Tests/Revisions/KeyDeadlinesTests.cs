@@ -13,12 +13,12 @@ public sealed class KeyDeadlinesTests
     {
         var (deadlines, key) = (new KeyDeadlines(maxDrift: 0), new ObjectKey("k"));
         var facts = new KeyFacts(2, 2, 1, KeyLeases.NewId(TimeSpan.FromSeconds(1), 7));
-        deadlines.Note(key, new KeyRecord(facts), TimeSpan.Zero, TimeSpan.Zero);
+        deadlines.Note(key, new KeyRecord(facts), null, TimeSpan.Zero, TimeSpan.Zero);
         var renewer = new Thread(() =>
         {
             for (var renewals = 1; renewals <= 100_000; renewals++)
             {
-                deadlines.Note(key, new KeyRecord(facts, renewals), TimeSpan.Zero, TimeSpan.Zero);
+                deadlines.Note(key, new KeyRecord(facts, renewals), null, TimeSpan.Zero, TimeSpan.Zero);
             }
         });
 

@@ -45,10 +45,13 @@ public sealed class LockReserveTests
         using var store = StartFull(algorithm);
         var keys = new KeyLock("job");
 
+        // Only clients up to release 0.3.0 write this key.
+        var waited = new Conditional([], [new Put("job/.lock/waited", "1"u8.ToArray())], []);
+
         Assert.All(
             [
                 keys.Replace(null, Record), keys.Renew(Record with { Write = 2 }), keys.Claim("1"),
-                keys.WriteWaited("1"), keys.Abandon(null, Record), keys.Release(Record),
+                waited, keys.Abandon(null, Record), keys.Release(Record),
             ],
             command => store.Do<ConditionalResult>(command));
         store.Refused(keys.Renew(Record with { Value = LargestValue }), StoreFault.Full);

@@ -1,0 +1,39 @@
+using System.Text;
+using Paxi.Actors.Revisions;
+
+namespace Paxi.Actors.Store;
+
+/// <summary>
+/// The command with which a replica releases the lock of a dead holder. It is an ordinary <see cref="Conditional"/>,
+/// so it needs no feature level, and replicas of all releases execute it alike.
+/// </summary>
+internal static class LockExpiry
+{
+    /// <summary>
+    /// A replica that expires locks has these words in its refusal of <see cref="KeyLock.AskAboutExpiry"/>. Clients
+    /// look for them, so they must not change.
+    /// </summary>
+    public const string Offer = "locks that expire";
+
+    /// <summary>More than follows the value of the put in the encoded command, plus that value.</summary>
+    private const int TailBytes = 16;
+
+    /// <summary>The value of the released record.</summary>
+    private static readonly byte[] Mark = "expired"u8.ToArray();
+
+    /// <summary>Releases exactly that record, so it has no effect after a renewal or a release.</summary>
+    public static Conditional Of(ReadOnlySpan<byte> stateKey, LockRecord held) =>
+        new KeyLock(Encoding.UTF8.GetString(stateKey[..^LockWrites.StateSuffix.Length]))
+            .Replace(held, held.Released() with { Value = Mark }) with { Else = [] };
+
+    public static bool IsOne(StoreCommand command) =>
+        command is Conditional { When: [_, _], Then: [Put put], Else: [] }
+        && put.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
+        && LockRecord.Parse(put.Value) is { IsHeld: false } record && record.Value.Span.SequenceEqual(Mark);
+
+    /// <summary>The same for a valid encoded command. It decodes only one that ends as an expiry does.</summary>
+    public static bool IsOne(ReadOnlySpan<byte> body) =>
+        StoreBodies.CodeOf(body) == StoreCode.MarkedConditional
+        && body.Length > TailBytes && body[^TailBytes..].IndexOf(Mark) >= 0
+        && StoreBodies.IsOnSingleKeys(body) && IsOne(StoreCommandReader.Read(body.ToArray()));
+}
