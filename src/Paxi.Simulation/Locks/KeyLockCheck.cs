@@ -1,3 +1,5 @@
+using System.Text;
+using Paxi.Actors.Store;
 using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.StoreRuns;
@@ -16,10 +18,16 @@ internal sealed class KeyLockCheck : Check
     public const string FencesGrow = "fences grow";
     public const string GuardedWrites = "guarded writes follow the fences";
     public const string LeaderIsFound = "the leader is reported";
+    public const string NotEarly = "no lock expires early";
+    public const string Expires = "locks expire";
+    public const string ExpiryManual = "docs/concepts/per-object-store.md: when a holder dies";
 
     private const string Sequencers = "Burrows, The Chubby lock service (OSDI 2006), section 2.4: sequencers";
 
     private readonly Dictionary<string, LockBelief> _latest = [];
+
+    /// <summary>When each held record was first executed, by its identity. No replica saw it earlier.</summary>
+    private readonly Dictionary<string, (TimeSpan At, TimeSpan TimeToLive)> _written = [];
 
     public override string Name => OneHolder;
 
@@ -54,6 +62,23 @@ internal sealed class KeyLockCheck : Check
         if (replacedFence > belief.Fence)
         {
             Violate(GuardedWrites, Sequencers, $"{belief} writes under {belief.Name} after fence {replacedFence} has");
+        }
+    }
+
+    /// <summary>
+    /// The first replica has executed a write of a lock's record. An expiry must not be early even if it has no effect.
+    /// </summary>
+    public void Executed(Conditional command, TimeSpan now)
+    {
+        if (command.Then is [Put put] && LockRecord.Parse(put.Value) is { IsHeld: true } record)
+        {
+            _written.TryAdd(record.Identity, (now, record.TimeToLive));
+        }
+        else if (LockExpiry.IsOne(command) && Encoding.ASCII.GetString(command.When[0].Value.Span) is var identity
+            && _written.TryGetValue(identity, out var written) && now - written.At < written.TimeToLive)
+        {
+            Violate(NotEarly, ExpiryManual, FormattableString.Invariant(
+                $"'{identity}' expires {(now - written.At).TotalMilliseconds:0} ms after it was written"));
         }
     }
 

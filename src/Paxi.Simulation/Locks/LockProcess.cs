@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
@@ -58,6 +59,13 @@ internal sealed class LockProcess(
             }
 
             var step = iterator.Current;
+            if (step.Posted is { } posted)
+            {
+                Send(step.Commands[0], reply => (reply.Outcome == Outcome.Done ? posted : null)?.Invoke());
+                Next();
+                return;
+            }
+
             var missing = step.Commands.Count;
             if (missing == 0)
             {

@@ -1,4 +1,6 @@
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.TestKit.StoreRuns;
@@ -18,6 +20,15 @@ internal static class LockWorkload
     {
         var check = new KeyLockCheck();
         cluster.Checks.Add(check);
+        cluster.Ledger.ExecutedFirst += (_, body) =>
+        {
+            if (SingleKeys.IsAdmitted(body)
+                && StoreCommandReader.Read(StoreBodies.Unwrapped(body).ToArray()) is Conditional command)
+            {
+                cluster.Coverage["lock expiries"] += LockExpiry.IsOne(command) ? 1 : 0;
+                check.Executed(command, cluster.World.Now);
+            }
+        };
         var scene = new LockScene(
             check, cluster.Coverage, TimeSpan.FromSeconds(isFar ? 2 : 1), () => cluster.World.Now < FaultPlan.Horizon);
         return [.. Enumerable.Range(0, Users).Select(StartUser)];

@@ -13,6 +13,7 @@ internal sealed class LivenessPhase(
     private readonly ConvergenceProbe _convergence = new(run, probes);
     private readonly LocalReadProbe _localReads = new(run, probes);
     private readonly ObjectLogProbe _objectLogs = new(run, probes);
+    private readonly LockExpiryProbe _locks = new(run, probes);
     private readonly CustomMachineRun _customMachine = new(run, probes);
 
     /// <summary>
@@ -48,6 +49,7 @@ internal sealed class LivenessPhase(
             || !store.LeasesExpire()
             || !keys.WatchesCatchUp()
             || !keys.LeasesExpire()
+            || !_locks.LocksExpire()
             || !run.Reach(() => !run.Cluster.Epochs.Newest.IsJoint, () =>
                 $"the members are still being changed: {run.Cluster.Epochs.Newest}")
             || !run.Reach(() => run.Cluster.HasConverged(run.Broken), () =>

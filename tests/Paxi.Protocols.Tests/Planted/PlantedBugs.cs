@@ -14,6 +14,7 @@ internal static class PlantedBugs
         .. DivergenceBugs.All,
         .. ScanBugs.All,
         .. WatchBugs.All,
+        .. LockBugs.All,
         .. RaftBugs.All,
         .. DegradationBugs.All,
     ];

@@ -65,7 +65,8 @@ public sealed class LockRunTests(ITestOutputHelper output)
             .Select(seed => Run(algorithm, Small with { Seed = (ulong)seed }))
             .ToList();
         Assert.All(reports, report => Assert.Null(report.Violation));
-        string[] exercised = ["locks taken", "locks taken from dead holders", "guarded writes", "leaders read"];
+        string[] exercised =
+            ["locks taken", "locks taken from dead holders", "lock expiries", "guarded writes", "leaders read"];
         Assert.All(exercised, what => Assert.True(reports.Sum(report => report.Coverage[what]) > 0, what));
     }
 

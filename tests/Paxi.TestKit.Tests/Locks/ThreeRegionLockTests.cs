@@ -21,6 +21,7 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
 
     private readonly KeyLockCheck _check = new();
     private SimulatedCluster _cluster = null!;
+    private LockBug? _bug;
     private int _acquisitions;
 
     private SimulatedWorld World => _cluster.World;
@@ -102,7 +103,21 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
     [InlineData("wankeeper", 2)]
     [InlineData("paxos_groups", 2)]
     [InlineData("epaxos", 2)]
-    public void Users_that_acquire_again_at_once_do_not_shut_out_other_zones(string algorithm, int localUsers)
+    public void Users_that_acquire_again_at_once_do_not_shut_out_other_zones(string algorithm, int localUsers) =>
+        Assert.Equal(2, DistantTurns(algorithm, localUsers));
+
+    [Fact]
+    public void The_planted_bug_that_waiters_never_claim_a_turn_shuts_out_other_zones()
+    {
+        _bug = new LockBug
+        {
+            Command = command => command.Else is [Put { Key: "job/.lock/next" }] ? command with { Else = [] } : command,
+        };
+        Assert.NotEqual(2, DistantTurns("wpaxos", localUsers: 3));
+    }
+
+    /// <returns>How many of two distant waiters get the lock while local users keep acquiring it.</returns>
+    private int DistantTurns(string algorithm, int localUsers)
     {
         Start(algorithm);
         var local = 0;
@@ -121,12 +136,13 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
 
         World.Run(() => waits.Count == 2, TimeSpan.FromSeconds(5));
         output.WriteLine($"until the other zones have released, in ms: {string.Join(", ", waits)}");
-        Assert.Equal(2, waits.Count);
+        var turns = waits.Count;
 
         var before = local;
         World.Run(() => local > before, TimeSpan.FromSeconds(1.5));
         Assert.True(local > before);
         _cluster.ThrowIfFailed();
+        return turns;
 
         void Repeat(LockProcess process) => Acquire(process, held => process.After(TimeSpan.FromMilliseconds(10), () =>
             held.Release(_ =>
@@ -154,7 +170,8 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
     }
 
     private LockProcess Process(int zone) =>
-        new(World, _cluster.AddClient(_cluster.Replicas.OrderBy(replica => replica.Zone != zone), zone: zone));
+        new(World, _cluster.AddClient(_cluster.Replicas.OrderBy(replica => replica.Zone != zone), zone: zone),
+            bug: _bug);
 
     private void Acquire(LockProcess process, Action<LockHolder> acquired)
     {
