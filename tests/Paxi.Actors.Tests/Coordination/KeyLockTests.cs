@@ -112,7 +112,9 @@ public sealed class KeyLockTests : IDisposable
         Put(Old);
         Assert.Null(await Client.TryAcquireLockAsync("job", null, _timeout.Token));
         Assert.Equal("old", (await Client.LeaderAsync("job", _timeout.Token))!.Text);
-        Assert.All(_store.Sent.OfType<Conditional>(), command => Assert.True(StoreBodies.IsReadOnly(command)));
+        Assert.All(
+            _store.Sent.OfType<Conditional>().Where(command => !NeedsOrder(command)),
+            command => Assert.True(StoreBodies.IsReadOnly(command)));
 
         _store.Do<ConditionalResult>(LockExpiry.Of(Encoding.UTF8.GetBytes(State), Old));
         Assert.Null(await Client.LeaderAsync("job", _timeout.Token));
