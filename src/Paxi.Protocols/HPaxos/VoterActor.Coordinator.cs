@@ -32,8 +32,10 @@ internal sealed partial class VoterActor
     private void ProposeWaiting(Leading leading)
     {
         var slots = leading.Slots;
-        while (slots.Open < Classic.Pipeline && CanVote(slots.Last + 1) && (slots.HasRecovered || !_handover.IsDraining)
-            && (slots.HasRecovered ? leading.Found.Choose(slots.Last + 1) : TakeWaiting(slots.Open)) is { } batch)
+        while (slots.Open < Classic.Pipeline && CanVote(slots.Last + 1)
+            && (slots.HasSlotsToRecover || !_handover.IsDraining)
+            && (slots.HasSlotsToRecover ? leading.Found.Choose(slots.Last + 1) : TakeWaiting(slots.Open))
+                is { } batch)
         {
             var entry = new LogEntry(slots.Propose(batch, asked: null, Now), _promised, batch);
             leading.Found.DropTo(entry.Slot);
@@ -42,7 +44,7 @@ internal sealed partial class VoterActor
         }
 
         // The count by which a slot is recovered holds for one set of voters, and a joint epoch has two.
-        if (!slots.HasRecovered && _waiting.IsEmpty && !_context.Epoch.IsJoint
+        if (!slots.HasSlotsToRecover && _waiting.IsEmpty && !_context.Epoch.IsJoint
             && leading.Contact >= _options.FastQuorum && _contention.IsCalm(Now))
         {
             _open.Opened = new Open(_self, _promised, slots.Last + 1, _log.Decided);

@@ -26,7 +26,7 @@ internal sealed partial class VoterActor : IElectionHost, IHandoverHost
     public long Decided => _log.Decided;
 
     /// <summary>Offers need not be decided first, because they are passed on to the next coordinator.</summary>
-    public bool IsDrained(ReplicaId successor) => _leading is { Slots: { Open: 0, HasRecovered: false } };
+    public bool IsDrained(ReplicaId successor) => _leading is { Slots: { Open: 0, HasSlotsToRecover: false } };
 
     public void OnResumed() => Fill();
 

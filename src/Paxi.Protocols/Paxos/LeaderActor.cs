@@ -76,7 +76,7 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
         _context.Role(PaxosRoles.Learner).Tell(LearnerQuery.Instance, Self);
     }
 
-    public bool IsDrained(ReplicaId successor) => _leadership is { InFlight: 0, Slots.HasRecovered: false };
+    public bool IsDrained(ReplicaId successor) => _leadership is { InFlight: 0, Slots.HasSlotsToRecover: false };
 
     public void OnResumed() => _leadership?.Fill();
 

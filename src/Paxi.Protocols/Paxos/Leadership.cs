@@ -59,7 +59,7 @@ internal sealed class Leadership(
         var hasProposed = false;
         while (InFlight < options.Pipeline)
         {
-            if (slots.HasRecovered)
+            if (slots.HasSlotsToRecover)
             {
                 Propose(slots.NextRecovered(), asked: null);
                 hasProposed = true;
@@ -166,7 +166,7 @@ internal sealed class Leadership(
     /// <summary>Puts the requests in flight back into the queue, after the ballot has ended.</summary>
     public void Requeue()
     {
-        slots.TakeAsked(batch => waiting.TryAdd(batch, clock.MonotonicClock));
+        slots.ForEachUndecidedRequest(batch => waiting.TryAdd(batch, clock.MonotonicClock));
         foreach (var round in _reads.All)
         {
             waiting.TryAdd(round.Reads, clock.MonotonicClock);

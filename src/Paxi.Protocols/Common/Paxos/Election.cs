@@ -182,7 +182,7 @@ internal sealed class Election(
             return PromiseOutcome.Ignored;
         }
 
-        var outcome = phase1.Take(member, promise);
+        var outcome = phase1.Add(member, promise);
         if (outcome == PromiseOutcome.AskNext)
         {
             SendPrepare(phase1, member);

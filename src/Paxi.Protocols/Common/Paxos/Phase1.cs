@@ -95,7 +95,7 @@ internal sealed class Phase1
     public bool IsBehind(Promise own) => own.FirstSlot == First && own.Decided < First - 1;
 
     /// <summary>Adds a member's promise, or a chunk of one.</summary>
-    public PromiseOutcome Take(int member, Promise promise)
+    public PromiseOutcome Add(int member, Promise promise)
     {
         if (promise.FirstSlot != _next[member] || _complete.Contains(member) || !IsValid(promise))
         {

@@ -42,7 +42,7 @@ internal sealed class Phase2
     public int Open => (int)(Last - Decided);
 
     /// <summary>Whether slots that phase 1 found remain to be proposed again.</summary>
-    public bool HasRecovered => Last < Barrier;
+    public bool HasSlotsToRecover => Last < Barrier;
 
     /// <summary>
     /// The batch for the next recovered slot: the vote of the highest ballot, or a no-op if there is none.
@@ -150,13 +150,13 @@ internal sealed class Phase2
         _proposals[slot].Batch!.Payload.Length >= LinkSaturation.LargeBytes ? _proposals[slot].Commit : Decided;
 
     /// <summary>Passes each undecided request to the callback.</summary>
-    public void TakeAsked(Action<Batch> take)
+    public void ForEachUndecidedRequest(Action<Batch> action)
     {
         for (var slot = _proposals.First; slot <= Last; slot++)
         {
             if (_proposals[slot].Asked is { } asked)
             {
-                take(asked);
+                action(asked);
             }
         }
     }
