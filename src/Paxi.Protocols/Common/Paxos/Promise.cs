@@ -15,4 +15,12 @@ public sealed record Promise(
     IReadOnlyList<LogEntry> Entries) : IWireMessage
 {
     public int SizeHint => 64 + LogWire.SizeOf(Entries);
+
+    /// <summary>The chunk of an acceptor's promise that begins at this slot.</summary>
+    internal static Promise Read(LogStore log, ReplicaId from, Ballot ballot, long firstSlot)
+    {
+        var entries = log.Read(firstSlot, long.MaxValue, LogKeeper.ChunkBytes);
+        var isLast = entries.Count == 0 || entries[^1].Slot >= log.Last;
+        return new Promise(from, ballot, firstSlot, isLast, log.Truncated, log.Decided, entries);
+    }
 }
