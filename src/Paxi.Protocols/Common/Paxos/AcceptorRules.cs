@@ -16,6 +16,16 @@ internal static class AcceptorRules
         }
     }
 
+    /// <summary>Call this when a replica whose acceptor is in the same actor has won phase 1.</summary>
+    public static void CheckLeader(Ballot promised, Ballot won)
+    {
+        if (won != promised)
+        {
+            throw new InvariantException("a replica leads only in the ballot that it has promised",
+                $"it would lead in {won} after promising {promised}");
+        }
+    }
+
     /// <summary>Call this before the vote is written to the log.</summary>
     public static void CheckVote(LogStore log, Ballot promised, LogEntry vote)
     {
