@@ -7,17 +7,27 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Logs;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
+using static Paxi.Protocols.SDPaxos.OrdererState;
 
 namespace Paxi.Protocols.SDPaxos;
 
 /// <summary>
-/// A replica of SDPaxos: a voter, with the <see cref="CommandOwner"/> of its clients' commands and at times a
-/// <see cref="Sequencer"/>. They share one actor and one log, so a command costs no mailbox hops between them.
+/// A replica of SDPaxos: a <see cref="Voter"/>, the <see cref="CommandOwner"/> of its clients' commands, and at times
+/// the <see cref="Sequencer"/>. They share one actor and one log, so a command costs no mailbox hops between them.
+/// <code>
+/// Follower   -> Candidate   the detector calls an election, or a transfer names this replica
+/// Candidate  -> Sequencer   a majority has promised its view
+/// Candidate  -> Follower    a higher view, a timeout, or a snapshot is being installed
+/// Sequencer  -> Follower    a higher view, no quorum, a stalled disk, a transfer, a snapshot, or others have decided
+///                           a slot that it has not ordered
+/// </code>
+/// In each state, the replica takes part in at most one <see cref="View"/>, the promised one. It enters that view when
+/// it learns that the sequencer was elected, and leaves it when it promises a higher one or stops being its sequencer.
 /// </summary>
-internal sealed partial class OrdererActor : RoleActor
+internal sealed class OrdererActor : RoleActor, IElectionHost, IHandoverHost
 {
     private static readonly Meter Meter = new("Paxi");
 
@@ -31,20 +41,37 @@ internal sealed partial class OrdererActor : RoleActor
         Meter.CreateCounter<long>("paxi.sdpaxos.resent", "{message}", "Commands and orders sent again");
 
     private readonly ReplicaContext _context;
-    private readonly Flusher _flusher;
     private readonly PaxosOptions _options;
     private readonly ReplicaId _self;
     private readonly int _index;
+    private readonly Flusher _flusher;
+    private readonly Election _election;
+    private readonly LeaderHandover _handover;
+    private readonly LogKeeper _log;
+    private readonly CommandOwner _owner;
+    private readonly Voter _voter;
+    private readonly SequencerLease _lease;
     private readonly RoleCounter _refused;
     private readonly RoleCounter _elections;
     private readonly RoleCounter _resent;
     private readonly DiskStallDetector _disk = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private LogKeeper _log = null!;
-    private CommandOwner _owner = null!;
+    private OrdererState _state = Follower.Instance;
+
+    /// <summary>It never decreases, and no undecided vote has a higher view.</summary>
+    private Ballot _promised;
+
+    /// <summary>How often the promised view was entered. Each run numbers its commands in a range of its own.</summary>
+    private long _runs;
 
     /// <summary>The promised view, once its sequencer is known to be elected; else null.</summary>
     private View? _view;
+
+    /// <summary>The view whose sequencer is heard; zero while none is.</summary>
+    private Ballot _known;
+
+    /// <summary>The request for a promise that was answered last.</summary>
+    private ViewRequest? _answered;
 
     public OrdererActor(ReplicaContext context, PaxosOptions options)
     {
@@ -53,9 +80,30 @@ internal sealed partial class OrdererActor : RoleActor
         _flusher = new Flusher(this, Self);
         _election = new Election(this, context, options, SDPaxosProtocol.Log, Context);
         _handover = new LeaderHandover(this, context, SDPaxosProtocol.Log, Context);
-        _hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
-        _twoDecide = !context.Epoch.IsJoint && context.Quorums.IsPhase2Quorum(VoteSet.All(2));
+        _log = LogKeeper.Open(context, LogOptions.Create(context.Settings, SDPaxosProtocol.Log));
+        var clock = Context.System.Scheduler;
+        var hasWitnesses = context.Members.Length == Witness.Members && !context.Epoch.IsJoint;
+        _owner = new CommandOwner(context, options, _log, _flusher, clock, hasWitnesses, _resent, OnCommand);
+        _voter = new Voter(context, options, _log, _owner, clock, hasWitnesses);
+        (_promised, _runs) = SDPaxosJournal.ReadPromised(context.Store);
+        _lease = new SequencerLease();
+        if (!_promised.IsZero && options.HasLeases)
+        {
+            // Grants are not stored, so after a restart the replica assumes that it granted one just before.
+            var kept = context.KeptFromLastEpoch<SequencerLease>(nameof(SequencerLease));
+            _lease.Grant(kept?.Holder, kept?.Until ?? Now + options.LeaseDuration);
+        }
     }
+
+    public Ballot Promised => Ballot.Max(_promised, _log.HighestBallot);
+
+    public Ballot Leader => _known;
+
+    public bool CanTakeOver => _election.CanTakeOver;
+
+    public long Decided => _log.Decided;
+
+    private ReplicaId? KnownSequencer => _known.IsZero ? null : _known.Owner;
 
     private IActorRef Learner => field ??= _context.Role(SDPaxosProtocol.Log.Learner);
 
@@ -66,21 +114,7 @@ internal sealed partial class OrdererActor : RoleActor
     public static Props Props(ReplicaContext context, PaxosOptions options) =>
         Akka.Actor.Props.Create(() => new OrdererActor(context, options));
 
-    protected override void PreStart()
-    {
-        _log = LogKeeper.Open(_context, LogOptions.Create(_context.Settings, SDPaxosProtocol.Log));
-        _owner = new CommandOwner(
-            _context, _options, _log, _flusher, Context.System.Scheduler, _hasWitnesses, _resent, OnCommand);
-        _witness = new Witness(_context.Store);
-        (_promised, _runs) = SDPaxosJournal.ReadPromised(_context.Store);
-        if (!_promised.IsZero && _options.HasLeases)
-        {
-            // Grants are not persisted, so it may have granted a lease just before it stopped.
-            _grant = _context.KeptFromLastEpoch<Grant>(nameof(Grant)) ?? new Grant(null, Now + _options.LeaseDuration);
-        }
-    }
-
-    protected override void PostStop() => _context.KeepForNextEpoch(nameof(Grant), _grant);
+    protected override void PostStop() => _context.KeepForNextEpoch(nameof(SequencerLease), _lease);
 
     protected override void OnReceive(object message)
     {
@@ -95,11 +129,11 @@ internal sealed partial class OrdererActor : RoleActor
             case IViewMessage said:
                 OnViewMessage(said);
                 break;
-            case Persisted { Token: Voted voted }:
-                OnVoted(voted);
+            case Persisted { Token: Voter.Voted voted }:
+                OnVoteDurable(voted);
                 break;
-            case Persisted { Token: Holding holding }:
-                OnHeld(holding);
+            case Persisted { Token: Voter.Holding holding }:
+                _voter.OnHeld(holding);
                 break;
             case Propose propose:
                 OnPropose(propose.Batch);
@@ -136,6 +170,8 @@ internal sealed partial class OrdererActor : RoleActor
         }
     }
 
+    // Requests.
+
     private void OnPropose(Batch batch)
     {
         if (_known.IsZero)
@@ -154,11 +190,11 @@ internal sealed partial class OrdererActor : RoleActor
         {
             Learner.Tell(new ReadAt(reads.Batch, 0, Now + _options.ReadPatience));
         }
-        else if (Now < _sequencer?.LeaseUntil)
+        else if (_state is Sequencer sequencer && Now < sequencer.LeaseUntil)
         {
-            Learner.Tell(new ReadAt(reads.Batch, _sequencer.SlotFor(reads.Batch), Now + _options.ReadPatience));
+            Learner.Tell(new ReadAt(reads.Batch, sequencer.SlotFor(reads.Batch), Now + _options.ReadPatience));
         }
-        else if (_sequencer is not null || !_options.HasLeases)
+        else if (_state is Sequencer || !_options.HasLeases)
         {
             OnPropose(reads.Batch);
         }
@@ -167,6 +203,8 @@ internal sealed partial class OrdererActor : RoleActor
             Gateway.Tell(new ReadsRefused(reads.Batch, RefusalReason.NoLeader, KnownSequencer));
         }
     }
+
+    // Within a view: commands, orders and votes.
 
     private void OnViewMessage(IViewMessage message)
     {
@@ -183,7 +221,7 @@ internal sealed partial class OrdererActor : RoleActor
                 break;
             case OAccept order when member == view.Sequencer && IsMember(order.Owner)
                 && (order.Turns.IsEmpty || order.Turns.Length == _context.Members.Length):
-                OnOrder(view, order);
+                _voter.OnOrder(view, order);
                 break;
             case OAck ack:
                 view.Count(member, ack.Slot);
@@ -193,10 +231,10 @@ internal sealed partial class OrdererActor : RoleActor
                 view.Count(member, ack.Slot);
                 break;
             case OCommit commit when member == view.Sequencer:
-                OnCommit(view, commit);
+                _voter.OnCommit(view, commit);
                 break;
-            case Missing missing when _sequencer is not null:
-                _sequencer.OnMissing(missing);
+            case Missing missing when _state is Sequencer sequencer:
+                sequencer.OnMissing(missing);
                 break;
             default:
                 _refused.Add();
@@ -206,17 +244,64 @@ internal sealed partial class OrdererActor : RoleActor
         _owner.Decide(view);
     }
 
+    private void OnCommand(View view, int owner, CAccept command)
+    {
+        if (command.Index <= view.TurnOf(owner))
+        {
+            return;
+        }
+
+        view.Commands[owner].Add(command);
+        if (_state is Sequencer sequencer)
+        {
+            sequencer.GiveTurns(owner);
+        }
+        else
+        {
+            _voter.VoteWhileReady(view);
+        }
+    }
+
+    private void OnVoteDurable(Voter.Voted voted)
+    {
+        var order = voted.Order;
+        if (voted.Batch is { } batch)
+        {
+            _disk.Written();
+            _log.Written(new LogEntry(order.Slot, order.View, batch));
+            _context.Observer.Accepted(_self, "", order.Slot, order.View, batch);
+        }
+
+        if (_view is not { } view || view.Ballot != order.View)
+        {
+            return;
+        }
+
+        view.Count(_index, order.Slot);
+        if (_state is Sequencer)
+        {
+            _context.Links.Broadcast(order);
+        }
+        else
+        {
+            _voter.SendVote(view, order);
+            _voter.VoteWhileReady(view);
+        }
+
+        _owner.Decide(view);
+    }
+
     private void OnTick()
     {
-        if (_sequencer is not null && _disk.Hangs(_log, _options, _context))
+        if (_state is Sequencer && _disk.Hangs(_log, _options, _context))
         {
             _logger.Warning("The disk of {0} is too slow to write votes. It steps down.", _self);
             _election.StepDown(lost: false);
         }
-        else if (_sequencer is not null)
+        else if (_state is Sequencer sequencer)
         {
-            Detector.Tell(new Beat(_sequencer.View.Ballot));
-            _sequencer.Announce();
+            Detector.Tell(new Beat(sequencer.View.Ballot));
+            sequencer.Announce();
         }
 
         if (_view is { } view)
@@ -230,16 +315,336 @@ internal sealed partial class OrdererActor : RoleActor
     /// <summary>The log may have got slots that were decided without this replica.</summary>
     private void OnCaughtUp()
     {
-        if (_log.Decided > _sequencer?.View.Ordered)
+        if (_state is Sequencer sequencer && _log.Decided > sequencer.View.Ordered)
         {
             _election.StepDown(lost: false);
         }
         else if (!_election.OnCaughtUp(_log.Decided) && _view is { } view)
         {
-            VoteOn(view);
+            _voter.VoteWhileReady(view);
             _owner.Decide(view);
         }
     }
+
+    // The view change as a candidate, and the transitions between the states.
+
+    private bool HandleElection(object message)
+    {
+        switch (message)
+        {
+            case LeaseExtended lease when _state is Sequencer sequencer && sequencer.View.Ballot == lease.Ballot:
+                sequencer.LeaseUntil = lease.Until;
+                break;
+            case ViewVote vote:
+                OnViewVote(vote);
+                break;
+            case ViewReject reject when IsMember(reject.From) && reject.Promised.Counter < Ballot.LargestCounter:
+                _election.OnRejected(reject.Promised);
+                break;
+            case LeaderHeard heard when heard.Ballot == _view?.Ballot && heard.Ballot > _handover.Resigned:
+                TellSequencer(heard.Ballot);
+                break;
+            case LeaderSuspected suspected when suspected.Ballot == _known:
+                TellSequencer(Ballot.Zero);
+                break;
+            case LeaseExtended or ViewReject or LeaderHeard or LeaderSuspected or ContactChanged:
+                break;
+            case LearnedTo or LearnerLate:
+                // The election follows the log, and each tick makes a learner that lags catch up.
+                break;
+            default:
+                return _election.Handle(message);
+        }
+
+        return true;
+    }
+
+    public IWireMessage Prepare(Ballot ballot, long firstSlot) => new ViewRequest(_self, ballot, firstSlot);
+
+    public void OnCampaign(Ballot ballot)
+    {
+        _state = new Candidate();
+        _elections.Add();
+        _election.BeginPhase1(_log.Decided + 1);
+    }
+
+    private void OnViewVote(ViewVote vote)
+    {
+        var promise = new Promise(
+            vote.From, vote.View, vote.FirstSlot, vote.IsLast, vote.Truncated, vote.Decided, vote.Entries);
+        if (_state is Candidate candidate && _election.OnPromise(promise) == PromiseOutcome.Taken)
+        {
+            candidate.Promises.Add(vote);
+            if (_election.TryWin() is { } phase1)
+            {
+                Lead(phase1, Witness.Infer(candidate.Promises));
+            }
+        }
+    }
+
+    /// <summary>
+    /// Orders the slots that may be decided again, each with the batch of the latest view, and then the barrier.
+    /// </summary>
+    private void Lead(Phase1 phase1, List<LogEntry> inferred)
+    {
+        // This replica has gone on deciding in the previous view until its own promise.
+        phase1.MoveTo(_log.Decided);
+        AcceptorRules.CheckLeader(_promised, phase1.Ballot);
+        var view = Enter(phase1.Ballot);
+        var sequencer = new Sequencer(_context, _log, view, phase1.First, _resent, _voter.Vote);
+        _state = sequencer;
+        view.Committed(_log.Decided);
+        view.Barrier = Math.Max(phase1.Last, inferred.LastOrDefault().Slot) + 1;
+        _logger.Info("{0} is the sequencer of view {1} from slot {2}", _self, view.Ballot, phase1.First);
+        _context.Observer.Led(_self, "", view.Ballot);
+        var bySlot = inferred.ToDictionary(static entry => entry.Slot);
+        for (var slot = phase1.First; slot < view.Barrier; slot++)
+        {
+            var batch = phase1.TryGet(slot, out var vote) ? vote.Batch : Batch.NoOp;
+            var isHeldLater = bySlot.TryGetValue(slot, out var held) && held.Ballot > vote.Ballot;
+            sequencer.Order(_self, [], isHeldLater ? held.Batch : batch);
+        }
+
+        sequencer.Order(_self, [.. new long[_context.Members.Length]], Batch.NoOp);
+        TellSequencer(view.Ballot);
+        OnTick();
+    }
+
+    public void OnSteppedDown()
+    {
+        var wasSequencer = _state is Sequencer;
+        _state = Follower.Instance;
+        if (wasSequencer)
+        {
+            LeaveView();
+            TellSequencer(Ballot.Zero);
+        }
+    }
+
+    /// <summary>Without a sequencer, requests wait at the gateway, which fails them after a timeout.</summary>
+    private void TellSequencer(Ballot view)
+    {
+        _known = view;
+        Gateway.Tell(new LeaderChanged(KnownSequencer, view));
+        if (view.IsZero)
+        {
+            _owner.RefuseWaiting();
+        }
+    }
+
+    // The view change as an acceptor: promises, and the leases that delay them.
+
+    private bool HandlePromise(object message)
+    {
+        switch (message)
+        {
+            case HeartbeatHeard heard:
+                OnHeartbeat(heard);
+                break;
+            case Persisted { Token: HeartbeatHeard heard }:
+                OnHeartbeat(heard);
+                break;
+            case Persisted { Token: View view }:
+                view.IsEntered = true;
+                _owner.Fill(_view);
+                break;
+            case ViewRequest request:
+                OnViewRequest(request);
+                break;
+            case Persisted { Token: ViewRequest request }:
+                OnPromiseDurable(request);
+                break;
+            case LeaseEnded:
+                if (_lease.TakeDeferred() is { } deferred)
+                {
+                    OnViewRequest(deferred);
+                }
+
+                break;
+            case SyncQuery query when _view is { Barrier: > 0 } view:
+                // Votes do not bound the slots that witnesses helped to decide, but the barrier of a view of this epoch
+                // does.
+                var slot = Math.Max(view.Barrier, _log.Decided);
+                _context.Links.Send(query.From, new SyncAnswer(_self, query.Round, slot, _promised));
+                break;
+            case DurableQuery query when _log.Decided >= query.Slot:
+                Raise(query.Promised);
+                Persist([SDPaxosJournal.Promised(_promised, _runs)], new DurableTo(query.Slot));
+                break;
+            case Persisted { Token: DurableTo durable }:
+                _context.Role(SDPaxosProtocol.Log.Sync).Tell(durable);
+                break;
+            default:
+                return message is SyncQuery or DurableQuery;
+        }
+
+        return true;
+    }
+
+    private void OnViewRequest(ViewRequest request)
+    {
+        if (request.From != request.View.Owner || request.FirstSlot < 1)
+        {
+            _refused.Add();
+            return;
+        }
+
+        if (!CheckView(request.From, request.View))
+        {
+            return;
+        }
+
+        var now = Now;
+        if (_lease.IsHeldByOtherThan(request.From, now))
+        {
+            _lease.Defer(request);
+            Timers.StartSingleTimer(LeaseEnded.Instance, LeaseEnded.Instance, _lease.Until - now);
+            return;
+        }
+
+        Raise(request.View);
+        Persist([SDPaxosJournal.Promised(_promised, _runs)], request);
+    }
+
+    private void OnPromiseDurable(ViewRequest request)
+    {
+        _context.Observer.Promised(_self, "", request.View);
+        if (!CheckView(request.From, request.View))
+        {
+            return;
+        }
+
+        var chunk = Promise.Read(_log, _self, request.View, request.FirstSlot);
+        _context.Links.Send(request.From, new ViewVote(
+            _self, request.View, request.FirstSlot, chunk.IsLast, chunk.Truncated, chunk.Decided, chunk.Entries,
+            chunk.IsLast ? _voter.Witness.Testify() : null));
+        if (request.View == _answered?.View && request.FirstSlot > _answered.FirstSlot)
+        {
+            // A candidate that makes progress gets more time.
+            Detector.Tell(GiveWay.Instance);
+        }
+
+        _answered = request;
+    }
+
+    /// <summary>Refuses a malformed message, and rejects the owner of a view below the promise.</summary>
+    /// <returns>Whether the message may be handled.</returns>
+    private bool CheckView(ReplicaId from, Ballot ballot)
+    {
+        if (_index < 0 || !IsMember(from) || !IsMember(ballot.Owner) || ballot.Counter is 0 or >= Ballot.LargestCounter)
+        {
+            _refused.Add();
+            return false;
+        }
+
+        if (ballot < _promised && from == ballot.Owner)
+        {
+            _context.Links.Send(from, new ViewReject(_self, _promised));
+        }
+
+        return ballot >= _promised;
+    }
+
+    /// <summary>Raises the promise in memory. The caller persists it.</summary>
+    private void Raise(Ballot ballot)
+    {
+        if (ballot <= _promised)
+        {
+            return;
+        }
+
+        (_promised, _runs) = (ballot, 0);
+        if (_election.OwnBallot < ballot)
+        {
+            _election.StepDown(lost: false);
+        }
+
+        LeaveView();
+        TellSequencer(Ballot.Zero);
+        Detector.Tell(GiveWay.Instance);
+    }
+
+    /// <summary>A message in a view shows that its sequencer was elected. Null if this replica is not in it.</summary>
+    private View? Join(ReplicaId from, Ballot ballot)
+    {
+        if (!CheckView(from, ballot))
+        {
+            return null;
+        }
+
+        // This replica's own view is over once it has left the view or restarted.
+        return _view?.Ballot == ballot ? _view : ballot.Owner == _self ? null : Enter(ballot);
+    }
+
+    private View Enter(Ballot ballot)
+    {
+        AcceptorRules.CheckPromise(_promised, ballot);
+        Raise(ballot);
+        var view = _view = new View(ballot, _context.Quorums, _index, _runs++);
+        Persist([SDPaxosJournal.Promised(ballot, _runs)], view);
+        _voter.Resume(view);
+        return view;
+    }
+
+    private void LeaveView()
+    {
+        _view = null;
+        _owner.LeaveView();
+    }
+
+    private void OnHeartbeat(HeartbeatHeard heard)
+    {
+        if (Join(heard.From, heard.Ballot) is not { } view || heard.Ballot <= _handover.Resigned)
+        {
+            return;
+        }
+
+        if (!view.IsEntered)
+        {
+            // A replica that starts with an empty journal assumes that it has granted no lease.
+            Persist([], heard);
+            if (_context.DiskAllowance(_options.ElectionTimeout) > TimeSpan.Zero)
+            {
+                // The sequencer is alive. Only the own disk delays the acknowledgement.
+                Detector.Tell(GiveWay.Instance);
+            }
+
+            return;
+        }
+
+        if (_options.HasLeases)
+        {
+            _lease.Grant(heard.From, Now + _options.LeaseDuration);
+        }
+
+        Detector.Tell(new Acknowledge(heard.From, heard.Ballot, heard.Number));
+    }
+
+    // Leadership transfer.
+
+    /// <summary>Every owner proposes its commands in flight again in the next view.</summary>
+    public bool IsDrained(ReplicaId successor) => true;
+
+    public void OnResumed() => _owner.Fill(_view);
+
+    public void Resign() => _election.StepDown(lost: false);
+
+    public void OnResigned(Ballot ballot)
+    {
+        if (_known == ballot)
+        {
+            TellSequencer(Ballot.Zero);
+        }
+
+        // A lease is granted only in a durable view, so none is for a view above the promised one.
+        if (ballot >= _promised)
+        {
+            _lease.Release();
+            Self.Tell(LeaseEnded.Instance);
+        }
+    }
+
+    public void TakeOver() => _election.Campaign();
 
     private void Persist(JournalWrite[] writes, object token) =>
         _context.Journal.Tell(new Persist(writes, token), Self);
@@ -247,7 +652,7 @@ internal sealed partial class OrdererActor : RoleActor
     private bool IsMember(ReplicaId id) => _context.Quorums.IndexOf(id) >= 0;
 
     protected override RoleStatus Status() => StatusOf(SDPaxosProtocol.Role,
-        ("state", _sequencer is not null ? "sequencing" : _election.IsCandidateOrLeader ? "view change" : "following"),
+        ("state", _state switch { Sequencer => "sequencing", Candidate => "view change", _ => "following" }),
         ("view", _promised),
         ("ordered", _view?.Ordered ?? 0),
         ("decided", _log.Decided),
@@ -256,9 +661,14 @@ internal sealed partial class OrdererActor : RoleActor
         ("waiting", _owner.Waiting),
         ("proposed", _owner.Proposed),
         ("by_witness", _owner.DecidedByWitness),
-        ("held", _witness.Held.Count()),
-        ("lease", Now < _sequencer?.LeaseUntil ? "held" : "none"),
+        ("held", _voter.Witness.Held.Count()),
+        ("lease", _state is Sequencer sequencer && Now < sequencer.LeaseUntil ? "held" : "none"),
         ("elections", _elections),
         ("resent", _resent),
         ("refused", _refused));
+
+    private sealed record LeaseEnded : INoSerializationVerificationNeeded
+    {
+        public static readonly LeaseEnded Instance = new();
+    }
 }

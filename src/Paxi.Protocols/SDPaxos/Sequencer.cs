@@ -14,6 +14,7 @@ namespace Paxi.Protocols.SDPaxos;
 /// <param name="vote">Casts this replica's own vote. The order is sent when that vote is durable.</param>
 internal sealed class Sequencer(
     ReplicaContext context, LogKeeper log, View view, long first, RoleCounter resent, Action<View, OAccept, Batch> vote)
+    : OrdererState
 {
     /// <summary>Slots that are ordered and not decided.</summary>
     private const int MaxOpenSlots = Backlog<OAccept>.MostItems;
