@@ -2,18 +2,28 @@ using System.Globalization;
 using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using static Paxi.Actors.Detector.DetectorState;
 
 namespace Paxi.Actors.Detector;
 
 /// <summary>
-/// Heartbeats, suspicion and the poll before an election; see <see cref="Heartbeat"/>. It decides nothing that safety rests on: a wrong suspicion costs an
-/// election, never a command. Leases rest on it in one point only, that a heartbeat's time is taken before it is sent.
+/// Sends and watches heartbeats, and polls the other replicas before an election; see <see cref="Heartbeat"/>. A wrong
+/// suspicion costs an election, never a command. Leases rely on one thing only: the time of a heartbeat is read before
+/// it is sent.
+/// <code>
+/// Idle      -> Watching      Watch, if this replica is a voter
+/// Watching  -> Watching      the leader is silent for an election timeout: a poll begins; a heartbeat ends it
+/// Watching  -> Campaigning   a phase-1 quorum misses the leader too: ElectionDue
+/// any       -> Campaigning   Campaign
+/// any       -> Beating       Beat, with a new ballot
+/// any       -> Watching      StandDown
+/// </code>
 /// </summary>
-public sealed partial class DetectorActor : UntypedActor, IWithTimers
+public sealed class DetectorActor : UntypedActor, IWithTimers
 {
     private const int LargestBackOff = 8;
 
-    /// <summary>Heartbeats that fail to come before the leader is named no more; standing for election takes longer.</summary>
+    /// <summary>The leader is suspected after this many missed heartbeats. An election waits longer.</summary>
     private const int HeartbeatsMissed = 3;
 
     private const string Timer = "watch";
@@ -22,8 +32,12 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
     private readonly DetectorOptions _options;
     private readonly Random _random;
     private readonly int _index;
-    private State _state = new Idle();
+    private DetectorState _state = new Idle();
+
+    /// <summary>The other replica's ballot that was last reported as heard; zero once it is suspected.</summary>
     private Ballot _leader;
+
+    /// <summary>When a heartbeat of another replica was last acknowledged; null if none ever was.</summary>
     private TimeSpan? _heard;
 
     /// <summary>The sender of the last heartbeat; null once it is known to lead no more.</summary>
@@ -34,10 +48,12 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
     private readonly SentTimes _polls = new();
 
     /// <summary>
-    /// What the last quorum took to answer, in whole heartbeat intervals: nothing where links are short. Whoever waits for
-    /// an answer waits for as long on top.
+    /// How long the last quorum took to answer, rounded down to heartbeat intervals, and so zero on short links. It is
+    /// added to every timeout that waits for an answer.
     /// </summary>
     private TimeSpan _roundTrip;
+
+    /// <summary>The number of consecutive elections that were lost. It determines the back-off.</summary>
     private int _lost;
     private long _elections;
     private bool _isEligible = true;
@@ -73,26 +89,27 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Heartbeat heartbeat when IsOwnersOwn(heartbeat):
-                _context.Role(_options.Responder).Tell(new HeartbeatHeard(heartbeat.From, heartbeat.Ballot, heartbeat.Number), Self);
+            case Heartbeat heartbeat when IsValid(heartbeat):
+                _context.Role(_options.Responder)
+                    .Tell(new HeartbeatHeard(heartbeat.From, heartbeat.Ballot, heartbeat.Number), Self);
                 break;
             case Heartbeat:
                 _refused++;
                 break;
             case HeartbeatAck ack:
-                Count(ack.From, ack.Ballot, ack.Number);
+                OnHeartbeatAck(ack.From, ack.Ballot, ack.Number);
                 break;
             case Acknowledge acknowledge:
-                Take(acknowledge);
+                OnAcknowledge(acknowledge);
                 break;
             case Beat beat:
-                Show(beat.Ballot);
+                SendHeartbeat(beat.Ballot);
                 break;
             case Poll poll:
-                Answer(poll);
+                OnPoll(poll);
                 break;
             case PollAnswer answer:
-                Count(answer);
+                OnPollAnswer(answer);
                 break;
             case WatchTimeout:
                 OnTimeout();
@@ -114,15 +131,16 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         switch (message)
         {
             case Watch when _index < 0:
-                // No voter: it leads nobody.
+                // A replica that is not a voter never campaigns.
                 break;
             case Watch { WasLeading: true }:
-                Become(new Watching(), Draw(_options.HeartbeatInterval / 4));
+                Become(new Watching(), RandomBelow(_options.HeartbeatInterval / 4));
                 break;
             case Watch watch:
-                // The members stand one after another, so that normally one of them is alone with the first election.
+                // The members campaign one after another, so the first election normally has one candidate.
                 var turn = _options.Deference + (_options.Place ?? _index) * _options.HeartbeatInterval;
-                Become(new Watching(), watch.IsNew ? turn + Draw(_options.HeartbeatInterval / 2) : Timeout());
+                var timeout = watch.IsNew ? turn + RandomBelow(_options.HeartbeatInterval / 2) : RandomTimeout();
+                Become(new Watching(), timeout);
                 break;
             case Campaign:
                 Become(new Campaigning(), null);
@@ -133,7 +151,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
                 break;
             case GiveWay when _state is Watching:
                 _gaveWayAt = Now;
-                Become(new Watching(), Timeout());
+                Become(new Watching(), RandomTimeout());
                 break;
             case Eligible eligible:
                 OnEligible(eligible.IsEligible);
@@ -149,7 +167,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Become(State state, TimeSpan? timeout)
+    private void Become(DetectorState state, TimeSpan? timeout)
     {
         _state = state;
         if (timeout is { } span)
@@ -166,19 +184,19 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
     {
         _lost = lost ? Math.Min(_lost + 1, 30) : 0;
         var factor = Math.Min(1 << Math.Min(_lost, LargestBackOff), LargestBackOff);
-        Become(new Watching(), lost ? Draw(factor * _options.ElectionTimeout) : Timeout());
+        Become(new Watching(), lost ? RandomBelow(factor * _options.ElectionTimeout) : RandomTimeout());
     }
 
-    // Following: hears the leader, or misses it.
+    // Watching: heartbeats, suspicion and the poll.
 
-    private bool IsOwnersOwn(Heartbeat heartbeat) =>
+    private bool IsValid(Heartbeat heartbeat) =>
         heartbeat.Ballot.Owner == heartbeat.From && _context.Quorums.IndexOf(heartbeat.From) >= 0;
 
-    private void Take(Acknowledge acknowledge)
+    private void OnAcknowledge(Acknowledge acknowledge)
     {
         if (acknowledge.From == _context.Self)
         {
-            Count(_context.Self, acknowledge.Ballot, acknowledge.Number);
+            OnHeartbeatAck(_context.Self, acknowledge.Ballot, acknowledge.Number);
             return;
         }
 
@@ -189,7 +207,8 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
 
         (_heard, _heardFrom, _gaveWayAt) = (Now, acknowledge.From, null);
-        Timers.StartSingleTimer(HeartbeatLate.Instance, HeartbeatLate.Instance, HeartbeatsMissed * _options.HeartbeatInterval);
+        Timers.StartSingleTimer(
+            HeartbeatLate.Instance, HeartbeatLate.Instance, HeartbeatsMissed * _options.HeartbeatInterval);
         if (acknowledge.Ballot != _leader)
         {
             _leader = acknowledge.Ballot;
@@ -199,7 +218,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
 
         if (_state is Watching { HasYielded: true } or Watching { Agreed.IsEmpty: false })
         {
-            Become(new Watching(), Timeout());
+            Become(new Watching(), RandomTimeout());
         }
     }
 
@@ -213,21 +232,22 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         var silence = AliveAt is { } heard ? Now - heard : TimeSpan.MaxValue;
         if (silence < _options.ElectionTimeout + _options.Deference)
         {
-            Timers.StartSingleTimer(Timer, WatchTimeout.Instance, Timeout() - silence);
+            Timers.StartSingleTimer(Timer, WatchTimeout.Instance, RandomTimeout() - silence);
             return;
         }
 
         Suspect();
         if (!_isEligible || AwaitsCandidate)
         {
-            Become(new Watching(), Timeout());
+            Become(new Watching(), RandomTimeout());
             return;
         }
 
         watching.BeginPoll(_index);
-        Timers.StartSingleTimer(Timer, WatchTimeout.Instance, _options.HeartbeatInterval + Draw(_options.HeartbeatInterval));
+        Timers.StartSingleTimer(
+            Timer, WatchTimeout.Instance, _options.HeartbeatInterval + RandomBelow(_options.HeartbeatInterval));
         _context.Links.Broadcast(new Poll(_context.Self, _polls.Add(Now)));
-        StandIfAgreed(watching);
+        CampaignIfAgreed(watching);
     }
 
     private void OnEligible(bool isEligible)
@@ -241,12 +261,13 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         watching.EndPoll();
         if (isEligible && !watching.HasYielded)
         {
-            Timers.StartSingleTimer(Timer, WatchTimeout.Instance, Draw(_options.HeartbeatInterval));
+            Timers.StartSingleTimer(Timer, WatchTimeout.Instance, RandomBelow(_options.HeartbeatInterval));
         }
     }
 
     /// <summary>
-    /// The leader is late: requests had better wait here than be sent to nobody. It is the leader again with its next heartbeat; nobody stands for election yet.
+    /// The leader is late, so requests wait here instead of being forwarded. No election begins yet, and its next
+    /// heartbeat makes it the known leader again.
     /// </summary>
     private void Suspect()
     {
@@ -257,7 +278,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Answer(Poll poll)
+    private void OnPoll(Poll poll)
     {
         if (_context.Quorums.IndexOf(poll.From) < 0)
         {
@@ -271,14 +292,15 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         _context.Links.Send(poll.From, new PollAnswer(_context.Self, poll.Round, agrees));
         if (agrees && _state is Watching { HasYielded: false } watching)
         {
-            // Once only: a replica that cannot hear asks for ever, and must not keep the others from standing.
+            // It yields only once. A replica that receives nothing polls forever, and must not block elections.
             watching.HasYielded = true;
             watching.EndPoll();
-            Timers.StartSingleTimer(Timer, WatchTimeout.Instance, _roundTrip + _options.ElectionTimeout / 2 + Draw(_options.ElectionTimeout / 2));
+            var half = _options.ElectionTimeout / 2;
+            Timers.StartSingleTimer(Timer, WatchTimeout.Instance, _roundTrip + half + RandomBelow(half));
         }
     }
 
-    private void Count(PollAnswer answer)
+    private void OnPollAnswer(PollAnswer answer)
     {
         var member = _context.Quorums.IndexOf(answer.From);
         if (member < 0)
@@ -288,14 +310,14 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         else if (_state is Watching { Agreed.IsEmpty: false } watching && member != _index
             && _polls.TryFind(answer.Round, out var sent) && Now - sent <= _options.LongestRoundTrip)
         {
-            // Also one to an earlier poll: over a long link there is no other.
-            watching.Take(member, answer.Agrees);
+            // An answer to an earlier poll counts too, because on a slow link no other arrives in time.
+            watching.Count(member, answer.Agrees);
             _roundTrip = InIntervals(Now - sent);
-            StandIfAgreed(watching);
+            CampaignIfAgreed(watching);
         }
     }
 
-    private void StandIfAgreed(Watching watching)
+    private void CampaignIfAgreed(Watching watching)
     {
         if (_context.Quorums.IsPhase1Quorum(watching.AgreedLately))
         {
@@ -305,9 +327,9 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    // Leading: shows itself, counts who stands by it.
+    // Beating: heartbeats and their acknowledgements.
 
-    private void Show(Ballot ballot)
+    private void SendHeartbeat(Ballot ballot)
     {
         if (_state is not Beating beating || beating.Ballot != ballot)
         {
@@ -318,7 +340,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
 
         var now = Now;
-        var number = beating.Sent(now);
+        var number = beating.AddHeartbeat(now);
         _context.Role(_options.Responder).Tell(new HeartbeatHeard(_context.Self, ballot, number), Self);
         _context.Links.Broadcast(new Heartbeat(_context.Self, ballot, number));
         TellContact(beating, now);
@@ -331,7 +353,7 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Count(ReplicaId from, Ballot ballot, long number)
+    private void OnHeartbeatAck(ReplicaId from, Ballot ballot, long number)
     {
         var member = _context.Quorums.IndexOf(from);
         if (member < 0)
@@ -340,16 +362,16 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
             return;
         }
 
-        if (_state is not Beating beating || beating.Ballot != ballot || !beating.Acknowledged(member, number))
+        if (_state is not Beating beating || beating.Ballot != ballot || !beating.TryAcknowledge(member, number))
         {
             return;
         }
 
         var time = beating.QuorumTime(_context.Quorums);
-        var isLater = time > beating.StoodByAt;
+        var isLater = time > beating.ConfirmedAt;
         if (isLater)
         {
-            beating.StoodByAt = time;
+            beating.ConfirmedAt = time;
             _roundTrip = InIntervals(Now - time);
         }
 
@@ -370,17 +392,20 @@ public sealed partial class DetectorActor : UntypedActor, IWithTimers
         if (contact != beating.Contact || _roundTrip != beating.RoundTrip)
         {
             (beating.Contact, beating.RoundTrip) = (contact, _roundTrip);
-            _context.Role(_options.Listener).Tell(new ContactChanged(beating.Ballot, contact) { RoundTrip = _roundTrip }, Self);
+            _context.Role(_options.Listener)
+                .Tell(new ContactChanged(beating.Ballot, contact) { RoundTrip = _roundTrip }, Self);
         }
     }
 
-    /// <summary>Bounded: after a pause the answers are as old as that was long, and nobody shall wait for another one.</summary>
+    /// <summary>It is bounded, because answers that waited during a pause say nothing about the link.</summary>
     private TimeSpan InIntervals(TimeSpan time) =>
-        Math.Min(time.Ticks, _options.LongestRoundTrip.Ticks) / _options.HeartbeatInterval.Ticks * _options.HeartbeatInterval;
+        Math.Min(time.Ticks, _options.LongestRoundTrip.Ticks) / _options.HeartbeatInterval.Ticks
+        * _options.HeartbeatInterval;
 
-    private TimeSpan Timeout() => _options.Deference + _options.ElectionTimeout + Draw(_options.ElectionTimeout);
+    private TimeSpan RandomTimeout() =>
+        _options.Deference + _options.ElectionTimeout + RandomBelow(_options.ElectionTimeout);
 
-    private TimeSpan Draw(TimeSpan below) => TimeSpan.FromTicks(_random.NextInt64(Math.Max(1, below.Ticks)));
+    private TimeSpan RandomBelow(TimeSpan below) => TimeSpan.FromTicks(_random.NextInt64(Math.Max(1, below.Ticks)));
 
     private RoleStatus Status() => new(KernelRoles.Detector,
     [

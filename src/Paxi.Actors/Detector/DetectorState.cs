@@ -3,31 +3,31 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Detector;
 
-// What the detector does at present: nothing, watch for a leader, stand for election, or lead.
-public sealed partial class DetectorActor
+/// <summary>What the failure detector is doing. <see cref="DetectorActor"/> lists the transitions.</summary>
+internal abstract class DetectorState
 {
-    private abstract class State
-    {
-        public abstract string Name { get; }
-    }
+    /// <summary>As the status shows it.</summary>
+    public abstract string Name { get; }
 
-    private sealed class Idle : State
+    /// <summary>The roles have not started, or this replica is not a voter.</summary>
+    public sealed class Idle : DetectorState
     {
         public override string Name => "idle";
     }
 
-    private sealed class Watching : State
+    /// <summary>The replica follows a leader, or misses one and polls the others (the pre-vote).</summary>
+    public sealed class Watching : DetectorState
     {
         private VoteSet _agreedBefore;
 
         public override string Name => Agreed.IsEmpty ? "watching" : "polling";
 
-        /// <summary>Who has said since the present poll began that it misses the leader; empty when there is none.</summary>
+        /// <summary>The members that have missed the leader since this poll began; empty if none is running.</summary>
         public VoteSet Agreed { get; private set; }
 
         /// <summary>
-        /// The same, and since the poll before began. Polls follow one another faster than answers come over a long link; a
-        /// member that is there answers each of them.
+        /// The members that have missed the leader since the previous poll began. On a slow link, the next poll begins
+        /// before the answers arrive.
         /// </summary>
         public VoteSet AgreedLately => Agreed.Union(_agreedBefore);
 
@@ -35,7 +35,7 @@ public sealed partial class DetectorActor
 
         public void EndPoll() => (_agreedBefore, Agreed) = (VoteSet.Empty, VoteSet.Empty);
 
-        public void Take(int member, bool agrees)
+        public void Count(int member, bool agrees)
         {
             if (agrees)
             {
@@ -47,16 +47,18 @@ public sealed partial class DetectorActor
             }
         }
 
-        /// <summary>It has given way to another's poll since it last heard a leader.</summary>
+        /// <summary>Whether it has yielded to another replica's poll since it last heard a leader.</summary>
         public bool HasYielded { get; set; }
     }
 
-    private sealed class Campaigning : State
+    /// <summary>The replica is a candidate. The protocol runs the election and its timeout.</summary>
+    public sealed class Campaigning : DetectorState
     {
         public override string Name => "campaigning";
     }
 
-    private sealed class Beating(Ballot ballot, TimeSpan since, int members) : State
+    /// <summary>The replica leads in this ballot. It sends heartbeats and counts the acknowledgements.</summary>
+    public sealed class Beating(Ballot ballot, TimeSpan since, int members) : DetectorState
     {
         /// <summary>On a saturated link, an acknowledgement may be hundreds of heartbeats late.</summary>
         private readonly SentTimes _sent = new(remembered: 512);
@@ -70,20 +72,23 @@ public sealed partial class DetectorActor
         /// <summary>When the leadership began.</summary>
         public TimeSpan BeganAt { get; } = since;
 
-        /// <summary>Who has acknowledged lately, as the listener was told last.</summary>
+        /// <summary>The members with a recent acknowledgement, as last reported to the listener.</summary>
         public VoteSet Contact { get; set; }
 
-        /// <summary>The round trip that the listener was told last.</summary>
+        /// <summary>The round trip that was last reported to the listener.</summary>
         public TimeSpan RoundTrip { get; set; }
 
-        /// <summary>When the last heartbeat left that a phase-2 quorum has acknowledged, from when a lease counts; the leadership's start before there is one.</summary>
-        public TimeSpan StoodByAt { get; set; } = since;
+        /// <summary>
+        /// When the last heartbeat was sent that a phase-2 quorum has acknowledged, or else when the leadership began.
+        /// A lease counts from this time. It never decreases.
+        /// </summary>
+        public TimeSpan ConfirmedAt { get; set; } = since;
 
-        /// <summary>Puts down when the next heartbeat leaves; returns its number, from 1.</summary>
-        public long Sent(TimeSpan now) => _sent.Add(now);
+        /// <summary>Records when the next heartbeat is sent, and returns its number. The first has number 1.</summary>
+        public long AddHeartbeat(TimeSpan now) => _sent.Add(now);
 
-        /// <summary>False for an answer to a heartbeat that was never sent, or so long ago that it is forgotten.</summary>
-        public bool Acknowledged(int member, long number)
+        /// <summary>False if the heartbeat was never sent, or so long ago that it is forgotten.</summary>
+        public bool TryAcknowledge(int member, long number)
         {
             if (!_sent.TryFind(number, out var time))
             {
@@ -99,7 +104,7 @@ public sealed partial class DetectorActor
             return true;
         }
 
-        /// <summary>Who has acknowledged a heartbeat that was sent then or later; not those whose time is still the leadership's start.</summary>
+        /// <summary>The members that have acknowledged a heartbeat that was sent at this time or later.</summary>
         public VoteSet HeardSince(TimeSpan time, ReplicaContext context) =>
             AliveSince(time, context).Intersect(_answering);
 
@@ -118,7 +123,7 @@ public sealed partial class DetectorActor
             return set;
         }
 
-        /// <summary>The latest time for which a phase-2 quorum has acknowledged a heartbeat that was sent then or later.</summary>
+        /// <summary>The latest time since which a phase-2 quorum has acknowledged heartbeats.</summary>
         public TimeSpan QuorumTime(QuorumSystem quorums)
         {
             var found = BeganAt;
