@@ -3,6 +3,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 
@@ -43,6 +44,12 @@ internal sealed class AppliedState
     /// <param name="asked">As <see cref="Learn.Asked"/>. Its reads do not change the state.</param>
     public IReadOnlyList<ResultBlock> Apply(LogEntry entry, Batch? asked)
     {
+        if (entry.Slot != Slot + 1)
+        {
+            throw new InvariantException("slots are executed in order, each once",
+                $"slot {entry.Slot} would follow {Slot}");
+        }
+
         _context.Observer.Decided(_context.Self, "", entry.Slot, entry.Batch);
         var results = State.Execute(asked ?? entry.Batch, wantsResults: asked is not null);
         (Slot, Ballot) = (entry.Slot, entry.Ballot);

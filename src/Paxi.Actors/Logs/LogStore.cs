@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Logs;
 
@@ -173,6 +174,12 @@ public class LogStore
     /// <summary>The next slot is decided, and the vote there is for the decided command.</summary>
     public void AdvanceDecided()
     {
+        if (!_votes.Contains(Decided + 1) || _votes[Decided + 1].Batch is null)
+        {
+            throw new InvariantException("the decided slots have no gap",
+                $"slot {Decided + 1} would be decided without an entry");
+        }
+
         DecideTo(Decided + 1);
         Forget();
     }
@@ -184,6 +191,12 @@ public class LogStore
     /// <summary>Forgets the votes from this undecided slot on. The caller deletes them from the journal.</summary>
     internal void DropFrom(long slot)
     {
+        if (slot <= Decided)
+        {
+            throw new InvariantException("a decided slot never changes",
+                $"the log would be cut off from slot {slot} on, with {Decided} decided");
+        }
+
         var bytes = 0L;
         for (var dropped = slot; dropped <= _votes.Last; dropped++)
         {

@@ -416,6 +416,11 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
             // The slot is decided and the coordinator does not know it, so it must catch up.
             _context.Links.Send(accept.From, new CatchUpEntries(_self, _log.Truncated, _log.Decided, []));
         }
+        else if (AcceptorRules.ContradictsDecision(_log, entry))
+        {
+            _refused.Add();
+            _logger.Error(AcceptorRules.Contradiction, accept.From, accept.Slot, accept.Ballot);
+        }
         else if (voted < accept.Ballot && CanVote(accept.Slot))
         {
             WriteVote(entry, offered: null);
@@ -433,6 +438,7 @@ internal sealed class VoterActor : RoleActor, IElectionHost, IHandoverHost
 
     private void WriteVote(LogEntry entry, BatchDigest? offered)
     {
+        AcceptorRules.CheckVote(_log, _promised, entry);
         _log.Write(entry, new Vote(entry, offered));
     }
 

@@ -262,6 +262,7 @@ internal sealed class AcceptorActor : RoleActor
             Tell(PaxosRoles.Leader, new DiskBehind(accept.Ballot));
         }
 
+        var proposal = new LogEntry(accept.Slot, accept.Ballot, accept.Batch);
         AdvanceDecided(accept.Ballot, accept.Commit);
 
         // The entry is read first, because reading a damaged one truncates the log. An entry above the promise was
@@ -283,20 +284,25 @@ internal sealed class AcceptorActor : RoleActor
                 "Refused a vote: {0} sent two different batches for slot {1} in ballot {2}",
                 accept.From, accept.Slot, accept.Ballot);
         }
+        else if (AcceptorRules.ContradictsDecision(_log, proposal))
+        {
+            _refused.Add();
+            _logger.Error(AcceptorRules.Contradiction, accept.From, accept.Slot, accept.Ballot);
+        }
         else if (present.Ballot == accept.Ballot && accept.Ballot == _state.Ballot)
         {
             OnRepeatedAccept(accept);
         }
         else
         {
-            Vote(accept);
+            Vote(accept, proposal);
         }
     }
 
     /// <summary>A vote above the promise is also a promise, even if the log has already learned the entry.</summary>
-    private void Vote(Accept accept)
+    private void Vote(Accept accept, LogEntry vote)
     {
-        var vote = new LogEntry(accept.Slot, accept.Ballot, accept.Batch);
+        AcceptorRules.CheckVote(_log, _state.Ballot, vote);
         var raises = accept.Ballot > _state.Ballot;
         _log.Write(vote, accept, raises ? PaxosJournal.Promised(accept.Ballot) : null);
         if (raises)

@@ -7,6 +7,7 @@ using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.Paxos;
 
@@ -270,6 +271,12 @@ internal sealed class LeaderActor : RoleActor, IElectionHost, IHandoverHost
 
     private void Lead(Phase2 slots)
     {
+        if (_leadership is not null)
+        {
+            throw new InvariantException("a replica leads in one ballot at a time",
+                $"it would begin {slots.Ballot} before it has left {_leadership.Ballot}");
+        }
+
         _leadership = new Leadership(
             _context, _options, slots, _waiting, _flusher, _counters, _handover, Timers, Context.System.Scheduler);
         Timers.CancelAll();

@@ -6,6 +6,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.Paxos;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.SDPaxos;
 
@@ -100,6 +101,12 @@ internal sealed class Voter(
     /// <param name="batch">Null for a slot that is known to be decided: its entry stays.</param>
     public void Vote(View view, OAccept order, Batch? batch)
     {
+        if (order.Slot <= view.Ordered || order.Slot > Math.Max(view.Ordered, log.Decided) + 1)
+        {
+            throw new InvariantException("a replica votes in the order of the slots",
+                $"slot {order.Slot} would follow {view.Ordered}, with {log.Decided} decided");
+        }
+
         view.MoveTo(order.Slot, order.Turns);
         commands.NoteTurn(view, order);
         JournalWrite? place = hasWitnesses && !order.Turns.IsEmpty ? _witness.MoveTo(order, context.Members) : null;
@@ -109,7 +116,9 @@ internal sealed class Voter(
         }
         else
         {
-            log.Write(new LogEntry(order.Slot, order.View, batch), new Voted(order, batch), place);
+            var vote = new LogEntry(order.Slot, order.View, batch);
+            AcceptorRules.CheckVote(log, view.Ballot, vote);
+            log.Write(vote, new Voted(order, batch), place);
         }
     }
 

@@ -38,6 +38,18 @@ public sealed class VoterTests : RoleSpec
     }
 
     [Fact]
+    public void Another_batch_for_a_decided_slot_is_refused_under_a_higher_ballot_too()
+    {
+        World.IsExpected = static failure => failure.Message.StartsWith("Refused a vote", StringComparison.Ordinal);
+        Tell(new Learned([new LogEntry(1, s_open, s_x)]));
+        Receive(new Accept(Second, s_next, 1, 0, s_y));
+        Advance(5);
+
+        Assert.Empty(Sent<Accepted>());
+        Assert.Equal("1", Status("refused"));
+    }
+
+    [Fact]
     public void Neither_a_copy_nor_a_stranger_nor_another_ballot_completes_a_fast_quorum()
     {
         Tell(new Propose(s_x));

@@ -132,6 +132,21 @@ public sealed class AcceptorDecidedTests() : RoleSpec(PaxosRoles.Acceptor, "leas
     }
 
     [Fact]
+    public void Another_batch_for_a_decided_slot_is_refused_under_a_higher_ballot_too()
+    {
+        World.IsExpected = static failure => failure.Message.StartsWith("Refused a vote", StringComparison.Ordinal);
+        Tell(new Learned([new LogEntry(1, Ballot(1, Second), Batch("decided"))]));
+        Receive(new Accept(Third, Ballot(2, Third), 1, 0, Batch("other")));
+        Advance(5);
+        Assert.Empty(Sent<Accepted>());
+        Assert.Equal("1", Status("refused"));
+
+        Receive(new Accept(Third, Ballot(3, Third), 1, 0, Batch("decided")));
+        Advance(5);
+        Assert.Single(Sent<Accepted>());
+    }
+
+    [Fact]
     public void A_slot_that_was_cut_off_is_not_voted_for_again()
     {
         Tell(new SnapshotDurable(10));

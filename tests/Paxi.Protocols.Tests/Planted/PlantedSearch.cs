@@ -6,7 +6,12 @@ namespace Paxi.Protocols.Tests.Planted;
 /// <summary>The first seed that finds a bug, and what it shows.</summary>
 internal sealed record Finding(PlantedBug Bug, ulong Seed, Violation Violation)
 {
-    public bool IsExpected => Bug.Checks.Contains(Violation.Check);
+    public bool IsExpected => Bug.Checks.Contains(Violation.Check)
+        || (Bug.Checks.Contains(CheckNames.Agreement) && IsRefusedDisagreement);
+
+    /// <summary>An acceptor that knows the decision logs an error before a second batch can be decided.</summary>
+    private bool IsRefusedDisagreement => Violation.Check == CheckNames.RolesFail
+        && Violation.Message.Contains("proposed another batch for the decided slot", StringComparison.Ordinal);
 }
 
 /// <summary>Runs seeds with a bug, and without.</summary>

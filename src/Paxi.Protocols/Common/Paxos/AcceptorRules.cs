@@ -7,6 +7,10 @@ namespace Paxi.Protocols;
 /// <summary>The invariants of every Paxos acceptor (Paxos Made Simple, section 2.2).</summary>
 internal static class AcceptorRules
 {
+    /// <summary>The log message for <see cref="ContradictsDecision"/>, with the sender, slot and ballot.</summary>
+    public const string Contradiction =
+        "Refused a vote: {0} proposed another batch for the decided slot {1} in ballot {2}";
+
     /// <summary>Call this before the promise changes.</summary>
     public static void CheckPromise(Ballot promised, Ballot next)
     {

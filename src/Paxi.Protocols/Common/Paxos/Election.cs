@@ -6,6 +6,7 @@ using Paxi.Actors.Logs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
+using Paxi.Shared;
 
 namespace Paxi.Protocols;
 
@@ -157,6 +158,12 @@ internal sealed class Election(
     /// <param name="first">The first slot that this replica does not know to be decided.</param>
     public void BeginPhase1(long first)
     {
+        if (State != ElectionState.Candidate || _phase1 is not null)
+        {
+            throw new InvariantException("only a candidate runs phase 1, once for each ballot",
+                $"it would begin again for ballot {_ballot} in the state {State}");
+        }
+
         // One round trip for the promises, and one to fetch what they show to be missing here.
         _timeout = (2 * RoundTrip)
             + ((1 << _doublings) * (options.ElectionTimeout + RandomBelow(options.ElectionTimeout)));

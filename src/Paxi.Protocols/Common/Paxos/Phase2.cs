@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Links;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
+using Paxi.Shared;
 
 namespace Paxi.Protocols;
 
@@ -58,6 +59,12 @@ internal sealed class Phase2
     public long Propose(Batch batch, Batch? asked, TimeSpan now)
     {
         var slot = Last + 1;
+        if (slot <= Barrier && asked is not null)
+        {
+            throw new InvariantException("a new request gets no slot that an earlier leader may have filled",
+                $"one would get slot {slot}, and phase 1 found votes up to {Barrier}");
+        }
+
         _proposals.Set(slot) = new Proposal { Batch = batch, Asked = asked, SentAt = now, Commit = Decided };
         return slot;
     }
