@@ -64,9 +64,9 @@ internal sealed class HeldWatches(
             return batch;
         }
 
-        if (context.Quorums.IndexOf(context.Self) < 0)
+        if (context.Quorums.IndexOf(context.Self) < 0 || store.Feed.Progress == FeedProgress.Behind)
         {
-            // A replica without a vote does not learn what is decided.
+            // A replica without a vote learns no decisions, and one that is behind would report old ones as new.
             Redirect(batch);
             return null;
         }

@@ -20,6 +20,15 @@ internal readonly record struct ChangedKey(long Position, byte[] Key, byte[]? Ch
     public int Bytes => 64 + Key.Length + (Change?.Length ?? 0);
 }
 
+/// <summary>Whether the state behind a feed has caught up since the replica started.</summary>
+internal enum FeedProgress
+{
+    /// <summary>The protocol does not report it.</summary>
+    Unknown,
+    Behind,
+    CaughtUp,
+}
+
 /// <summary>
 /// Carries changed keys from the role that executes to the gateway. It is open only while the replica has watchers;
 /// otherwise a write pays for one comparison.
@@ -32,12 +41,19 @@ internal sealed class ChangeFeed
     private readonly Lock _gate = new();
     private List<ChangedKey> _keys = [];
     private volatile IActorRef? _gateway;
+    private volatile FeedProgress _progress;
     private long _start;
     private long _end;
     private int _bytes;
     private bool _isSignalled;
 
     public bool IsOpen => _gateway is not null;
+
+    public FeedProgress Progress
+    {
+        get => _progress;
+        set => _progress = value;
+    }
 
     /// <param name="gateway">Gets <see cref="WatchSignal.Changed"/> once for each <see cref="Take"/>.</param>
     /// <param name="next">The position of the next change.</param>

@@ -24,6 +24,16 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     /// <summary>Whether the replica has watchers now.</summary>
     public bool IsWatched => _feed is { IsOpen: true } && _store is not null;
 
+    /// <summary>
+    /// Whether the replica has caught up since it started. After this is set to false, the replica redirects its
+    /// watchers until it is set to true. If it is never set, the replica always serves them. It outlasts an epoch.
+    /// </summary>
+    public bool HasCaughtUp
+    {
+        get => _feed is { Progress: FeedProgress.CaughtUp };
+        set => _feed?.Progress = value ? FeedProgress.CaughtUp : FeedProgress.Behind;
+    }
+
     /// <summary>Many objects were replaced at once, as by a snapshot. Watches report a gap and scan again.</summary>
     public void ReportGap()
     {

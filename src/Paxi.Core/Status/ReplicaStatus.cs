@@ -72,7 +72,8 @@ public sealed record ReplicaStatus(ReplicaId Id, ReplicaState State, string Reas
 
         // Fetching a few slots does not count, because that is normal under load.
         return !string.IsNullOrEmpty(Reason) ? Reason : Roles.SelectMany(static role => role.Values)
-            .Where(static pair => pair.Key == "catch_up" && pair.Value.StartsWith("snapshot", StringComparison.Ordinal))
+            .Where(static pair => pair.Key == "catch_up"
+                && (pair.Value == "tables" || pair.Value.StartsWith("snapshot", StringComparison.Ordinal)))
             .Select(static pair => $"catching up: {pair.Value}").FirstOrDefault();
     }
 

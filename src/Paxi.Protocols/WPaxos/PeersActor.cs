@@ -6,8 +6,8 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Tells every replica with each heartbeat that this one is here, and what its table is; suspects those of which nothing is heard, and has tables compared that stay different while nothing
-/// happens. It suspects wrongly when a replica is slow: that costs a steal, never safety.
+/// Sends the heartbeats, suspects the peers that are silent, and has the learner repair what it has missed. It suspects
+/// a slow replica wrongly, which costs a steal but never safety.
 /// <para>
 /// Peers forward requests to a replica that sends heartbeats. A replica therefore sends <see cref="NoQuorum"/> instead,
 /// unless it hears a phase-2 quorum that also hears it.
@@ -15,22 +15,23 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class PeersActor : RoleActor
 {
-    /// <summary>Tables that never stand still are compared after so long.</summary>
-    private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
-
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly Peer?[] _peers;
-    private TableKnown _own = new(0, 0);
+    private readonly ComparisonSchedule _comparisons;
+    private readonly GapRepair _gaps;
+    private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0);
+    private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
     private bool _isStopping;
-    private long _compared;
     private long _refused;
 
     public PeersActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options) = (context, options);
         _peers = [.. context.Members.Select(member => member == context.Self ? null : new Peer(member))];
+        _comparisons = new ComparisonSchedule(context, options);
+        _gaps = new GapRepair(context, options, _comparisons);
     }
 
     protected override void OnReceive(object message)
@@ -42,16 +43,31 @@ internal sealed class PeersActor : RoleActor
                 break;
             case Beat beat when Find(beat.From) is { } peer:
                 Hear(peer, isStranded: false, hearsUs: true);
-                Compare(peer, new TableKnown(beat.Objects, beat.Digest));
+                _gaps.OnHeard(peer.Id, _comparisons.OnBeat(beat, _own, Now), Now);
+                ContinueComparing();
                 break;
             case NoQuorum said when Find(said.From) is { } peer:
                 Hear(peer, isStranded: true, said.HearsYou);
+                _gaps.OnHeard(peer.Id, isEqual: false, Now);
                 break;
             case Beat or NoQuorum:
                 _refused++;
                 break;
             case TableKnown known:
-                _own = known;
+                OnTableKnown(known);
+                break;
+            case TablesCompared result:
+                ContinueComparing(result);
+                break;
+            case AnnouncedHere announced:
+                _announced = announced;
+                break;
+            case AnnouncementsChecked result when Find(result.Announced.From) is not null:
+                _comparisons.SetCaughtUp(result);
+                _gaps.OnChecked(result, Now);
+                break;
+            case RecentSlots answer:
+                _gaps.OnAnswer(answer, Now);
                 break;
             case AnnounceStop:
                 _isStopping = true;
@@ -73,6 +89,8 @@ internal sealed class PeersActor : RoleActor
             peer.HeardAt = Now;
         }
 
+        _gaps.Start(Now);
+        _context.Role(WPaxosRoles.Owners).Tell(AnnounceDue.Instance, Self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, TimeSpan.Zero, _options.HeartbeatInterval);
     }
 
@@ -88,12 +106,48 @@ internal sealed class PeersActor : RoleActor
         {
             SetLate(peer, peer.IsLate || Silence(peer) > _options.ElectionTimeout / 2);
             Suspect(peer, peer.IsSuspected || IsSilent(peer));
+            if (!peer.IsReachable)
+            {
+                _comparisons.SetReachable(peer.Id, false);
+            }
         }
 
         SendBeat();
+        _gaps.OnTick(id => Find(id)!.IsReachable, Now);
+        _comparisons.Continue(Now);
 
         // For the next beat: this one must not wait for a learner that is at work.
-        _context.Role(WPaxosRoles.Learner).Tell(TableQuery.Instance, Self);
+        _context.Role(WPaxosRoles.Learner).Tell(new TableQuery(_comparisons.HasCompared), Self);
+    }
+
+    private void OnTableKnown(TableKnown known)
+    {
+        if (known.Dropped > _own.Dropped)
+        {
+            _comparisons.WantAll();
+        }
+
+        _own = known;
+    }
+
+    /// <summary>Watchers wait for the comparisons after a start, so those do not wait for the next tick.</summary>
+    private void ContinueComparing(TablesCompared? ended = null)
+    {
+        var hadCompared = _comparisons.HasCompared;
+        if (ended is not null)
+        {
+            _comparisons.OnCompared(ended, Now);
+        }
+
+        if (_context.Quorums.IndexOf(_context.Self) >= 0)
+        {
+            _comparisons.Continue(Now);
+        }
+
+        if (_comparisons.HasCompared && !hadCompared)
+        {
+            _context.Role(WPaxosRoles.Learner).Tell(new TableQuery(HasCompared: true), Self);
+        }
     }
 
     private void SendBeat()
@@ -114,6 +168,10 @@ internal sealed class PeersActor : RoleActor
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
             var hearsPeer = canVote && !IsSilent(peer);
             _context.Links.Send(peer.Id, _hearsQuorum && hearsPeer ? beat : new NoQuorum(_context.Self, hearsPeer));
+            if (_announced?.ByMember[_context.Quorums.IndexOf(peer.Id)] is { } announced)
+            {
+                _context.Links.Send(peer.Id, announced with { HasCaughtUp = _own.HasCaughtUp });
+            }
         }
     }
 
@@ -135,6 +193,7 @@ internal sealed class PeersActor : RoleActor
 
         SetLate(peer, false);
         Suspect(peer, !hearsUs);
+        _comparisons.SetReachable(peer.Id, peer.IsReachable);
         if (_context.Quorums.IndexOf(_context.Self) >= 0 && (wasSilent || (wasSuspected && hearsUs && !_hearsQuorum)))
         {
             // If this waited for the next tick, the peers would take this replica's objects in the meantime.
@@ -160,31 +219,15 @@ internal sealed class PeersActor : RoleActor
         }
     }
 
-    /// <summary>What differs is on its way, usually. Once nothing moves any more it was lost.</summary>
-    private void Compare(Peer peer, TableKnown table)
-    {
-        if (table == _own)
-        {
-            (peer.Table, peer.DiffersSince) = (null, null);
-            return;
-        }
-
-        peer.DiffersSince ??= Now;
-        var stands = peer.Table == table && peer.OwnTable == _own
-            && !_context.Saturation.MayBeQueued(peer.DiffersSince.Value, Now);
-        (peer.Table, peer.OwnTable) = (table, _own);
-        if (stands || Now - peer.DiffersSince > LongestDifference)
-        {
-            (peer.Table, peer.DiffersSince) = (null, Now);
-            _compared++;
-            _context.Role(WPaxosRoles.Learner).Tell(new CompareTables(peer.Id), Self);
-        }
-    }
+    private bool IsCatchingUp() =>
+        _comparisons.IsBehind && !_own.HasCaughtUp && _context.Quorums.IndexOf(_context.Self) >= 0;
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Peers,
         ("suspected", string.Join(",", _peers.Where(static peer => peer is { IsSuspected: true }).Select(static peer => peer!.Id.ToString()))),
         ("hears-quorum", _hearsQuorum ? "yes" : "no"),
-        ("compared", _compared),
+        ("catch_up", IsCatchingUp() ? "tables" : "none"),
+        ("compared", _comparisons.Count),
+        ("gap-requests", _gaps.Requests),
         ("refused", _refused));
 
     private sealed class Peer(ReplicaId id)
@@ -199,12 +242,6 @@ internal sealed class PeersActor : RoleActor
 
         public bool IsStranded { get; set; }
 
-        /// <summary>At its last beat, while it was not equal to ours.</summary>
-        public TableKnown? Table { get; set; }
-
-        /// <summary>Ours at that time.</summary>
-        public TableKnown? OwnTable { get; set; }
-
-        public TimeSpan? DiffersSince { get; set; }
+        public bool IsReachable => !IsLate && !IsSuspected;
     }
 }

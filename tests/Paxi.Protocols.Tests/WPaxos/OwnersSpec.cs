@@ -133,6 +133,7 @@ public abstract class OwnersSpec : ReplicaSpec
             Observer = new Notes(this),
         };
         context.Add(KernelRoles.Gateway, system.ActorOf(Listener()));
+        context.Add(WPaxosRoles.Peers, system.ActorOf(Listener(static (_, _) => { })));
         context.Add(WPaxosRoles.Learner, system.ActorOf(Listener(AskLearner)));
         context.Add(WPaxosRoles.Acceptor, system.ActorOf(Listener(AskAcceptor)));
         var definition = Protocol.Roles.Single(static role => role.Name == WPaxosRoles.Owners);

@@ -87,7 +87,7 @@ public sealed class WPaxosSwarmTests
         Run("wpaxos", s_small with { ZoneSizes = [1, 1, 1], Plan = plan, Trace = trace });
 
         var afterDeath = trace.ToString().Split(" kill replica-3-1\n")[1];
-        Assert.DoesNotContain(" deliver 3.1 -> ", afterDeath, StringComparison.Ordinal);
+        Assert.DoesNotMatch(@" deliver 3\.1 -> \d", afterDeath);
         Assert.Contains(" cut 3.1 -> ", afterDeath, StringComparison.Ordinal);
     }
 

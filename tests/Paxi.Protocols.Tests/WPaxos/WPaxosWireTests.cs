@@ -6,6 +6,7 @@ using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
@@ -129,6 +130,9 @@ public sealed class WPaxosWireTests : IDisposable
             new TableRequest(s_from, WPaxosWire.Buckets - 1, other),
             new TableDigests(s_from, [1, ulong.MaxValue]),
             new TableEntries(s_from, 9, true, places),
+            new Announced(s_from, ulong.MaxValue, 14, ulong.MaxValue, HasCaughtUp: true),
+            new RecentRequest(s_from, 15, new VoteSet(ulong.MaxValue), int.MaxValue),
+            new RecentSlots(s_from, 15, true, places),
             new HoldingsRequest(s_from, 7, 8, 9),
             new Holdings(s_from, 7, ulong.MaxValue, 1, 2, 3, 4, true, [new Holding(key, low, 5, proposals), new Holding(other, high, 0, [])]),
         ];

@@ -43,6 +43,7 @@ internal sealed partial class AcceptorActor : RoleActor
     private readonly ReplicaId _self;
     private readonly AcceptorTable _table = new();
     private readonly Queue<TrackedObject> _tracked = new();
+    private readonly AnnouncementCheck _announcements;
     private readonly Random _random;
     private readonly ulong _start;
     private readonly bool _isObserved;
@@ -56,6 +57,7 @@ internal sealed partial class AcceptorActor : RoleActor
     public AcceptorActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _self) = (context, options, context.Self);
+        _announcements = new AnnouncementCheck(context);
         _random = context.Random(WPaxosRoles.Acceptor);
         _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
         _isObserved = context.Observer.Watches;
@@ -110,6 +112,7 @@ internal sealed partial class AcceptorActor : RoleActor
     protected override void OnReceive(object message)
     {
         OnMessage(message);
+        _announcements.Take(message);
         AskCheckpointIfDue();
     }
 
@@ -162,6 +165,8 @@ internal sealed partial class AcceptorActor : RoleActor
                 break;
             case Adopt adopt:
                 OnAdopt(adopt);
+                break;
+            case Announced:
                 break;
             case Tick:
                 CheckDeadlines();

@@ -51,6 +51,16 @@ internal sealed partial class LearnerActor
 
     // Fetching missing state.
 
+    private void OnTableQuery(TableQuery query)
+    {
+        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(Now))
+        {
+            _changes.HasCaughtUp = _hasCaughtUp = true;
+        }
+
+        Sender.Tell(new TableKnown(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped), Self);
+    }
+
     private void OnMissing(Missing missing)
     {
         foreach (var place in missing.Places)
@@ -99,6 +109,7 @@ internal sealed partial class LearnerActor
     {
         AskNow();
         _comparer.CheckTimeout();
+        _comparer.Continue();
         if (_fetch.Count == 0 && !_comparer.IsRunning)
         {
             Timers.Cancel(Tick.Instance);
@@ -116,6 +127,7 @@ internal sealed partial class LearnerActor
         }
 
         _fetch.Answered(place.Object, state.From, Now, _table);
+        _comparer.Continue();
         if (_fetch.ShouldRequestMore)
         {
             AskNow();

@@ -26,6 +26,8 @@ internal sealed partial class LearnerActor : RoleActor
     private readonly WaitingProposals _waiting = new();
     private readonly StateFetch _fetch;
     private readonly TableComparer _comparer;
+    private readonly RecentObjects _recent;
+    private readonly RecoveredVotes _recovered;
     private readonly Ties _ties;
     private readonly Checkpointer _checkpointer;
     private readonly ResultExpiry _expiry;
@@ -37,6 +39,7 @@ internal sealed partial class LearnerActor : RoleActor
     private Place _answered;
     private int _expectedResults;
     private bool _isAtWork;
+    private bool _hasCaughtUp;
     private long _commands;
     private long _restored;
     private long _refused;
@@ -49,9 +52,14 @@ internal sealed partial class LearnerActor : RoleActor
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _expiry = new ResultExpiry(options.ResultRetention, static () => Now, ExpireResults);
         _comparer = new TableComparer(context, options, _table, _fetch, Context.System.Scheduler);
+        _recent = new RecentObjects(context, _table);
+        _recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
         _checkpointer = new Checkpointer(context, options, _table, _states, _ties, Self);
         _isObserved = context.Observer.Watches;
+
+        // All voters begin an epoch together. If they had to catch up again, none of them would serve watches.
+        _changes.HasCaughtUp = _hasCaughtUp = context.IsNextEpoch && IsMember(_self) && _changes.HasCaughtUp;
         context.CountTowardsQuota(() => (long)_table.Objects * ObjectRows.Bytes);
     }
 
@@ -78,6 +86,11 @@ internal sealed partial class LearnerActor : RoleActor
             _expiry.Note(place.Object, _states.ResultBytes(place.Object));
             _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, Now);
             LimitResults();
+        }
+
+        if (!_hasCaughtUp)
+        {
+            _recovered.Load();
         }
 
         Timers.StartSingleTimer(ExpiryTick.Instance, ExpiryTick.Instance, _options.ResultRetention);
@@ -112,8 +125,8 @@ internal sealed partial class LearnerActor : RoleActor
             case Persisted persisted:
                 _checkpointer.OnPersisted(persisted.Token);
                 break;
-            case TableQuery:
-                Sender.Tell(new TableKnown(_table.Objects, _table.Digest), Self);
+            case TableQuery query:
+                OnTableQuery(query);
                 break;
             case Cover cover:
                 OnCover(cover);
@@ -162,6 +175,9 @@ internal sealed partial class LearnerActor : RoleActor
                 break;
             case TableRequest request:
                 _comparer.OnRequest(request);
+                break;
+            case RecentRequest request:
+                _context.Links.Send(request.From, _recent.Answer(request, Now));
                 break;
             case TableDigests digests when IsMember(digests.From):
                 _comparer.OnDigests(digests);
@@ -263,10 +279,12 @@ internal sealed partial class LearnerActor : RoleActor
 
     private void Advance(Place place, long bytes)
     {
+        var now = Now;
         _checkpointer.OnExecuted(place, bytes);
         _changes.After(place.Object);
         _expiry.Note(place.Object, _states.ResultBytes(place.Object));
-        _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, Now);
+        _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
+        _recent.Add(place, now);
         _fetch.Reached(place.Object, place.Slot);
         _ties.OnExecuted(place);
         if (_waiting.Count > 0 && _waiting.IsWaiting(place.Object))
@@ -373,6 +391,7 @@ internal sealed partial class LearnerActor : RoleActor
         ("objects", _table.Objects),
         ("commands", _commands),
         ("digest", _table.Digest.ToString("x16", CultureInfo.InvariantCulture)),
+        ("caught-up", _hasCaughtUp ? "yes" : "no"),
         ("waiting", _waiting.Count),
         ("wanted", _fetch.Count),
         ("restored", _restored),

@@ -43,6 +43,11 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
 
     public bool IsFull => _wanted.Count >= MaxWanted;
 
+    /// <summary>The number of objects for which the queue had no room, or which no replica sent.</summary>
+    public long Dropped { get; private set; }
+
+    public bool Wants(ObjectKey key) => _wanted.ContainsKey(key);
+
     /// <summary>
     /// Schedules a fetch of the object's state at that slot or later, first from that replica and not before that time.
     /// Does nothing if the queue is full.
@@ -61,7 +66,11 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
                 (wanted.Due, wanted.Peer) = (due, Index(peer));
             }
         }
-        else if (!IsFull && _others > 0)
+        else if (IsFull)
+        {
+            Dropped++;
+        }
+        else if (_others > 0)
         {
             wanted = new Wanted(key) { Slot = slot, Peer = Index(peer), Ahead = Index(peer), Due = due };
             _wanted.Add(key, wanted);
@@ -133,6 +142,7 @@ internal sealed class StateFetch(ReplicaContext context, TimeSpan timeout)
             if (wanted.FailedRequests >= MaxRounds * _others)
             {
                 Remove(wanted);
+                Dropped++;
                 return;
             }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -18,13 +19,14 @@ internal sealed class TableComparer(
 
     private const int MaxBucketsInFlight = 8;
 
-    private static readonly TimeSpan MaxExtraTimeout = TimeSpan.FromSeconds(2);
+    /// <summary>No further bucket is requested while so many objects wait for their states.</summary>
+    private const int MaxMissing = 1 << 14;
 
-    /// <summary>
-    /// How much longer than usual a peer's answer may take. It grows with each comparison that is given up, since on a
-    /// long link no answer would ever be in time.
-    /// </summary>
-    private readonly Dictionary<ReplicaId, TimeSpan> _extraTimeouts = [];
+    /// <summary>The timeout doubles with each repetition, because on a long link no answer would be in time.</summary>
+    private const int MaxRepetitions = 3;
+
+    /// <summary>The bucket number that requests the digests of all buckets.</summary>
+    private const int AllDigests = -1;
 
     private Comparison? _comparison;
 
@@ -32,31 +34,39 @@ internal sealed class TableComparer(
 
     private TimeSpan Now => clock.MonotonicClock;
 
-    /// <summary>Only one comparison runs at a time. One that is skipped is requested again.</summary>
     public void Start(ReplicaId peer)
     {
-        if (_comparison is null && !fetch.IsFull)
-        {
-            _comparison = new Comparison(peer) { AskedAt = Now };
-            context.Links.Send(peer, new TableRequest(context.Self, -1, default));
-        }
+        _comparison = new Comparison(peer);
+        _comparison.Pages.Enqueue((AllDigests, default));
+        Continue();
     }
 
-    /// <summary>Abandons a comparison whose peer has not answered in time.</summary>
+    /// <summary>Repeats the requests that were not answered in time, or abandons the comparison.</summary>
     public void CheckTimeout()
     {
-        if (_comparison is { } comparison
-            && options.RetransmitInterval + _extraTimeouts.GetValueOrDefault(comparison.Peer) is var timeout
-            && context.Saturation.TimeoutStart(comparison.AskedAt, comparison.Peer) + timeout <= Now)
+        if (_comparison is not { Asked.Count: > 0 } comparison
+            || context.Saturation.TimeoutStart(comparison.AskedAt, comparison.Peer)
+            + (options.RetransmitInterval * (1 << comparison.Doublings)) > Now)
         {
-            _extraTimeouts[comparison.Peer] = timeout < MaxExtraTimeout ? timeout : MaxExtraTimeout;
-            _comparison = null;
+            return;
+        }
+
+        if (comparison.Repetitions++ == MaxRepetitions)
+        {
+            End(comparison, isComplete: false);
+            return;
+        }
+
+        (comparison.AskedAt, comparison.Doublings) = (Now, Math.Max(comparison.Doublings, comparison.Repetitions));
+        foreach (var (bucket, after) in comparison.Asked)
+        {
+            context.Links.Send(comparison.Peer, new TableRequest(context.Self, bucket, after));
         }
     }
 
     public void OnRequest(TableRequest request)
     {
-        if (request.Bucket < 0)
+        if (request.Bucket == AllDigests)
         {
             context.Links.Send(request.From, new TableDigests(context.Self, table.Digests()));
             return;
@@ -68,29 +78,31 @@ internal sealed class TableComparer(
 
     public void OnDigests(TableDigests digests)
     {
-        if (_comparison is not { IsListed: false } comparison || digests.From != comparison.Peer
-            || digests.Buckets.Count != WPaxosWire.Buckets)
+        if (_comparison is not { } comparison || digests.From != comparison.Peer
+            || digests.Buckets.Count != WPaxosWire.Buckets || !comparison.Asked.Remove(AllDigests))
         {
             return;
         }
 
-        comparison.IsListed = true;
         var own = table.Digests();
         for (var bucket = 0; bucket < own.Length; bucket++)
         {
             if (own[bucket] != digests.Buckets[bucket])
             {
-                comparison.Buckets.Enqueue(bucket);
+                comparison.Pages.Enqueue((bucket, default));
             }
         }
 
-        AskBuckets(comparison);
+        (comparison.AskedAt, comparison.Repetitions) = (Now, 0);
+        Continue();
     }
 
     public void OnEntries(TableEntries entries)
     {
+        // A repeated request may be answered twice.
         if (_comparison is not { } comparison || entries.From != comparison.Peer
-            || !comparison.Asked.Contains(entries.Bucket))
+            || !comparison.Asked.TryGetValue(entries.Bucket, out var after)
+            || (entries.Places is [var first, ..] && first.Object <= after))
         {
             return;
         }
@@ -100,54 +112,73 @@ internal sealed class TableComparer(
             if (place.Slot <= Validation.LargestSlot && place.Slot > table.Executed(place.Object))
             {
                 fetch.Want(place.Object, place.Slot, entries.From, Now);
+                comparison.Missing.Enqueue(place);
             }
         }
 
-        if (entries.IsLast || entries.Places.Count == 0)
+        comparison.Asked.Remove(entries.Bucket);
+        if (entries is { IsLast: false, Places: [.., var last] })
         {
-            comparison.Asked.Remove(entries.Bucket);
-        }
-        else
-        {
-            var after = entries.Places[^1].Object;
-            context.Links.Send(comparison.Peer, new TableRequest(context.Self, entries.Bucket, after));
+            comparison.Pages.Enqueue((entries.Bucket, last.Object));
         }
 
-        AskBuckets(comparison);
+        (comparison.AskedAt, comparison.Repetitions) = (Now, 0);
+        Continue();
         fetch.Ask(Now, table);
     }
 
-    /// <summary>Asks for the next buckets. The comparison ends when none is left, or the fetch is full.</summary>
-    private void AskBuckets(Comparison comparison)
+    /// <summary>Requests the next pages. The comparison ends when none is left, and the states have arrived.</summary>
+    public void Continue()
     {
-        if (fetch.IsFull || comparison.Buckets.Count + comparison.Asked.Count == 0)
+        if (_comparison is not { } comparison)
         {
-            _extraTimeouts.Remove(comparison.Peer);
-            _comparison = null;
             return;
         }
 
-        comparison.AskedAt = Now;
-        while (comparison.Asked.Count < MaxBucketsInFlight && comparison.Buckets.TryDequeue(out var bucket))
+        while (comparison.Missing.TryPeek(out var place)
+            && (table.Executed(place.Object) >= place.Slot || !fetch.Wants(place.Object)))
         {
-            comparison.Asked.Add(bucket);
-            context.Links.Send(comparison.Peer, new TableRequest(context.Self, bucket, default));
+            comparison.Missing.Dequeue();
         }
+
+        while (comparison.Asked.Count < MaxBucketsInFlight && comparison.Missing.Count < MaxMissing && !fetch.IsFull
+            && comparison.Pages.TryDequeue(out var page))
+        {
+            (comparison.Asked[page.Bucket], comparison.AskedAt) = (page.After, Now);
+            context.Links.Send(comparison.Peer, new TableRequest(context.Self, page.Bucket, page.After));
+        }
+
+        if (comparison.Pages.Count + comparison.Asked.Count + comparison.Missing.Count == 0)
+        {
+            End(comparison, isComplete: true);
+        }
+    }
+
+    private void End(Comparison comparison, bool isComplete)
+    {
+        _comparison = null;
+        context.Role(WPaxosRoles.Peers).Tell(new TablesCompared(comparison.Peer, isComplete), ActorRefs.NoSender);
     }
 
     private sealed class Comparison(ReplicaId peer)
     {
         public ReplicaId Peer { get; } = peer;
 
-        /// <summary>Whether the digests of the buckets have come.</summary>
-        public bool IsListed { get; set; }
+        /// <summary>What was not requested yet.</summary>
+        public Queue<(int Bucket, ObjectKey After)> Pages { get; } = new();
 
-        /// <summary>The buckets that differ and were not requested yet.</summary>
-        public Queue<int> Buckets { get; } = new();
+        /// <summary>The requests in flight, by bucket.</summary>
+        public SortedDictionary<int, ObjectKey> Asked { get; } = [];
 
-        public HashSet<int> Asked { get; } = [];
+        /// <summary>The places in which the peer is ahead, until their states have arrived.</summary>
+        public Queue<Place> Missing { get; } = new();
 
-        /// <summary>At the beginning, or with the last answer.</summary>
+        /// <summary>The time of the last request or answer.</summary>
         public TimeSpan AskedAt { get; set; }
+
+        /// <summary>Since the last answer.</summary>
+        public int Repetitions { get; set; }
+
+        public int Doublings { get; set; }
     }
 }

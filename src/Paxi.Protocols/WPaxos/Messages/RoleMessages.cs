@@ -129,21 +129,6 @@ internal sealed record OrphansQuery(int Index) : INoSerializationVerificationNee
 /// <param name="Next">The index at which to continue; null at the end of the table.</param>
 internal sealed record OrphansKnown(IReadOnlyList<ObjectKey> Objects, int? Next) : INoSerializationVerificationNeeded;
 
-/// <summary>Peers → learner: answer with <see cref="TableKnown"/>.</summary>
-internal sealed record TableQuery : INoSerializationVerificationNeeded
-{
-    public static readonly TableQuery Instance = new();
-}
-
-/// <summary>Learner → peers: the content of the next heartbeat (<see cref="Beat"/>).</summary>
-internal sealed record TableKnown(long Objects, ulong Digest) : INoSerializationVerificationNeeded;
-
-/// <summary>
-/// Peers → learner: that replica's table is not equal to ours, and has not been for a while. Find out where it is
-/// ahead.
-/// </summary>
-internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
-
 /// <summary>From the acceptor to the learner, in that order because a vote outlasts its execution.</summary>
 /// <param name="LastVotes">The highest slot with a vote, of each object of the scan's range that has votes.</param>
 internal sealed record ScanStates(KeysQuery Query, IReadOnlyList<(ObjectKey Object, long Slot)> LastVotes)

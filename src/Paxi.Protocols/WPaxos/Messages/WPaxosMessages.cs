@@ -71,9 +71,9 @@ namespace Paxi.Protocols.WPaxos;
 // decided comes from an owner that had something else in its slot. Of two such votes, the one with the lower ballot is
 // not proposed again.
 //
-// Decisions reach every replica through DecidedUpTo and Decided, on a best-effort basis. Replicas compare digests of
-// their tables with each heartbeat, and fetch the states of the objects in which they lag. An object's state replaces
-// any number of missing slots.
+// Decisions reach every replica through DecidedUpTo and Decided, on a best-effort basis. A replica finds out what it
+// has missed (RepairMessages.cs), and fetches the states of those objects. An object's state replaces any number of
+// missing slots.
 //
 // [1] Ailijiang, Charapko, Demirbas, Kosar: WPaxos: Wide Area Network Flexible Consensus. IEEE TPDS 31(1), 2020.
 // [2] Howard, Malkhi, Spiegelman: Flexible Paxos: Quorum Intersection Revisited. OPODIS 2016.

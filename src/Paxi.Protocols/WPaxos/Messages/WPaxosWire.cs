@@ -1,4 +1,5 @@
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
@@ -31,6 +32,7 @@ internal static partial class WPaxosWire
         RegisterPhase1(registry);
         RegisterPhase2(registry);
         RegisterCatchingUp(registry);
+        RegisterRepair(registry);
         RegisterSync(registry);
     }
 
@@ -130,6 +132,30 @@ internal static partial class WPaxosWire
             WritePlaces(message.Places, writer);
         }, static (ref reader, from) =>
             new(from, Number(ref reader, Buckets - 1), reader.Bool(), ReadPlaces(ref reader)));
+    }
+
+    private static void RegisterRepair(WireRegistry registry)
+    {
+        registry.Register<Announced>(FirstTag + 30, WPaxosRoles.Acceptor, static (message, writer) =>
+        {
+            writer.UInt64(message.Start);
+            writer.VarInt(message.Round);
+            writer.UInt64(message.Checksum);
+            writer.Bool(message.HasCaughtUp);
+        }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), reader.UInt64(), reader.Bool()));
+        registry.Register<RecentRequest>(FirstTag + 31, WPaxosRoles.Learner, static (message, writer) =>
+        {
+            writer.VarInt(message.Number);
+            writer.UInt64(message.Owners.Bits);
+            writer.VarInt(message.Milliseconds);
+        }, static (ref reader, from) =>
+            new(from, reader.VarInt(), new VoteSet(reader.UInt64()), Number(ref reader, int.MaxValue)));
+        registry.Register<RecentSlots>(FirstTag + 32, WPaxosRoles.Peers, static (message, writer) =>
+        {
+            writer.VarInt(message.Number);
+            writer.Bool(message.IsComplete);
+            WritePlaces(message.Places, writer);
+        }, static (ref reader, from) => new(from, reader.VarInt(), reader.Bool(), ReadPlaces(ref reader)));
     }
 
     private static void WriteAnswer(ulong start, long round, IReadOnlyList<Refused> refused, WireWriter writer)

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using Akka.Actor;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 
@@ -18,6 +17,9 @@ internal sealed class Announcer(RouterContext router)
 
     /// <summary>Keyed by the members that were asked for a vote.</summary>
     private readonly Dictionary<VoteSet, Announcements> _announcements = [];
+
+    /// <summary>For each member, as in <see cref="Announced"/>.</summary>
+    private readonly ulong[] _checksums = new ulong[router.Replica.Members.Length];
 
     public void OnDecided(DecidedInOrder decided)
     {
@@ -67,19 +69,57 @@ internal sealed class Announcer(RouterContext router)
     /// The places to piggyback on a round to these members. If they do not fit into the given bytes, they are announced
     /// separately.
     /// </summary>
-    public IReadOnlyList<Place> TakePiggybacked(VoteSet targets, int room) =>
-        _announcements.TryGetValue(targets, out var waiting) && waiting.PlaceBytes <= Math.Min(MaxBytes, room)
-            ? waiting.TakePlaces()
-            : [];
+    public IReadOnlyList<Place> TakePiggybacked(VoteSet targets, int room)
+    {
+        if (!_announcements.TryGetValue(targets, out var waiting) || waiting.PlaceBytes == 0
+            || waiting.PlaceBytes > Math.Min(MaxBytes, room))
+        {
+            return [];
+        }
+
+        var places = waiting.TakePlaces();
+        AddToChecksums(targets, places[0]);
+        return places;
+    }
 
     public void AnnounceAll()
     {
+        // A peer that finds a gap asks the learner, which must know these decisions by then.
+        TellOwnRoles();
         foreach (var (told, announcements) in _announcements)
         {
             Announce(told, announcements);
         }
 
         _announcements.Clear();
+        SendChecksums();
+    }
+
+    private void SendChecksums()
+    {
+        // Without a cluster ID, a voter may run release 0.1.0, which counts each unknown message as an error.
+        if (router.Replica.Epoch.Identity is null || router.Quorums.IndexOf(router.Self) is not (>= 0 and var self))
+        {
+            return;
+        }
+
+        var round = router.NextRound();
+        var messages = Array.ConvertAll(_checksums, sum => new Announced(router.Self, router.Start, round, sum));
+        foreach (var member in router.Neighbours.All.Without(self))
+        {
+            router.Replica.Links.Send(router.Replica.Members[member], messages[member]);
+        }
+
+        router.Tell(WPaxosRoles.Peers, new AnnouncedHere(messages));
+    }
+
+    private void AddToChecksums(VoteSet members, Place first)
+    {
+        var term = Announced.Term(first);
+        foreach (var member in members)
+        {
+            _checksums[member] += term;
+        }
     }
 
     private void Announce(VoteSet told, Announcements announcements)
@@ -91,21 +131,17 @@ internal sealed class Announcer(RouterContext router)
         {
             count = WPaxosWire.CountFitting(places, from, places.Count, VoteRounds.MaxBytes, WPaxosWire.SizeOf);
             router.Send(told.Without(self), new DecidedUpTo(router.Self, places.GetRange(from, count)));
+            AddToChecksums(told, places[from]);
         }
 
         for (var (from, count) = (0, 0); from < proposals.Count; from += count)
         {
             count = WPaxosWire.CountFitting(
                 proposals, from, proposals.Count, VoteRounds.MaxBytes, static proposal => proposal.Size);
-            router.Send(
-                router.Neighbours.All.Except(told).Without(self),
-                new Decided(router.Self, proposals.GetRange(from, count)));
+            var others = router.Neighbours.All.Except(told).Without(self);
+            router.Send(others, new Decided(router.Self, proposals.GetRange(from, count)));
+            AddToChecksums(others, proposals[from].Place);
         }
-    }
-
-    public sealed record AnnounceDue : INoSerializationVerificationNeeded
-    {
-        public static readonly AnnounceDue Instance = new();
     }
 }
 

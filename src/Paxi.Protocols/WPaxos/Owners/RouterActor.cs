@@ -142,7 +142,7 @@ internal sealed class RouterActor : RoleActor
             case PeerStranded stranded:
                 _neighbours.SetStranded(stranded.Peer, stranded.IsStranded);
                 break;
-            case Announcer.AnnounceDue:
+            case AnnounceDue:
                 _announcer.AnnounceAll();
                 break;
             case HandOver:

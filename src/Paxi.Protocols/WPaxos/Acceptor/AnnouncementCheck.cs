@@ -1,0 +1,60 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Detects lost announcements. It adds up those that arrive from each owner, and compares the sum with the owner's. A
+/// duplicate or an overtaken message may look like a loss, which costs one <see cref="RecentRequest"/>.
+/// </summary>
+internal sealed class AnnouncementCheck(ReplicaContext context)
+{
+    private readonly Owner[] _owners = new Owner[context.Members.Length];
+
+    /// <summary>Takes every message of the acceptor, in the order of arrival.</summary>
+    public void Take(object message)
+    {
+        switch (message)
+        {
+            case Accepts { Decided: [var first, ..] } accepts:
+                Add(accepts.From, first, accepts.Round);
+                break;
+            case DecidedUpTo { Places: [var first, ..] } upTo:
+                Add(upTo.From, first);
+                break;
+            case Decided { Proposals: [var first, ..] } decided:
+                Add(decided.From, first.Place);
+                break;
+            case Announced announced when context.Quorums.IndexOf(announced.From) is >= 0 and var member:
+                context.Role(WPaxosRoles.Peers).Tell(Check(ref _owners[member], announced), ActorRefs.NoSender);
+                break;
+        }
+    }
+
+    private static AnnouncementsChecked Check(ref Owner owner, Announced announced)
+    {
+        var isNewStart = owner.Start != announced.Start;
+        var isRepeated = !isNewStart && announced.Round <= owner.CheckedRound;
+        var isIntact = isRepeated || (!isNewStart && owner.Checksum == announced.Checksum);
+        if (!isRepeated)
+        {
+            owner = new Owner(announced.Start, announced.Checksum, announced.Round, announced.Round);
+        }
+
+        return new AnnouncementsChecked(announced, isIntact, isNewStart);
+    }
+
+    private void Add(ReplicaId from, Place first, long? round = null)
+    {
+        // The owner does not count a round that it retransmits.
+        if (context.Quorums.IndexOf(from) is >= 0 and var member && !(round <= _owners[member].LastRound))
+        {
+            ref var owner = ref _owners[member];
+            owner.Checksum += Announced.Term(first);
+            owner.LastRound = round ?? owner.LastRound;
+        }
+    }
+
+    private record struct Owner(ulong? Start, ulong Checksum, long CheckedRound, long LastRound);
+}

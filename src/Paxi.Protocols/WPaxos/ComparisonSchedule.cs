@@ -1,0 +1,146 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Decides with which peer the learner compares its whole table next: with each one after a start, and later when
+/// <see cref="GapRepair"/> was not enough. One comparison runs at a time.
+/// </summary>
+internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions options)
+{
+    /// <summary>The last resort, for tables that are never seen to be equal.</summary>
+    private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
+
+    /// <summary>The own zone comes first, because it is near.</summary>
+    private readonly Peer[] _peers =
+    [
+        .. context.Members.Where(id => id != context.Self).OrderBy(id => id.Zone != context.Self.Zone)
+            .Select(static id => new Peer(id)),
+    ];
+
+    private (Peer Peer, TimeSpan Since, bool HadCaughtUp)? _running;
+
+    /// <summary>The number of comparisons since the start.</summary>
+    public long Count { get; private set; }
+
+    /// <summary>
+    /// Whether this replica has, since its start, copied the table of a peer that had caught up, or those of all peers
+    /// that answer. It needs at least one, unless there are no peers.
+    /// </summary>
+    public bool HasCompared { get; private set; }
+
+    /// <summary>Whether a first comparison is outstanding with a peer that has objects, or may yet answer.</summary>
+    public bool IsBehind => !HasCompared && Array.Exists(_peers, peer => peer.IsAwaited
+        && (peer.IsReachable is null ? !context.IsNextEpoch : peer.Table?.Objects > 0));
+
+    public void Want(ReplicaId id) => Find(id).IsWanted = true;
+
+    public void WantAll() => Array.ForEach(_peers, static peer => peer.IsWanted = true);
+
+    public void SetReachable(ReplicaId id, bool isReachable) => Find(id).IsReachable = isReachable;
+
+    public void SetCaughtUp(AnnouncementsChecked result)
+    {
+        var peer = Find(result.Announced.From);
+        peer.HasCaughtUp = result.Announced.HasCaughtUp || (peer.HasCaughtUp && !result.IsNewStart);
+    }
+
+    /// <summary>A difference is usually on its way. Once nothing moves any more, it was lost.</summary>
+    /// <returns>Whether the tables are equal.</returns>
+    public bool OnBeat(Beat beat, TableKnown own, TimeSpan now)
+    {
+        var (peer, table, ownTable) = (Find(beat.From), (beat.Objects, beat.Digest), (own.Objects, own.Digest));
+        if (peer.Table != table || peer.OwnTable != ownTable)
+        {
+            (peer.Table, peer.OwnTable, peer.MovedAt) = (table, ownTable, now);
+        }
+
+        if (table == ownTable)
+        {
+            // The first heartbeats of a replica show an empty table, until its learner has read the journal.
+            peer.IsWanted &= beat.Objects == 0;
+            peer.IsCompared |= beat.Objects > 0;
+            peer.DiffersSince = null;
+            return true;
+        }
+
+        // A heartbeat between two ticks repeats the last table, so two equal ones do not show that it stands still.
+        var stands = now - peer.MovedAt > 1.5 * options.HeartbeatInterval;
+        var since = peer.DiffersSince ??= now;
+        if ((stands && !context.Saturation.MayBeQueued(since, now)) || now - since > LongestDifference)
+        {
+            (peer.IsWanted, peer.OwnTable, peer.DiffersSince) = (true, null, now);
+        }
+
+        return false;
+    }
+
+    public void OnCompared(TablesCompared result, TimeSpan now)
+    {
+        if (_running is not var (peer, since, hadCaughtUp) || peer.Id != result.Peer)
+        {
+            return;
+        }
+
+        // However often it is wanted, a peer is compared for at most half of the time.
+        (_running, peer.NotBefore) = (null, now + (now - since));
+        peer.IsCompared |= result.IsComplete;
+        peer.HasFailed |= !result.IsComplete;
+        peer.IsWanted |= !result.IsComplete;
+        HasCompared |= result.IsComplete && hadCaughtUp;
+    }
+
+    /// <summary>Starts the next comparison if one is due.</summary>
+    public void Continue(TimeSpan now)
+    {
+        HasCompared |= _peers.Length == 0 || (Array.Exists(_peers, static peer => peer.IsCompared)
+            && !Array.Exists(_peers, static peer => peer.IsAwaited));
+        if (_running is { Peer: { IsReachable: false } lost })
+        {
+            (_running, lost.IsWanted) = (null, true);
+        }
+
+        if (_running is null && _peers.Where(peer => peer is { IsWanted: true, IsReachable: true }
+            && peer.NotBefore <= now).MinBy(static peer => peer.NotBefore) is { } next)
+        {
+            (_running, next.IsWanted) = ((next, now, next.HasCaughtUp), false);
+            Count++;
+            context.Role(WPaxosRoles.Learner).Tell(new CompareTables(next.Id), ActorRefs.NoSender);
+        }
+    }
+
+    private Peer Find(ReplicaId id) => Array.Find(_peers, peer => peer.Id == id)!;
+
+    private sealed class Peer(ReplicaId id)
+    {
+        public ReplicaId Id => id;
+
+        /// <summary>Null until it is heard or late.</summary>
+        public bool? IsReachable { get; set; }
+
+        public bool HasCaughtUp { get; set; }
+
+        public bool IsWanted { get; set; } = true;
+
+        public TimeSpan NotBefore { get; set; } = TimeSpan.MinValue;
+
+        /// <summary>Whether this replica has had everything in its table at some time since the start.</summary>
+        public bool IsCompared { get; set; }
+
+        public bool HasFailed { get; set; }
+
+        public bool IsAwaited => IsReachable != false && !IsCompared && !HasFailed;
+
+        /// <summary>At its last heartbeat.</summary>
+        public (long Objects, ulong Digest)? Table { get; set; }
+
+        /// <summary>This replica's at that time.</summary>
+        public (long Objects, ulong Digest)? OwnTable { get; set; }
+
+        public TimeSpan MovedAt { get; set; }
+
+        public TimeSpan? DiffersSince { get; set; }
+    }
+}

@@ -1,0 +1,180 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// Asks the peers for their recent slots when announcements may have been lost. RepairMessages.cs describes the
+/// protocol. Each peer gets one request at a time, with a heartbeat, and none while its link is saturated.
+/// </summary>
+internal sealed class GapRepair(ReplicaContext context, WPaxosOptions options, ComparisonSchedule comparisons)
+{
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromSeconds(4);
+
+    private readonly Peer[] _peers =
+        [.. context.Members.Where(id => id != context.Self).Select(id => new Peer(id, context.Quorums.IndexOf(id)))];
+
+    /// <summary>The number of requests since the start.</summary>
+    public long Requests { get; private set; }
+
+    /// <summary>How long an announcement may take from the decision to this replica.</summary>
+    private TimeSpan Margin => options.AnnounceDelay + options.ElectionTimeout;
+
+    public void Start(TimeSpan now) => Array.ForEach(_peers, peer => peer.CoveredUpTo = now);
+
+    public void OnChecked(AnnouncementsChecked result, TimeSpan now)
+    {
+        if (Find(result.Announced.From) is not { } owner)
+        {
+            return;
+        }
+
+        owner.CanAnswer = true;
+        if (result.IsNewStart)
+        {
+            AskOthers(owner, now);
+        }
+        else if (!result.IsIntact)
+        {
+            owner.Add(new Gap(VoteSet.Empty.With(owner.Member), owner.CoveredUpTo));
+            owner.IsHandedOn = false;
+        }
+
+        // What arrives over a saturated link may have been sent long ago.
+        if (!context.Saturation.MayBeQueued(owner.CoveredUpTo, now, owner.Id))
+        {
+            owner.CoveredUpTo = now;
+        }
+    }
+
+    /// <param name="isEqual">Whether the heartbeat shows that the tables are equal.</param>
+    public void OnHeard(ReplicaId id, bool isEqual, TimeSpan now)
+    {
+        var peer = Find(id)!;
+        peer.IsEqual = isEqual;
+        peer.CoveredUpTo = peer.CanAnswer ? peer.CoveredUpTo : now;
+        if (isEqual && peer.Open is { } gap && gap.Since < now)
+        {
+            // The heartbeat may be older than the gap, so the end of the gap remains.
+            peer.Open = gap with { Since = now };
+        }
+    }
+
+    public void OnTick(Func<ReplicaId, bool> isReachable, TimeSpan now)
+    {
+        foreach (var owner in _peers.Where(peer => !isReachable(peer.Id)))
+        {
+            AskOthers(owner, now);
+            owner.CoveredUpTo = now;
+        }
+
+        foreach (var peer in _peers)
+        {
+            if (peer.Asked is { } asked && context.Saturation.TimeoutStart(asked.At, peer.Id) + asked.Timeout < now)
+            {
+                Reopen(peer, asked, 2 * asked.Timeout);
+            }
+
+            if (peer is { Open: { } gap, Asked: null, CanAnswer: true, IsEqual: false } && isReachable(peer.Id)
+                && !context.Saturation.MayBeQueued(gap.Since, now, peer.Id))
+            {
+                Ask(peer, gap, now);
+            }
+        }
+    }
+
+    public void OnAnswer(RecentSlots answer, TimeSpan now)
+    {
+        if (Find(answer.From) is not { } peer)
+        {
+            return;
+        }
+
+        if (answer.Places.Where(static place => place.Slot <= Validation.LargestSlot).ToList() is [_, ..] places)
+        {
+            context.Role(WPaxosRoles.Learner).Tell(new Missing(peer.Id, places, IsWaitedFor: true), ActorRefs.NoSender);
+        }
+
+        if (peer.Asked is not { } asked || asked.Number != answer.Number)
+        {
+            return;
+        }
+
+        (peer.Asked, peer.Timeout) = (null, 2 * (now - asked.At));
+        if (!answer.IsComplete)
+        {
+            comparisons.Want(peer.Id);
+        }
+        else if (now - asked.At > asked.Timeout)
+        {
+            Reopen(peer, asked, peer.Timeout);
+        }
+    }
+
+    private static void Reopen(Peer peer, Request asked, TimeSpan timeout)
+    {
+        (peer.Asked, peer.Timeout) = (null, timeout);
+        peer.Add(asked.Gap);
+    }
+
+    /// <summary>The owner cannot list its slots, but the other peers may have executed some of them.</summary>
+    private void AskOthers(Peer owner, TimeSpan now)
+    {
+        var since = owner.IsHandedOn
+            ? owner.CoveredUpTo
+            : new[] { owner.CoveredUpTo, owner.Open?.Since ?? now, owner.Asked?.Gap.Since ?? now }.Min();
+        owner.IsHandedOn = true;
+        foreach (var peer in _peers)
+        {
+            peer.Add(new Gap(VoteSet.Empty.With(owner.Member), since));
+        }
+    }
+
+    private void Ask(Peer peer, Gap gap, TimeSpan now)
+    {
+        // The peer counts back from when the request arrives, which is within the timeout if the answer is.
+        var timeout = TimeSpan.FromTicks(
+            Math.Max(options.RetransmitInterval.Ticks, Math.Min(peer.Timeout.Ticks, MaxTimeout.Ticks)));
+        var age = (int)Math.Min((now - gap.Since + Margin + timeout).TotalMilliseconds, int.MaxValue);
+        (peer.Open, peer.Asked) = (null, new Request(++Requests, gap, now, timeout));
+        context.Links.Send(peer.Id, new RecentRequest(context.Self, Requests, gap.Owners, age));
+    }
+
+    private Peer? Find(ReplicaId id) => Array.Find(_peers, peer => peer.Id == id);
+
+    /// <summary>Announcements of these owners may be missing from that time on.</summary>
+    private readonly record struct Gap(VoteSet Owners, TimeSpan Since);
+
+    private sealed record Request(long Number, Gap Gap, TimeSpan At, TimeSpan Timeout);
+
+    private sealed class Peer(ReplicaId id, int member)
+    {
+        public ReplicaId Id => id;
+
+        public int Member => member;
+
+        /// <summary>Until then, its announcements have arrived or are part of a gap.</summary>
+        public TimeSpan CoveredUpTo { get; set; }
+
+        /// <summary>Whether the other peers are asked for the gaps that this one has left unanswered.</summary>
+        public bool IsHandedOn { get; set; }
+
+        /// <summary>False for a replica that does not know <see cref="RecentRequest"/>.</summary>
+        public bool CanAnswer { get; set; }
+
+        public bool IsEqual { get; set; }
+
+        /// <summary>What this peer has yet to be asked for.</summary>
+        public Gap? Open { get; set; }
+
+        public Request? Asked { get; set; }
+
+        public TimeSpan Timeout { get; set; }
+
+        public void Add(Gap gap) => Open = Open is { } open
+            ? new Gap(open.Owners.Union(gap.Owners), open.Since < gap.Since ? open.Since : gap.Since)
+            : gap;
+    }
+}

@@ -1,0 +1,87 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.WPaxos;
+
+// How a replica finds and repairs the decisions that it has missed.
+//
+//   Owner                            Replica                              Any peer
+//     | DecidedUpTo, Decided -----x     |                                    |
+//     | Announced (checksum) ---------> | the checksum differs               |
+//     | <---------------- RecentRequest |                                    |
+//     | RecentSlots ------------------> | fetches the states that it lacks   |
+//     x                                 | the owner is out of reach,         |
+//                                       | or has restarted                   |
+//                                       | RecentRequest -------------------> |
+//                                       | <--------------------- RecentSlots |
+//
+// The cost depends on the number of recent writes, and not on the number of objects. Whole tables are compared after a
+// start, and when a peer's list of recent slots is too short. None of this affects what is decided.
+
+/// <summary>
+/// Router → acceptors, after each batch of announcements. Each heartbeat repeats the last one.
+/// </summary>
+/// <param name="Start">As in <see cref="Accepts"/>.</param>
+/// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
+/// <param name="Checksum">The sum of <see cref="Term"/> over all announcements to the receiver in this start.</param>
+/// <param name="HasCaughtUp">Whether the sender has caught up since its start. Only a heartbeat sets it.</param>
+internal sealed record Announced(ReplicaId From, ulong Start, long Round, ulong Checksum, bool HasCaughtUp = false)
+    : IWireMessage
+{
+    public int SizeHint => 40;
+
+    /// <summary>A message is lost as a whole, so its first place stands for all of them.</summary>
+    public static ulong Term(Place first) => StableHash.Mix(StableHash.Of(first.Object) + (ulong)first.Slot);
+}
+
+/// <summary>Peers → learner of another replica: in which objects have you recently executed slots?</summary>
+/// <param name="Owners">Only slots in the ballots of these members count.</param>
+/// <param name="Milliseconds">How far back to look.</param>
+internal sealed record RecentRequest(ReplicaId From, long Number, VoteSet Owners, int Milliseconds) : IWireMessage
+{
+    public int SizeHint => 40;
+}
+
+/// <summary>The answer to a <see cref="RecentRequest"/>: the last executed slot of each of those objects.</summary>
+/// <param name="IsComplete">False if there were more than the sender remembers, or than fit into a message.</param>
+internal sealed record RecentSlots(ReplicaId From, long Number, bool IsComplete, IReadOnlyList<Place> Places)
+    : IWireMessage
+{
+    public int SizeHint => 32 + WPaxosWire.SizeOf(Places);
+}
+
+/// <summary>Peers or the router's own timer → router: announce all decisions now.</summary>
+internal sealed record AnnounceDue : INoSerializationVerificationNeeded
+{
+    public static readonly AnnounceDue Instance = new();
+}
+
+/// <summary>Router → peers: the last <see cref="Announced"/> for each member, to repeat with the heartbeats.</summary>
+internal sealed record AnnouncedHere(IReadOnlyList<Announced> ByMember) : INoSerializationVerificationNeeded;
+
+/// <summary>Acceptor → peers: the result of comparing an <see cref="Announced"/> with what has arrived.</summary>
+/// <param name="IsIntact">Whether every announcement since the previous result has arrived.</param>
+/// <param name="IsNewStart">Whether this is the first result for this start of the sender.</param>
+internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, bool IsNewStart)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>Peers → learner: answer with <see cref="TableKnown"/>.</summary>
+/// <param name="HasCompared">Whether the comparisons that follow a start have ended.</param>
+internal sealed record TableQuery(bool HasCompared) : INoSerializationVerificationNeeded;
+
+/// <summary>Learner → peers: the content of the next heartbeat (<see cref="Beat"/>), and its progress.</summary>
+/// <param name="Dropped">How many missing states the learner has stopped asking for since its start.</param>
+internal sealed record TableKnown(long Objects, ulong Digest, bool HasCaughtUp, long Dropped)
+    : INoSerializationVerificationNeeded;
+
+/// <summary>
+/// Peers → learner: fetch the objects in which that replica is ahead, and answer with <see cref="TablesCompared"/>.
+/// This replaces a comparison that is running.
+/// </summary>
+internal sealed record CompareTables(ReplicaId Peer) : INoSerializationVerificationNeeded;
+
+/// <param name="IsComplete">False if the peer has stopped answering.</param>
+internal sealed record TablesCompared(ReplicaId Peer, bool IsComplete) : INoSerializationVerificationNeeded;
