@@ -167,9 +167,9 @@ public sealed class KeysQuery(bool wantsKeys) : INoSerializationVerificationNeed
         {
             Refuse(store is null ? "its state machine is not the key-value store" : HasRevisions);
         }
-        else if (Range is { } range)
+        else if (Report is not null)
         {
-            using var keys = store.Keys(range).GetEnumerator();
+            using var keys = store.Keys(Report.Scan).GetEnumerator();
             while (keys.MoveNext() && TryAdd(keys.Current, store))
             {
             }

@@ -1,3 +1,4 @@
+using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
@@ -9,13 +10,24 @@ namespace Paxi.Actors.Store;
 /// revision of each key. When the position is lost, it opens a feed again, scans the range at the same replica, and
 /// reports the keys whose revisions have grown. If the replicas have no feed, it repeats complete scans instead.
 /// It sends nothing itself, so the simulator can run it.
+/// <para>
+/// The next replica may lag. The first scan therefore learns the revisions of deleted keys too, and a change without a
+/// revision is reported only when a complete scan confirms it. Such a scan moves no key.
+/// </para>
 /// </summary>
 internal sealed class KeyCursor
 {
-    /// <summary>The pause between two scans of a watch that polls.</summary>
+    /// <summary>The length of the pause when the cursor <see cref="Pauses"/>.</summary>
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
+    /// <summary>The feed is not read while a confirming scan waits, as it does while a zone is down.</summary>
+    private static readonly TimeSpan ConfirmTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>The most reads of the feed between two attempts to confirm.</summary>
+    private const int MaxReadsBetweenConfirms = 128;
+
     private readonly KeyRange _range;
+    private readonly bool _hasFirstRevision;
     private readonly WatchedKeys _keys = new();
 
     /// <summary>Keys that the last scan gave no state for, so that each is read by itself.</summary>
@@ -27,6 +39,11 @@ internal sealed class KeyCursor
     /// <summary>False until the first scan has ended, which only learns the revisions.</summary>
     private bool _reports;
 
+    /// <summary>Whether the first scan has met a key without a revision, which only its value identifies.</summary>
+    private bool _needsValues;
+    private int _readsBetweenConfirms;
+    private int _readsUntilConfirm;
+
     /// <param name="fromRevision">For a single key, the first revision to report; otherwise 0.</param>
     public KeyCursor(KeyRange range, long fromRevision)
     {
@@ -34,7 +51,7 @@ internal sealed class KeyCursor
         if (fromRevision > 0)
         {
             _keys.StartAfter(range.ToString(), Math.Max(fromRevision - 1, 1));
-            _reports = true;
+            _reports = _hasFirstRevision = true;
         }
     }
 
@@ -48,6 +65,7 @@ internal sealed class KeyCursor
         Scanning,
         Checking,
         Following,
+        Confirming,
     }
 
     /// <summary>Whether every change that is acknowledged from now on will be reported, or covered by a gap.</summary>
@@ -56,14 +74,22 @@ internal sealed class KeyCursor
     /// <summary>Whether the last answer reached the end of the feed, or ended a scan of a watch that polls.</summary>
     public bool IsUpToDate { get; private set; }
 
-    /// <summary>Whether there is no feed. The caller pauses for <see cref="PollInterval"/> when up to date.</summary>
-    public bool Polls => _keys.IsPolled;
+    /// <summary>Whether the caller waits for <see cref="PollInterval"/> before it sends the next command.</summary>
+    public bool Pauses => IsUpToDate && (Polls || HasDoubts);
+
+    /// <summary>Whether it has changes to confirm, so that it cannot wait on a channel.</summary>
+    public bool HasDoubts => _keys.Doubts.Count > 0;
+
+    /// <summary>Whether the next command must not be retried, because the feed would wait for it.</summary>
+    public bool IsConfirming => _phase == Phase.Confirming;
 
     public WatchCursor Position { get; private set; }
 
+    private bool Polls => _keys.IsPolled;
+
     /// <summary>Whether <see cref="Take"/> can continue after this failure.</summary>
-    public static bool Survives(StoreCommand command, Reply reply) =>
-        reply.Store is StoreRefusal { Fault: StoreFault.Compacted }
+    public bool Survives(StoreCommand command, Reply reply) =>
+        IsConfirming || reply.Store is StoreRefusal { Fault: StoreFault.Compacted }
         || (command is ReadChanges && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         || (command is ScanKeys && reply.Error?.StartsWith("refused: ", StringComparison.Ordinal) == true);
 
@@ -71,13 +97,20 @@ internal sealed class KeyCursor
     /// <param name="channel">The channel on which a read of changes waits, or <see cref="WatchHold.AtOnce"/>.</param>
     public StoreCommand Next(int channel)
     {
+        if (IsConfirming)
+        {
+            return new ScanKeys(_unscanned) { WantsDeleted = true, Mode = ReadMode.Log, Timeout = ConfirmTimeout };
+        }
+
+        var isKeysOnly = !_reports && !Polls && !_needsValues;
         StoreCommand command = _phase switch
         {
             Phase.Enabling => new Scan(KeyRange.Of("revisions")) { CountOnly = true },
             Phase.Opening => WatchHold.Of(new ReadChanges([_range], 0), WatchHold.AtOnce),
-            Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = !_reports && !Polls, WantsDeleted = true },
+            Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = isKeysOnly, WantsDeleted = true },
             Phase.Checking => new Scan(KeyRange.Of(_missing.Peek())),
-            _ => WatchHold.Of(Position.Read([_range], wantsPrevious: false), channel),
+            _ => WatchHold.Of(
+                Position.Read([_range], wantsPrevious: false), HasBegun && !HasDoubts ? channel : WatchHold.AtOnce),
         };
 
         // A replica that is cut off would answer local scans forever.
@@ -91,6 +124,11 @@ internal sealed class KeyCursor
     public WatchBatch? Take(Reply reply)
     {
         IsUpToDate = false;
+        if (IsConfirming)
+        {
+            return Confirm(reply.Store as KeyPage);
+        }
+
         if (_phase == Phase.Opening && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
         {
             _keys.IsPolled = true;
@@ -116,8 +154,11 @@ internal sealed class KeyCursor
                 (Position, _replica) = (WatchCursor.After(page), reply.Leader);
                 return Restart();
             case ChangesResult page:
-                IsUpToDate = page.NextRevision > page.Revision;
-                return Follow(page.Changes, WatchCursor.After(page));
+                // The feed has outlasted the first scan, so that scan did not come from a replica that had restarted.
+                (HasBegun, IsUpToDate) = (true, page.NextRevision > page.Revision);
+                var batch = Follow(page.Changes, WatchCursor.After(page));
+                ConfirmIfDue();
+                return batch;
             case KeyPage page:
                 return Compare(page);
             default:
@@ -131,12 +172,18 @@ internal sealed class KeyCursor
     public WatchBatch? Follow(IReadOnlyList<KeyChange> changes, WatchCursor end)
     {
         Position = end;
-        return changes.Count == 0 ? null : _keys.Take(changes);
+        return changes.Count == 0 ? null : _keys.Take(changes, areCurrent: false);
     }
+
+    private static IEnumerable<KeyChange> StatesOf(KeyPage page) =>
+        page.Keys.Select(static key => key.Entry).OfType<StoreEntry>()
+            .Select(static entry =>
+                new KeyChange(entry.Key, entry.ModRevision, entry.Version > 0 ? entry : null, null));
 
     private WatchBatch? Restart()
     {
         BeginScan();
+        _reports = HasBegun || _hasFirstRevision;
         if (!_reports)
         {
             _keys.Clear();
@@ -158,11 +205,15 @@ internal sealed class KeyCursor
 
     private WatchBatch? Compare(KeyPage page)
     {
+        if (!_reports && !Polls && !_needsValues && page.Keys.Any(static key => key.Entry is { ModRevision: 0 }))
+        {
+            _needsValues = true;
+            return null;
+        }
+
         // With a feed, old deletes are forgotten, so the deleted keys that are not known would be reported again.
-        var batch = Report(page.Keys.Select(static key => key.Entry).OfType<StoreEntry>()
-            .Where(entry => entry.Version > 0 || Polls || _keys.Contains(entry.Key))
-            .Select(static entry =>
-                new KeyChange(entry.Key, entry.ModRevision, entry.Version > 0 ? entry : null, null)));
+        var batch = Report(
+            StatesOf(page).Where(state => state.Entry is not null || Polls || !_reports || _keys.Contains(state.Key)));
         foreach (var (key, entry) in page.Keys)
         {
             _keys.MarkListed(key);
@@ -203,13 +254,59 @@ internal sealed class KeyCursor
             return;
         }
 
-        (_phase, _reports, HasBegun, IsUpToDate) = (Phase.Following, true, true, Polls);
+        (_phase, _reports, HasBegun, IsUpToDate) = (Phase.Following, true, HasBegun || Polls, Polls);
         if (Polls)
         {
             BeginScan();
         }
     }
 
-    private WatchBatch? Report(IEnumerable<KeyChange> changes) =>
-        _keys.Take(changes) is { } batch && _reports ? batch : null;
+    private void ConfirmIfDue()
+    {
+        if (!HasDoubts)
+        {
+            _readsBetweenConfirms = _readsUntilConfirm = 0;
+        }
+        else if (IsUpToDate && _readsUntilConfirm-- == 0)
+        {
+            var keys = _keys.Doubts.Select(Encoding.UTF8.GetBytes).ToList();
+            keys.Sort(static (left, right) => left.AsSpan().SequenceCompareTo(right));
+            (_phase, IsUpToDate) = (Phase.Confirming, false);
+            _unscanned = new KeyRange(keys[0], (byte[])[.. keys[^1], 0]);
+            _readsUntilConfirm = _readsBetweenConfirms =
+                Math.Clamp(2 * _readsBetweenConfirms, 4, MaxReadsBetweenConfirms);
+        }
+    }
+
+    /// <summary>A key that the page lists without a state is being written, and remains a doubt.</summary>
+    /// <param name="page">Null if the scan has failed.</param>
+    private WatchBatch? Confirm(KeyPage? page)
+    {
+        var scanned = page?.Rest is { } rest ? _unscanned with { End = rest.Start } : _unscanned;
+        (_phase, _unscanned) = page?.Rest is { } next ? (Phase.Confirming, next) : (Phase.Following, _unscanned);
+        if (page is null)
+        {
+            return null;
+        }
+
+        var absent = _keys.Doubts.Where(key => scanned.Contains(Encoding.UTF8.GetBytes(key)))
+            .Except(page.Keys.Select(static key => key.Key)).Select(static key => new KeyChange(key, 0, null, null));
+        return _keys.Take(
+            [.. StatesOf(page).Where(state => _keys.Doubts.Contains(state.Key)), .. absent], areCurrent: true);
+    }
+
+    private WatchBatch? Report(IEnumerable<KeyChange> states)
+    {
+        if (_reports)
+        {
+            return _keys.Take(states, areCurrent: Polls);
+        }
+
+        foreach (var state in states)
+        {
+            _keys.StartAt(state);
+        }
+
+        return null;
+    }
 }

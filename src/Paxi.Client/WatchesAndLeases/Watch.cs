@@ -159,6 +159,10 @@ internal sealed class Watch
             else
             {
                 TakeKeys(_keys.Follow(changes, end));
+                if (_keys.HasDoubts)
+                {
+                    Release();
+                }
             }
         }
     }
@@ -363,7 +367,7 @@ internal sealed class Watch
 
     private async Task ReadKeysAsync(KeyCursor keys, CancellationToken cancellation)
     {
-        if (keys is { Polls: true, IsUpToDate: true })
+        if (keys.Pauses)
         {
             await _store.SleepAsync(KeyCursor.PollInterval, cancellation).ConfigureAwait(false);
             _store.ThrowIfEnded(cancellation);
@@ -374,9 +378,11 @@ internal sealed class Watch
         await (reads?.WaitAsync(cancellation) ?? Task.CompletedTask).ConfigureAwait(false);
         try
         {
-            reply = await _store.SendWithRetriesAsync(command, cancellation).ConfigureAwait(false);
+            reply = await (keys.IsConfirming
+                ? _store.SendAsync(command, cancellation)
+                : _store.SendWithRetriesAsync(command, cancellation)).ConfigureAwait(false);
         }
-        catch (PaxiFailedException failed) when (KeyCursor.Survives(command, failed.Reply))
+        catch (PaxiFailedException failed) when (keys.Survives(command, failed.Reply))
         {
             reply = failed.Reply;
         }
@@ -388,7 +394,7 @@ internal sealed class Watch
         lock (_gate)
         {
             TakeKeys(keys.Take(reply));
-            if (keys is { Polls: false, IsUpToDate: true })
+            if (keys is { IsUpToDate: true, Pauses: false })
             {
                 _isShared = true;
                 _store.Watches.Add(this);

@@ -2,22 +2,24 @@ namespace Paxi.Actors.Store;
 
 /// <summary>
 /// The last revision of each key of one watch, where each key has its own log. It keeps the changes of a key in order,
-/// whichever scan or feed they come from, and finds the gaps between them.
+/// whichever scan or feed they come from, and finds the gaps between them. States without a revision have no order, so
+/// one that differs from the known state is only a doubt: the replica that shows it may lag.
 /// </summary>
 internal sealed class WatchedKeys
 {
-    /// <summary>The revisions of so many deleted keys are kept, in case the next replica has them still.</summary>
+    /// <summary>So many reported deletes are kept, in case the next replica still has those keys.</summary>
     private const int MaxDeleted = 65_536;
 
     private readonly Dictionary<string, Known> _known = new(StringComparer.Ordinal);
     private readonly Queue<(string Key, long Revision)> _deleted = new();
+    private readonly HashSet<string> _doubts = new(StringComparer.Ordinal);
     private int _scans;
 
-    /// <summary>
-    /// Whether the watch sees every key again in each scan. It then forgets no deleted key, and compares the values of
-    /// keys that have no revision.
-    /// </summary>
+    /// <summary>Whether the watch sees every key again in each complete scan. It then forgets no deleted key.</summary>
     public bool IsPolled { get; set; }
+
+    /// <summary>Keys that may have changed without a revision.</summary>
+    public IReadOnlySet<string> Doubts => _doubts;
 
     /// <summary>Keys that are known as present, and that the current scan has not listed.</summary>
     public IEnumerable<string> Unlisted =>
@@ -27,6 +29,9 @@ internal sealed class WatchedKeys
 
     /// <summary>Only later revisions of the key are reported.</summary>
     public void StartAfter(string key, long revision) => _known[key] = new Known(revision, IsPresent: true);
+
+    /// <summary>Records the state of a key at the start of the watch. A deleted key is not forgotten.</summary>
+    public void StartAt(KeyChange state) => _known[state.Key] = StateOf(state, _scans);
 
     public void Clear() => _known.Clear();
 
@@ -41,20 +46,28 @@ internal sealed class WatchedKeys
     }
 
     /// <summary>Leaves out what is not newer than what it knows, and marks the gaps.</summary>
+    /// <param name="areCurrent">Whether the states were read linearizably.</param>
     /// <returns>Null if nothing is new.</returns>
-    public WatchBatch? Take(IEnumerable<KeyChange> changes)
+    public WatchBatch? Take(IEnumerable<KeyChange> changes, bool areCurrent)
     {
         List<KeyChange>? news = null;
         foreach (var change in changes)
         {
             var isKnown = _known.TryGetValue(change.Key, out var known);
-            var next = new Known(change.Revision, change.Entry is not null, known.Scan, HashOf(change));
+            var next = StateOf(change, known.Scan);
+            _doubts.Remove(change.Key);
             if (!IsNew(next, known))
             {
                 continue;
             }
 
-            // A pushed key may have been deleted before the watch began. A polled one would be known.
+            if (change.Revision == 0 && !areCurrent)
+            {
+                _doubts.Add(change.Key);
+                continue;
+            }
+
+            // A pushed key may have been deleted during a gap. A polled one would be known.
             var follows = change.Revision > 1 && (isKnown || IsPolled
                 ? change.Revision == Math.Max(known.Revision, 1) + 1
                 : change.Entry is { Version: 1 });
@@ -69,21 +82,22 @@ internal sealed class WatchedKeys
         return news is null ? null : new WatchBatch(news, 0);
     }
 
-    /// <summary>Without a revision, a pushed value is reported to be safe.</summary>
-    private bool IsNew(Known next, Known known) =>
+    /// <summary>Revision 1 is the last state that the key had without a revision.</summary>
+    private static bool IsNew(Known next, Known known) =>
         known.Revision > 0 ? next.Revision > known.Revision
-        : next.Revision > 1 || !IsPolled || (next.IsPresent, next.Hash) != (known.IsPresent, known.Hash);
+        : next.Revision > 1 || (next.IsPresent, next.Hash) != (known.IsPresent, known.Hash);
 
-    private int HashOf(KeyChange change)
+    private static Known StateOf(KeyChange change, int scan)
     {
-        if (!IsPolled || change is not { Revision: <= 1, Entry: { } entry })
+        var state = new Known(change.Revision, change.Entry is not null, scan);
+        if (change is not { Revision: <= 1, Entry: { } entry })
         {
-            return 0;
+            return state;
         }
 
         var hash = default(HashCode);
         hash.AddBytes(entry.Value.Span);
-        return hash.ToHashCode();
+        return state with { Hash = hash.ToHashCode() };
     }
 
     private void AddDeleted(KeyChange change)
@@ -97,6 +111,6 @@ internal sealed class WatchedKeys
     }
 
     /// <param name="Scan">The number of the last scan that listed it.</param>
-    /// <param name="Hash">The hash of the value, for a polled key without a revision.</param>
+    /// <param name="Hash">The hash of the value, for a key without a revision.</param>
     private readonly record struct Known(long Revision, bool IsPresent, int Scan = 0, int Hash = 0);
 }

@@ -20,10 +20,7 @@ internal sealed record ScanKeys(KeyRange Range) : StoreCommand
     /// <summary>Entries without their values.</summary>
     public bool KeysOnly { get; init; }
 
-    /// <summary>
-    /// For watches: a deleted key is listed with version 0 and the revision of its delete, if the protocol passes over
-    /// deleted keys at all.
-    /// </summary>
+    /// <summary>For watches: a deleted key is listed with version 0 and the revision of its delete.</summary>
     public bool WantsDeleted { get; init; }
 }
 

@@ -116,6 +116,28 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
     }
 
+    /// <summary>Like <see cref="Keys(KeyRange)"/>, with the deleted keys if the scan wants them.</summary>
+    internal IEnumerable<ObjectKey> Keys(ScanKeys scan)
+    {
+        using var deleted = (scan.WantsDeleted ? _keyRevisions.DeletedFrom(scan.Range.Start.ToArray()) : [])
+            .TakeWhile(key => scan.Range.Contains(key)).Select(static key => new ObjectKey(key)).GetEnumerator();
+        using var present = Keys(scan.Range).GetEnumerator();
+        var (hasDeleted, hasPresent) = (deleted.MoveNext(), present.MoveNext());
+        while (hasDeleted || hasPresent)
+        {
+            if (hasDeleted && (!hasPresent || deleted.Current < present.Current))
+            {
+                yield return deleted.Current;
+                hasDeleted = deleted.MoveNext();
+            }
+            else
+            {
+                yield return present.Current;
+                hasPresent = present.MoveNext();
+            }
+        }
+    }
+
     /// <summary>Writes a key's numbers and value as a scan's result has them, or nothing if it is left out.</summary>
     internal void WriteEntry(ObjectKey key, ScanKeys scan, WireWriter writer)
     {

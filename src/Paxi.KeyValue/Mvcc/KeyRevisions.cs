@@ -27,6 +27,9 @@ internal sealed class KeyRevisions
     private readonly Dictionary<byte[], KeyRecord> _records = new(ByteComparer.Instance);
     private readonly List<(byte[] Key, KeyRecord Before)> _undo = [];
 
+    /// <summary>The deleted keys in order. The first watch builds it, so other stores do not pay.</summary>
+    private SortedSet<byte[]>? _deleted;
+
     /// <summary>The numbers of a key that has a value and is not counted yet.</summary>
     public static KeyFacts Uncounted => new(0, 0, 1, 0);
 
@@ -80,6 +83,17 @@ internal sealed class KeyRevisions
     /// <summary>All 0 for a key that is not counted.</summary>
     public KeyRecord RecordOf(ReadOnlySpan<byte> key) =>
         !IsEmpty && BySpan.TryGetValue(key, out var record) ? record : default;
+
+    /// <summary>The deleted keys from this one on, ascending; to be read before the next command.</summary>
+    public IEnumerable<byte[]> DeletedFrom(byte[] first)
+    {
+        _deleted ??= new SortedSet<byte[]>(
+            _records.Where(static pair => pair.Value.Facts.Version == 0).Select(static pair => pair.Key),
+            ByteComparer.Instance);
+        return _deleted.Max is { } last && ByteComparer.Instance.Compare(first, last) <= 0
+            ? _deleted.GetViewBetween(first, last)
+            : [];
+    }
 
     /// <summary>Gives a key that has a value its first revision, unless it is counted already.</summary>
     public void Start(ReadOnlySpan<byte> key)
@@ -151,6 +165,16 @@ internal sealed class KeyRevisions
     /// <param name="record">All 0 for a key that is not counted.</param>
     public void Replace(byte[] key, in KeyRecord record)
     {
+        if (_deleted is not null && RecordOf(key).Facts is { Mod: > 0, Version: 0 })
+        {
+            _deleted.Remove(key);
+        }
+
+        if (record.Facts is { Mod: > 0, Version: 0 })
+        {
+            _deleted?.Add(key);
+        }
+
         if (record.Facts.Mod > 0)
         {
             CollectionsMarshal.GetValueRefOrAddDefault(_records, key, out var exists) = record;
@@ -180,9 +204,11 @@ internal sealed class KeyRevisions
     }
 
     private sealed class ByteComparer
-        : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+        : IComparer<byte[]>, IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
     {
         public static readonly ByteComparer Instance = new();
+
+        public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
 
         public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
 

@@ -142,6 +142,12 @@ public sealed class ExecutionLedger
         return execution is null ? default(ReadOnlyMemory<byte>?) : SnapshotOf(execution.Machine.Inner);
     }
 
+    /// <summary>The store of a replica that has one for everything; otherwise null.</summary>
+    internal KeyValueStore? StoreOf(ReplicaId replica) =>
+        _references.Count == 0 && _replicas.TryGetValue(replica, out var execution)
+            ? IWrappedMachine.StoreWithin(execution.Machine)
+            : null;
+
     /// <summary>The reference state machine of that log. See <see cref="Reference"/>.</summary>
     public IStateMachine ReferenceOf(string? log) => log is null ? Reference : _references[log];
 

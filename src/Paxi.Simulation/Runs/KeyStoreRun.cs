@@ -31,7 +31,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
         run.Cluster.Checks.Add(_keys.Revisions);
         run.Cluster.Checks.Add(_keys.Expiry);
         run.Cluster.Ledger.ExecutedFirst += NoteLeaseWrite;
-        _keyWatches = new KeyWatchRun(_keys, [.. run.Known], run.Options.DistortWatch);
+        _keyWatches = new KeyWatchRun(_keys, [.. run.Known], run.Options);
         for (var index = 0; index < KeyWriters; index++)
         {
             var writer = new KeyRevisionClient(_keys, actors[index % actors.Count], random.Fork($"{index}"), index);
@@ -61,17 +61,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
         if (watches.HaveBegun || (run.Broken.IsEmpty
             && run.Reach(() => watches.HaveBegun, static () => "a watch has not begun")))
         {
-            var client = probes.Add(run.Healthy);
-            foreach (var probe in Enum.GetValues<KeyWatchRun.Probe>())
-            {
-                watches.Ask(client, probe);
-                run.Advance(() => watches.Lack() is null, run.Options.LivenessBound);
-                if (watches.Lack() is { } lack)
-                {
-                    run.Cluster.Checks.Report(KeyWatchCheck.Title, KeyWatchCheck.Manual, lack);
-                    break;
-                }
-            }
+            new KeyWatchTrials(run, probes, watches).Run();
         }
 
         watches.Stop();

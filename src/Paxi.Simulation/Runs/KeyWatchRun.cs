@@ -12,11 +12,16 @@ namespace Paxi.TestKit.Simulation;
 /// </summary>
 internal sealed class KeyWatchRun
 {
+    /// <summary>It is written only at the start of the run, so it usually has no revision.</summary>
+    private const string IdleKey = "rev-idle";
+
     private static readonly string[] s_keys = ["rev0", "rev1", "rev2"];
     private static readonly TimeSpan s_retryInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly KeyStoreContext _context;
-    private readonly KeyWatchCheck _check = new();
+    private readonly KeyHistory _history = new([.. s_keys, IdleKey]);
+    private readonly KeyWatchCheck _check;
+    private readonly RunOptions _options;
     private readonly List<KeyWatcher> _watchers = [];
 
     /// <summary>The state of each key after the last call of <see cref="Ask"/>, as far as it is answered.</summary>
@@ -26,21 +31,20 @@ internal sealed class KeyWatchRun
     private int _writes;
 
     /// <param name="replicas">Those that clients know. A watcher in each zone asks that zone first.</param>
-    /// <param name="distort">Plants a bug.</param>
-    public KeyWatchRun(
-        KeyStoreContext context, IReadOnlyList<ReplicaId> replicas, Func<StoreCommand, WatchBatch, WatchBatch>? distort)
+    public KeyWatchRun(KeyStoreContext context, IReadOnlyList<ReplicaId> replicas, RunOptions options)
     {
-        _context = context;
+        (_context, _check, _options) = (context, new KeyWatchCheck(_history), options);
         context.Cluster.Checks.Add(_check);
+        context.Cluster.Ledger.ExecutedFirst += (_, command) => _history.Execute(command);
+        context.Cluster.AddClient(replicas).SendOutsideHistory(new Set(IdleKey, "idle"u8.ToArray()), static _ => { });
         foreach (var zone in replicas.Select(static replica => replica.Zone).Distinct().Order().Take(3))
         {
             var number = _watchers.Count;
-            var client = context.Cluster.AddClient(replicas.OrderBy(replica => replica.Zone != zone), zone: zone);
-            var range = number == 2 ? KeyRange.Of(s_keys[0]) : KeyRange.Prefix("rev");
-            _watchers.Add(new KeyWatcher(
-                context.Cluster, client, range,
-                (command, batch) => Take(number, client, distort?.Invoke(command, batch) ?? batch)));
-            context.Cluster.World.ScheduleOnce(context.BeginsAt, _watchers[^1].Continue);
+            var watcher = Add(
+                [.. replicas.OrderBy(replica => replica.Zone != zone)],
+                number == 2 ? KeyRange.Of(s_keys[0]) : KeyRange.Prefix("rev"));
+            watcher.Starting = () => NoteStart(number, watcher.Replica);
+            context.Cluster.World.ScheduleOnce(context.BeginsAt, watcher.Continue);
         }
     }
 
@@ -52,6 +56,20 @@ internal sealed class KeyWatchRun
     }
 
     public bool HaveBegun => _watchers.TrueForAll(static watcher => watcher.HasBegun);
+
+    /// <summary>Whether the commands of <see cref="Ask"/> are done.</summary>
+    public bool IsAnswered => _newest.Count == s_keys.Length;
+
+    /// <summary>The replica that serves the last watcher; null if the watchers poll.</summary>
+    public ReplicaId? Serving => _watchers[^1].Replica;
+
+    /// <summary>Starts another watcher, which must report nothing that has happened so far.</summary>
+    /// <param name="replicas">In the order in which it asks them.</param>
+    public void StartWatcher(IReadOnlyList<ReplicaId> replicas)
+    {
+        NoteStart(_watchers.Count, replica: null);
+        Add(replicas, KeyRange.Prefix("rev")).Continue();
+    }
 
     /// <summary>Learns the newest revision of each key. All other clients must have ended.</summary>
     /// <param name="probe">What it does to each key. Every watcher must receive a put or a delete.</param>
@@ -68,7 +86,7 @@ internal sealed class KeyWatchRun
     /// <summary>What a watcher still lacks since <see cref="Ask"/>; null for nothing.</summary>
     public string? Lack()
     {
-        if (_newest.Count < s_keys.Length)
+        if (!IsAnswered)
         {
             return "the watched keys cannot be read or written";
         }
@@ -95,6 +113,26 @@ internal sealed class KeyWatchRun
     {
         _isStopped = true;
         _watchers.ForEach(static watcher => watcher.IsStopped = true);
+    }
+
+    private KeyWatcher Add(IReadOnlyList<ReplicaId> replicas, KeyRange range)
+    {
+        var (number, client) = (_watchers.Count, _context.Cluster.AddClient(replicas, zone: replicas[0].Zone));
+        _watchers.Add(new KeyWatcher(_context.Cluster, client, range, Receive) { Misread = _options.MisreadWatch });
+        return _watchers[number];
+
+        void Receive(StoreCommand command, WatchBatch batch) =>
+            Take(number, client, _options.DistortWatch?.Invoke(command, batch) ?? batch);
+    }
+
+    /// <param name="replica">The replica at whose state the watch starts; null for the newest state.</param>
+    private void NoteStart(int watcher, ReplicaId? replica)
+    {
+        foreach (var key in _history.Keys)
+        {
+            _check.Starts(watcher, key, replica is not { } id ? _history.Newest(key)
+                : _context.Cluster.Ledger.StoreOf(id) is { } store ? _history.Find(key, store) : 0);
+        }
     }
 
     private void SendUntilDone(SimulatedClient client, Probe probe, string key, Action<StoreResult> done)
@@ -134,8 +172,9 @@ internal sealed class KeyWatchRun
         {
             coverage["changes of keys watched"]++;
             coverage["gaps in watches of keys"] += change.HasGap ? 1 : 0;
-            _check.Received(watcher, change);
+            coverage["changes without a revision watched"] += change.Revision == 0 ? 1 : 0;
             _context.Revisions.Saw(change.Key, change.Revision, change.Entry?.Text, least: 0);
+            _check.Received(watcher, change);
         }
     }
 }

@@ -199,6 +199,9 @@ public sealed record RunOptions
         init;
     }
 
+    /// <summary>Plants a bug in how a client reads the replies to its watch of single keys, once it has begun.</summary>
+    internal Func<Actors.Store.StoreResult, Actors.Store.StoreResult>? MisreadWatch { get; init; }
+
     /// <summary>Planted into the users of <see cref="WorkloadKind.Locks"/>.</summary>
     internal StoreRuns.LockBug? LockBug { get; init; }
 

@@ -4,15 +4,18 @@ using Paxi.TestKit.Checks;
 namespace Paxi.TestKit.StoreRuns;
 
 /// <summary>
-/// Where each key has its own log: a watcher receives the revisions of a key once and in ascending order, with a gap
-/// reported exactly when some are left out.
+/// Where each key has its own log: each event of a watch is a state that the key has really had, later than the start
+/// of the watch and than the previous event. A gap is reported exactly when revisions are left out.
 /// </summary>
-internal sealed class KeyWatchCheck : Check
+internal sealed class KeyWatchCheck(KeyHistory history) : Check
 {
     public const string Title = "watches of a key";
     public const string Manual = "docs/concepts/per-object-store.md, Watches";
 
     private readonly Dictionary<(int Watcher, string Key), long> _last = [];
+
+    /// <summary>The index in the history of the last event, or else of the state at the start.</summary>
+    private readonly Dictionary<(int Watcher, string Key), int> _reached = [];
 
     /// <summary>Keys whose last reported change was a delete, with the last revision that a gap since covers.</summary>
     private readonly Dictionary<(int Watcher, string Key), long> _deleted = [];
@@ -40,8 +43,12 @@ internal sealed class KeyWatchCheck : Check
         }
     }
 
+    /// <summary>The watch must report only states of the key after this index of its history.</summary>
+    public void Starts(int watcher, string key, int index) => _reached[(watcher, key)] = index;
+
     public void Received(int watcher, KeyChange change)
     {
+        CompareWithHistory(watcher, change);
         var last = LastOf(watcher, change.Key);
         if (last > 0 && change.Revision <= last)
         {
@@ -59,5 +66,20 @@ internal sealed class KeyWatchCheck : Check
         {
             _deleted[(watcher, change.Key)] = 0;
         }
+    }
+
+    private void CompareWithHistory(int watcher, KeyChange change)
+    {
+        var (key, value) = (change.Key, change.Entry?.Text);
+        var index = history.Find(key, change.Revision, value, from: _reached.GetValueOrDefault((watcher, key)) + 1);
+        if (index >= 0)
+        {
+            _reached[(watcher, key)] = index;
+            return;
+        }
+
+        Violate($"watcher {watcher} receives {(value is null ? $"a delete of {key}" : $"{key} = {value}")} at revision "
+            + $"{change.Revision}, which has not happened since "
+            + (_last.ContainsKey((watcher, key)) ? "its previous event" : "the watch began"));
     }
 }

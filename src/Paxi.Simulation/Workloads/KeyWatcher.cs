@@ -1,3 +1,4 @@
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
@@ -20,6 +21,15 @@ internal sealed class KeyWatcher(
 
     public bool IsStopped { get; set; }
 
+    /// <summary>The replica whose feed it opened last; null before that, and if it polls.</summary>
+    public ReplicaId? Replica { get; private set; }
+
+    /// <summary>Called before each first scan, when <see cref="Replica"/> is known.</summary>
+    public Action? Starting { get; set; }
+
+    /// <inheritdoc cref="RunOptions.MisreadWatch"/>
+    public Func<StoreResult, StoreResult>? Misread { get; init; }
+
     public void Continue()
     {
         if (IsStopped)
@@ -30,14 +40,24 @@ internal sealed class KeyWatcher(
         var command = _cursor.Next(channel: 1);
         client.SendOutsideHistory(command, reply =>
         {
-            if ((reply.Outcome == Outcome.Done || KeyCursor.Survives(command, reply))
-                && _cursor.Take(reply) is { } batch)
+            if (command is ReadChanges { FromRevision: 0 } && reply.Store is not null)
+            {
+                Replica = reply.Outcome == Outcome.Done ? reply.Leader : null;
+                (HasBegun ? null : Starting)?.Invoke();
+            }
+
+            if (HasBegun && Misread is not null && reply.Store is { } result)
+            {
+                reply = reply with { Store = Misread(result) };
+            }
+
+            if ((reply.Outcome == Outcome.Done || _cursor.Survives(command, reply)) && _cursor.Take(reply) is { } batch)
             {
                 received(command, batch);
             }
 
             var pause = reply.Outcome != Outcome.Done ? s_retryInterval
-                : _cursor is { Polls: true, IsUpToDate: true } ? KeyCursor.PollInterval : s_interval;
+                : _cursor.Pauses ? KeyCursor.PollInterval : s_interval;
             cluster.World.ScheduleOnce(pause, Continue);
         });
     }

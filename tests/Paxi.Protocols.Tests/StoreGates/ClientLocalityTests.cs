@@ -80,7 +80,7 @@ public sealed class ClientLocalityTests(ITestOutputHelper output) : IDisposable
             var command = cursor.Next(channel: 1);
             _client.SendOutsideHistory(command, reply =>
             {
-                if (reply.Outcome == Outcome.Done || KeyCursor.Survives(command, reply))
+                if (reply.Outcome == Outcome.Done || cursor.Survives(command, reply))
                 {
                     watchedAt = cursor.Take(reply) is { Changes: [_, ..] } ? reply.Leader.Zone : watchedAt;
                 }

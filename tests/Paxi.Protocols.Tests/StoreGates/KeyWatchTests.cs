@@ -24,7 +24,7 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster(algorithm, s_twoZones);
         store.Client.Execute(Set("a/old", "0"));
         store.Advance(1);
-        var watcher = new Listener(store, KeyRange.Prefix("a/"));
+        var watcher = new KeyListener(store, KeyRange.Prefix("a/"));
         foreach (var command in new Command[] { Set("b", "1"), Set("a/old", "2"), new Delete("a/old") })
         {
             store.Client.Execute(command);
@@ -45,7 +45,7 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster("wpaxos", s_twoZones);
         store.Client.Execute(Set("k", "old"));
         store.Advance(1);
-        var watcher = new Listener(store, KeyRange.Of("k"), fromRevision: 1);
+        var watcher = new KeyListener(store, KeyRange.Of("k"), fromRevision: 1);
         store.Client.Execute(new Delete("k"));
         store.Advance(1);
         Assert.Equal(["k 2 "], watcher.Heard);
@@ -55,7 +55,7 @@ public sealed class KeyWatchTests
     public void A_value_that_a_delete_in_the_same_slot_has_erased_is_reported_as_a_gap()
     {
         using var store = new StoreCluster("wpaxos", s_twoZones);
-        var watcher = new Listener(store, KeyRange.Of("k"));
+        var watcher = new KeyListener(store, KeyRange.Of("k"));
         store.Client.Execute(new Transact([Set("k", "1"), new Delete("k"), Set("k", "2")]));
         store.Advance(1);
         Assert.Equal(["k 3  gap", "k 4 2"], watcher.Heard);
@@ -69,7 +69,7 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster(algorithm, s_twoZones);
         store.Client.Execute(Set("unchanged", "0"));
         store.Advance(1);
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         var near = store.Cluster.AddClient([s_serving], zone: 2);
         for (var write = 0; write < 18; write++)
         {
@@ -86,7 +86,7 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster("vpaxos", s_twoZones);
         store.Do<PutResult>(new Put("earlier", default));
         store.Client.Execute(new Delete("earlier"));
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         store.Client.Execute(new Transact([Set("k", "1"), new Delete("k")]));
         store.Advance(2);
         Assert.Equal(["k 3  gap"], watcher.Heard);
@@ -96,7 +96,7 @@ public sealed class KeyWatchTests
     public void A_watch_that_polls_goes_on_at_another_replica()
     {
         using var store = new StoreCluster("vpaxos", s_twoZones);
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         Isolate(store);
         store.Client.Execute(Set("k", "1"));
         store.Advance(10);
@@ -112,7 +112,7 @@ public sealed class KeyWatchTests
             algorithm, s_twoZones with { Settings = "store.revision-floor = 9000000000" });
         store.Client.Execute(Set("restored", "0"));
         store.Advance(1);
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         Assert.Equal(9_000_000_000, store.Do<ConditionalResult>(
             new Conditional([Condition.ModifiedAt("restored", 1)], [new Put("restored", default)], [])).Revision);
         store.Client.Execute(Set("new", "1"));
@@ -137,7 +137,7 @@ public sealed class KeyWatchTests
             });
         store.Client.Execute(Set("restored", "0"));
         store.Advance(1);
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         store.Client.Execute(Set("restored", "1"));
         store.Advance(1);
         store.Client.Execute(Set("new", "2"));
@@ -154,7 +154,7 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster(algorithm, s_twoZones);
         Array.ForEach(["deleted", "same", "twice"], key => store.Do<PutResult>(new Put(key, default)));
         store.Advance(1);
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         Isolate(store);
         foreach (var command in new Command[] { new Delete("deleted"), Set("twice", "1"), Set("twice", "2") })
         {
@@ -175,7 +175,7 @@ public sealed class KeyWatchTests
     public void A_watcher_stays_current_while_the_disk_of_its_replica_hangs(string algorithm)
     {
         using var store = new StoreCluster(algorithm, s_twoZones with { SpareZones = 1 });
-        var watcher = new Listener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All);
         store.Cluster.Node(s_serving).Disk.Stall(TimeSpan.FromMinutes(5));
 
         // The replica cannot store the next epoch, so it no longer learns decisions.
@@ -202,7 +202,7 @@ public sealed class KeyWatchTests
     public void A_slow_scan_does_not_take_a_client_back_to_its_own_stale_replica()
     {
         using var store = new StoreCluster("wpaxos", s_twoZones);
-        _ = new Listener(store, KeyRange.All);
+        _ = new KeyListener(store, KeyRange.All);
         Isolate(store);
         store.Advance(4);
         var client = store.Cluster.AddClient(
@@ -216,9 +216,9 @@ public sealed class KeyWatchTests
         using var store = new StoreCluster("wpaxos", s_twoZones);
         Array.ForEach(["1", "2", "3"], value => store.Do<PutResult>(new Put("k", Encoding.UTF8.GetBytes(value))));
         store.Advance(1);
-        Assert.Equal(["k 4 3 gap"], new Listener(store, KeyRange.Of("k"), fromRevision: 3).Heard);
-        Assert.Equal(["k 4 3"], new Listener(store, KeyRange.Of("k"), fromRevision: 4).Heard);
-        Assert.Empty(new Listener(store, KeyRange.Of("k"), fromRevision: 5).Heard);
+        Assert.Equal(["k 4 3 gap"], new KeyListener(store, KeyRange.Of("k"), fromRevision: 3).Heard);
+        Assert.Equal(["k 4 3"], new KeyListener(store, KeyRange.Of("k"), fromRevision: 4).Heard);
+        Assert.Empty(new KeyListener(store, KeyRange.Of("k"), fromRevision: 5).Heard);
     }
 
     [Fact]
@@ -243,19 +243,12 @@ public sealed class KeyWatchTests
     public void A_protocol_without_revisions_refuses_the_watch(string algorithm)
     {
         using var store = new StoreCluster(algorithm, s_twoZones);
-        Assert.True(new Listener(store, KeyRange.All).Failure?.Store is StoreRefusal { Fault: StoreFault.NoOrder });
+        Assert.True(new KeyListener(store, KeyRange.All).Failure?.Store is StoreRefusal { Fault: StoreFault.NoOrder });
     }
 
     private static Set Set(string key, string value) => new(key, Encoding.UTF8.GetBytes(value));
 
-    private static void Isolate(StoreCluster store)
-    {
-        foreach (var other in store.Cluster.Replicas.Where(static other => other != s_serving))
-        {
-            store.Cluster.Network.Link(s_serving, other).IsCut = true;
-            store.Cluster.Network.Link(other, s_serving).IsCut = true;
-        }
-    }
+    private static void Isolate(StoreCluster store) => store.SetCut(static replica => replica == s_serving, true);
 
     /// <summary>Whether a watch that pauses before it scans, and before it follows, gets by with one scan.</summary>
     private static bool CatchesUp(StoreCluster store, SimulatedClient client, int secondsPerStep)
@@ -271,51 +264,5 @@ public sealed class KeyWatchTests
         }
 
         return cursor.IsUpToDate;
-    }
-
-    private sealed class Listener
-    {
-        private readonly SimulatedClient _client;
-        private readonly KeyCursor _cursor;
-        private readonly StoreCluster _store;
-
-        public Listener(StoreCluster store, KeyRange range, long fromRevision = 0)
-        {
-            _client = store.Cluster.AddClient(store.Cluster.Replicas.Reverse(), zone: 2);
-            (_cursor, _store) = (new KeyCursor(range, fromRevision), store);
-            Continue();
-            store.Advance(1);
-        }
-
-        public List<string> Heard { get; } = [];
-
-        public HashSet<ReplicaId?> Replicas { get; } = [];
-
-        public Reply? Failure { get; private set; }
-
-        private void Continue()
-        {
-            var command = _cursor.Next(channel: 1);
-            _client.Send(command, reply =>
-            {
-                if (reply.Outcome != Outcome.Done && !KeyCursor.Survives(command, reply))
-                {
-                    Failure = reply;
-                    return;
-                }
-
-                var batch = _cursor.Take(reply) ?? new WatchBatch([], 0);
-                Replicas.UnionWith(reply.Outcome == Outcome.Done ? [reply.Leader] : []);
-                Heard.AddRange(batch.HasGap ? ["gap"] : batch.Changes.Select(static change =>
-                    $"{change.Key} {change.Revision} {change.Entry?.Text}{(change.HasGap ? " gap" : "")}"));
-                if (_cursor is { Polls: true, IsUpToDate: true })
-                {
-                    _store.Cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
-                    return;
-                }
-
-                Continue();
-            });
-        }
     }
 }

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -11,8 +12,13 @@ internal sealed class StoreCluster : IDisposable
 {
     /// <param name="start">Starts the replicas; null starts all voters.</param>
     public StoreCluster(string algorithm, ClusterOptions? options = null, Action<SimulatedCluster>? start = null)
+        : this(ProtocolList.Find(algorithm), options, start)
     {
-        Cluster = new SimulatedCluster(ProtocolList.Find(algorithm), options);
+    }
+
+    public StoreCluster(IProtocol protocol, ClusterOptions? options = null, Action<SimulatedCluster>? start = null)
+    {
+        Cluster = new SimulatedCluster(protocol, options);
         (start ?? (static cluster => cluster.Start()))(Cluster);
         Client = Cluster.AddClient();
         Advance(2);
@@ -29,6 +35,18 @@ internal sealed class StoreCluster : IDisposable
     public ReplicaId First => Cluster.Protocol.ProposesAnywhere ? Cluster.Replicas[0] : Cluster.Leader!.Value;
 
     public void Advance(double seconds) => Cluster.World.Advance(TimeSpan.FromSeconds(seconds));
+
+    /// <summary>Cuts or restores the links between these replicas and all others.</summary>
+    public void SetCut(Func<ReplicaId, bool> isInside, bool isCut)
+    {
+        foreach (var inside in Cluster.Replicas.Where(isInside))
+        {
+            foreach (var outside in Cluster.Replicas.Where(replica => !isInside(replica)))
+            {
+                Cluster.Network.Link(inside, outside).IsCut = Cluster.Network.Link(outside, inside).IsCut = isCut;
+            }
+        }
+    }
 
     public T Do<T>(StoreCommand command)
         where T : StoreResult

@@ -1,4 +1,8 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.StoreRuns;
@@ -18,6 +22,8 @@ public sealed class KeyWatchRunTests
         HidesGaps,
         DropsWhatTheScanFinds,
         DropsDeletes,
+        TakesRevisionZeroForADelete,
+        IgnoresDeletesInARescan,
     }
 
     [Fact]
@@ -30,14 +36,26 @@ public sealed class KeyWatchRunTests
             coverage.Add(report.Coverage);
         }
 
-        string[] exercised = ["changes of keys watched", "watches of keys that resumed", "gaps in watches of keys"];
+        string[] exercised =
+        [
+            "changes of keys watched", "watches of keys that resumed", "gaps in watches of keys",
+            "watches of keys after a partition", "watches of keys after a restart",
+        ];
         Assert.All(exercised, what => Assert.True(coverage[what] > 0, what));
     }
 
     [Fact]
     public void A_gap_excuses_only_the_revisions_that_existed_when_it_was_reported()
     {
-        var check = new KeyWatchCheck();
+        var history = new KeyHistory(["k"]);
+        foreach (var command in new Command[] { new Set("k", default), new Delete("k") })
+        {
+            var body = new WireWriter();
+            KeyValueCodec.Write(command, body);
+            history.Execute(StoreBodies.Keyed(body.WrittenSpan));
+        }
+
+        var check = new KeyWatchCheck(history);
         check.Received(watcher: 0, new KeyChange("k", 3, null, null));
         Assert.False(check.MayHaveMissed(0, "k", revision: 5));
         check.GapCovers(0, "k", revision: 5);
@@ -49,6 +67,8 @@ public sealed class KeyWatchRunTests
     [InlineData(WatchBug.HidesGaps)]
     [InlineData(WatchBug.DropsWhatTheScanFinds)]
     [InlineData(WatchBug.DropsDeletes)]
+    [InlineData(WatchBug.TakesRevisionZeroForADelete)]
+    [InlineData(WatchBug.IgnoresDeletesInARescan)]
     public void A_planted_bug_is_found(WatchBug bug) =>
         Assert.Equal(KeyWatchCheck.Title, Runs(bug).First(static report => !report.Passed).Violation!.Check);
 
@@ -57,7 +77,19 @@ public sealed class KeyWatchRunTests
         {
             Seed = (ulong)seed,
             DistortWatch = (command, batch) => batch with { Changes = [.. Distort(bug, command, batch.Changes)] },
+            MisreadWatch = result => Misread(bug, result),
         }));
+
+    private static StoreResult Misread(WatchBug? bug, StoreResult result) => (bug, result) switch
+    {
+        (WatchBug.TakesRevisionZeroForADelete, KeyPage page) =>
+            page with { Keys = [.. page.Keys.Where(static key => key.Entry is not { ModRevision: 0 })] },
+        (WatchBug.TakesRevisionZeroForADelete, ScanResult { Revision: 0 } found) => found with { Entries = [] },
+        (WatchBug.IgnoresDeletesInARescan, KeyPage page) =>
+            page with { Keys = [.. page.Keys.Where(static key => key.Entry is not { Version: 0 })] },
+        (WatchBug.IgnoresDeletesInARescan, ScanResult { Entries: [] } found) => found with { Revision = 0 },
+        _ => result,
+    };
 
     private static IEnumerable<KeyChange> Distort(
         WatchBug? bug, StoreCommand command, IEnumerable<KeyChange> changes) =>

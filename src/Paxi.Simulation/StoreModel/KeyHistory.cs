@@ -1,0 +1,70 @@
+using System.Buffers;
+using System.Text;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.TestKit.StoreRuns;
+
+/// <summary>
+/// Every state that some keys have had. It executes the decided commands in a store of its own, so it depends on no
+/// replica's feed and on no client.
+/// </summary>
+internal sealed class KeyHistory
+{
+    private readonly KeyValueStore _store = new();
+    private readonly Dictionary<string, List<(long Revision, string? Value)>> _states;
+
+    /// <param name="keys">No command may name one of them together with another key.</param>
+    public KeyHistory(IEnumerable<string> keys)
+    {
+        _store.OrderEachObject();
+        _states = keys.ToDictionary(static key => key, static _ => new List<(long, string?)> { (0, null) });
+    }
+
+    public IEnumerable<string> Keys => _states.Keys;
+
+    /// <summary>Takes each command that takes effect, in the order of each key.</summary>
+    public void Execute(byte[] command)
+    {
+        var keys = new List<ObjectKey>();
+        try
+        {
+            _store.ListObjects(command, keys);
+            if (keys.RemoveAll(key => !_states.ContainsKey(key.ToString())) > 0)
+            {
+                return;
+            }
+
+            _store.Execute(command, new ArrayBufferWriter<byte>());
+        }
+        catch (InvalidCommandException)
+        {
+            return;
+        }
+
+        foreach (var key in keys.Select(static key => key.ToString()))
+        {
+            if (StateIn(_store, key) is var state && state != _states[key][^1])
+            {
+                _states[key].Add(state);
+            }
+        }
+    }
+
+    /// <summary>The index of the key's current state.</summary>
+    public int Newest(string key) => _states[key].Count - 1;
+
+    /// <summary>The index of the first such state from that index on; -1 if there is none.</summary>
+    /// <param name="value">Null for an absent key.</param>
+    public int Find(string key, long revision, string? value, int from) =>
+        _states.TryGetValue(key, out var states) ? states.IndexOf((revision, value), from) : -1;
+
+    /// <summary>The lowest index that the key's state in a replica's store can have.</summary>
+    public int Find(string key, KeyValueStore store) => Math.Max(0, _states[key].IndexOf(StateIn(store, key)));
+
+    private static (long Revision, string? Value) StateIn(KeyValueStore store, string name)
+    {
+        var key = new ObjectKey(name);
+        var facts = store.RevisionOf(key);
+        return (facts.Mod, facts.Version == 0 ? null : Encoding.UTF8.GetString(store.VersionsOf(key).Newest));
+    }
+}

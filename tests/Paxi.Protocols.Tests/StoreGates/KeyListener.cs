@@ -1,0 +1,62 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Protocols.Tests.StoreGates;
+
+/// <summary>Watches a range from zone 2 with the client's cursor, and records the events as text.</summary>
+internal sealed class KeyListener
+{
+    private readonly SimulatedClient _client;
+    private readonly KeyCursor _cursor;
+    private readonly StoreCluster _store;
+
+    /// <param name="replicas">In the order in which it asks them; by default all, descending.</param>
+    public KeyListener(StoreCluster store, KeyRange range, long fromRevision = 0, string[]? replicas = null)
+    {
+        _client = store.Cluster.AddClient(
+            replicas?.Select(static id => ReplicaId.Parse(id)) ?? store.Cluster.Replicas.Reverse(), zone: 2);
+        (_cursor, _store) = (new KeyCursor(range, fromRevision), store);
+        Continue();
+        store.Advance(1);
+    }
+
+    public List<string> Heard { get; } = [];
+
+    public HashSet<ReplicaId?> Replicas { get; } = [];
+
+    public bool HasBegun => _cursor.HasBegun;
+
+    public Reply? Failure { get; private set; }
+
+    private void Continue()
+    {
+        var command = _cursor.Next(channel: 1);
+        _client.Send(command, reply =>
+        {
+            if (reply.Outcome != Outcome.Done && !_cursor.Survives(command, reply))
+            {
+                Failure = reply;
+                if (reply.Store is null)
+                {
+                    _store.Cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
+                }
+
+                return;
+            }
+
+            var batch = _cursor.Take(reply) ?? new WatchBatch([], 0);
+            Replicas.UnionWith(reply.Outcome == Outcome.Done ? [reply.Leader] : []);
+            Heard.AddRange(batch.HasGap ? ["gap"] : batch.Changes.Select(static change =>
+                $"{change.Key} {change.Revision} {change.Entry?.Text}{(change.HasGap ? " gap" : "")}"));
+            if (_cursor.Pauses)
+            {
+                _store.Cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
+                return;
+            }
+
+            Continue();
+        });
+    }
+}
