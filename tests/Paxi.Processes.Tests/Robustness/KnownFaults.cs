@@ -9,12 +9,6 @@ internal static class KnownFaults
     public static bool Cover(string check, Topology topology) =>
         topology.Protocol == "wpaxos" && check switch
         {
-            // A watch trusts the local scan of a replica that lags.
-            IdleKeyCheck.Title => true,
-
-            // A replica learns a missed write only after 30 s. A watcher that never catches up still fails the run.
-            WatchEventCheck.Current => true,
-
             // A deleted key leaves a row.
             SizeCheck.Title => true,
             _ => false,

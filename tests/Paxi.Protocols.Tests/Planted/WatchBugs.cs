@@ -20,18 +20,26 @@ internal static class WatchBugs
         Bug("damaged value pushed", "a replica pushes a value that differs from the one that it stored",
             "a buffer that is reused before it is sent", KeyRevisionCheck.Title,
             static change => IsDelete(change) ? change : [.. change[..^2], (byte)'?', change[^1]]),
+        Bug("repair waits for a pause", "missed announcements are not repaired while writes continue",
+            "comparing tables only when their digests stand still", KeyWatchCheck.Title,
+            WPaxosRoles.Peers, Seams.Hands(static context =>
+                context.Sending(static (_, message) => message is RecentRequest ? null : message))),
+        Bug("watches before the catch-up", "a restarted replica serves watches at once",
+            "taking a running replica for a current one", KeyWatchCheck.Title,
+            WPaxosRoles.Learner, static (right, context) => Props.Create(() => new Unguarded(right, context))),
     ];
 
     private static PlantedBug Bug(string name, string what, string origin, string check, Func<byte[], byte[]?> alter) =>
+        Bug(name, what, origin, check, WPaxosRoles.Learner,
+            (right, context) => Props.Create(() => new FeedChanger(right, context, alter)));
+
+    private static PlantedBug Bug(string name, string what, string origin, string check, string role, Plant plant) =>
         new(name, what, origin)
         {
             Protocol = WPaxosProtocol.WPaxos,
             Options = Runs.Three with { Workload = WorkloadKind.Store },
             Checks = [check],
-            Plants = new Dictionary<string, Plant>
-            {
-                [WPaxosRoles.Learner] = (right, context) => Props.Create(() => new FeedChanger(right, context, alter)),
-            },
+            Plants = new Dictionary<string, Plant> { [role] = plant },
         };
 
     private static bool IsDelete(byte[] change)
@@ -40,6 +48,13 @@ internal static class WatchBugs
         reader.VarUInt();
         reader.Bytes();
         return !reader.Bool();
+    }
+
+    /// <summary>Tells the learner at each heartbeat that the tables have been compared.</summary>
+    private sealed class Unguarded(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    {
+        protected override void OnReceive(object message) =>
+            Pass(message is TableQuery ? new TableQuery(HasCompared: true) : message);
     }
 
     /// <summary>Gives the learner a feed of its own, and copies that into the gateway's.</summary>
@@ -51,6 +66,8 @@ internal static class WatchBugs
         protected override ReplicaContext Change(ReplicaContext context)
         {
             _own.Feed.Open(Self, next: 1);
+            _own.Feed.Progress = context.StoreMonitor!.Feed.Progress;
+            context.StoreMonitor.Feed.Progress = FeedProgress.Behind;
             return context with { StoreMonitor = _own };
         }
 
@@ -58,6 +75,8 @@ internal static class WatchBugs
         {
             if (message is not WatchSignal)
             {
+                Replica.StoreMonitor!.Feed.Progress =
+                    _own.Feed.Progress == FeedProgress.CaughtUp ? FeedProgress.CaughtUp : FeedProgress.Behind;
                 Pass(message);
                 return;
             }
