@@ -59,7 +59,7 @@ internal sealed record AnnounceDue : INoSerializationVerificationNeeded
     public static readonly AnnounceDue Instance = new();
 }
 
-/// <summary>Router → peers: the last <see cref="Announced"/> for each member, to repeat with the heartbeats.</summary>
+/// <summary>Router → peers: the last <see cref="Announced"/> for each member, for the heartbeats.</summary>
 internal sealed record AnnouncedHere(IReadOnlyList<Announced> ByMember) : INoSerializationVerificationNeeded;
 
 /// <summary>Acceptor → peers: the result of comparing an <see cref="Announced"/> with what has arrived.</summary>
