@@ -119,7 +119,7 @@ public sealed class RepairTests
         using var store = new StoreCluster("wpaxos", s_threeZones with { Zones = zones });
         Put(store, "old");
         Assert.All(store.Cluster.Replicas, replica => store.Cluster.Node(replica).Restart());
-        var watcher = new KeyListener(store, KeyRange.All);
+        var watcher = new KeyListener(store, KeyRange.All, replicas: ["1.1"]);
         store.Advance(1);
         Assert.True(watcher.HasBegun);
         store.Advance(5);
