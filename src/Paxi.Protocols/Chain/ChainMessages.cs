@@ -32,7 +32,8 @@ namespace Paxi.Protocols.Chain;
 // that was ever decided, writes what it has beyond that again, in the ballot of the epoch, and an empty batch behind it: the epoch's beginning. Who has that one has everything before it. No number of a
 // ballot goes over the wire, for a message is taken in its own epoch only.
 //
-// When the only replica that had everything loses its disk, the head of the next epoch first gathers the log from all the others (ChainActor.Gather.cs).
+// When the only replica that had everything loses its disk, the head of the next epoch first gathers the log
+// from all the others (Gathering.cs).
 //
 // Who serves reads alone must know that nothing is decided without it, so it needs a lease (Epochs/ReadLeases.cs). Without one a read waits for a slot.
 //

@@ -44,6 +44,20 @@ public sealed class CraqReadsTests() : RoleSpec(ChainProtocol.Role, "protocol.ch
         Assert.NotEmpty(Told<ProposalRefused>());
     }
 
+    [Fact]
+    public void Malformed_and_stale_messages_violate_no_invariant()
+    {
+        Receive(new Update(Second, 1, 0, 1, Actors.Commands.Batch.NoOp));
+        Advance(5);
+        Receive(new Progress(Third, long.MaxValue, long.MaxValue));
+        Receive(new Update(Second, 1, 0, 1, Batch("rewrites a decided slot")));
+        Receive(new Update(Second, long.MaxValue, long.MaxValue, 0, Batch("too far")));
+        Receive(new Update(Third, 2, 0, 1, Batch("not from the predecessor")));
+        Receive(new Gathered(Second, 1, 0, []));
+        Advance(1_000);
+        Assert.Equal(("1", "1", "1"), (Status("held"), Status("decided"), Status("last")));
+    }
+
     private static Batch Commands(int count, Command command)
     {
         var writer = new WireWriter();
