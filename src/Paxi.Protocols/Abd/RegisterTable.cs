@@ -2,6 +2,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.Abd;
 
@@ -72,6 +73,12 @@ internal sealed class RegisterTable
     /// <param name="generation">0 for a replica without a vote.</param>
     public JournalWrite[] Begin(long generation)
     {
+        if (generation > 0 && Generation > 0)
+        {
+            throw new InvariantException(
+                "a voter never discards its registers", $"it would begin again in generation {generation}");
+        }
+
         _registers.Clear();
         _underWay.Clear();
         _deleted.Clear();
@@ -115,12 +122,19 @@ internal sealed class RegisterTable
     /// <summary>This version is durable.</summary>
     public void Set(in Register register)
     {
+        var isKnown = _registers.TryGetValue(register.Object, out var before);
+        if (isKnown && register.Version < before.Version)
+        {
+            throw new InvariantException(
+                "a register's version never decreases", $"it would fall from {before.Version} to {register.Version}");
+        }
+
         if (_underWay.TryGetValue(register.Object, out var newest) && newest == register.Version)
         {
             _underWay.Remove(register.Object);
         }
 
-        Bytes += register.Size - (_registers.TryGetValue(register.Object, out var before) ? before.Size : -RowBytes);
+        Bytes += register.Size - (isKnown ? before.Size : -RowBytes);
         _registers[register.Object] = register;
         if (register.IsDeleted)
         {

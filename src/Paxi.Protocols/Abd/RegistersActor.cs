@@ -5,50 +5,64 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Rounds;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.Abd;
 
-/// <summary>Holds the registers of its replica, answers the others by them, and asks all replicas for its clients.</summary>
-internal sealed partial class RegistersActor : RoleActor
+/// <summary>
+/// The paper's replica: it answers queries from its registers, and stores the versions that are propagated to it. The
+/// paper's readers and writers (<see cref="OperationCoordinator"/>) and the <see cref="TombstoneCollector"/> run in the
+/// same mailbox. The replica's state is the durable generation of its <see cref="RegisterTable"/>:
+/// <code>
+/// New (generation 0)       --first epoch, or Admit--------------------------> Voting
+/// Voting (generation g)    --a message or a version of a later generation---> Voting in that generation
+/// Voting                   --starts in an epoch in which it has no vote-----> New, without its registers
+/// </code>
+/// A new replica takes part in no quorum. Every change is durable before the message that caused it is answered.
+/// </summary>
+internal sealed class RegistersActor : RoleActor
 {
-    /// <summary>Names in a message to a new voter, at most.</summary>
+    /// <summary>The most names in one message to a new voter.</summary>
     private const int MaxNames = 1_000;
 
-    /// <summary>Their bytes, but for the last one.</summary>
+    /// <summary>The most bytes of those names, not counting the last one.</summary>
     private const int MaxNameBytes = 256 << 10;
 
-    /// <summary>Read from the disk for one answer; nobody else is answered meanwhile.</summary>
+    /// <summary>The most bytes that are read from the disk for that message. Nobody is answered meanwhile.</summary>
     private const int MaxReadBytes = 8 << 20;
 
     private readonly ReplicaContext _context;
     private readonly AbdOptions _options;
     private readonly RegisterTable _table;
     private readonly RoundTable _rounds;
-    private readonly int _index;
+    private readonly OperationCoordinator _operations;
+    private readonly TombstoneCollector _collector;
 
     public RegistersActor(ReplicaContext context, AbdOptions options)
     {
-        (_context, _options, _index, _table) = (context, options, context.Quorums.IndexOf(context.Self), new RegisterTable(context.Store));
+        var clock = Context.System.Scheduler;
+        (_context, _options, _table) = (context, options, new RegisterTable(context.Store));
         _rounds = new RoundTable(context, this, AbdProtocol.Registers, options.RetransmitInterval, options.Patience);
-        _objects = new OverwrittenObjects((IObjectStateMachine)context.StateMachine());
-        _desk = new RequestDesk(context, options.MaxWaiting, MaxRequestBytes);
-        (_asking, _storing) = (options.CreateAskingQueue<Item>(), options.CreateStoringQueue<Item>());
-        (_random, _pause) = (context.Random(AbdProtocol.Registers), options.ForgetInterval);
+        _operations = new OperationCoordinator(context, options, _table, _rounds, this, clock);
+        _collector = new TombstoneCollector(context, options, _table, _rounds, this, clock);
         context.CountTowardsQuota(() => _table.Bytes);
     }
 
-    public static Props Props(ReplicaContext context, AbdOptions options) => Akka.Actor.Props.Create(() => new RegistersActor(context, options));
+    private bool IsNew => _table.Generation == 0;
+
+    public static Props Props(ReplicaContext context, AbdOptions options) =>
+        Akka.Actor.Props.Create(() => new RegistersActor(context, options));
 
     protected override void PreStart()
     {
         if (!_context.Epoch.Members.Contains(_context.Self))
         {
-            // What it has may be forgotten elsewhere. The change that gives it a vote waits until it is gone.
+            // The voters may have forgotten deletions of what it holds. It gets a vote only when that is erased.
             Persist(_table.Begin(0), new Synced(_context.Epoch.Number));
         }
-        else if (_context.Epoch.Number == 1 && _table.Generation == 0)
+        else if (_context.Epoch.Number == 1 && IsNew)
         {
-            Persist(_table.Begin(1), 1L);
+            Persist(_table.Begin(1), new Entering(1));
         }
 
         foreach (var register in _context.Observer.Watches ? _table.All : [])
@@ -56,7 +70,7 @@ internal sealed partial class RegistersActor : RoleActor
             _context.Observer.Holds(_context.Self, NameOf(register), register.Version);
         }
 
-        ForgetLater();
+        _collector.Postpone();
     }
 
     protected override void OnReceive(object message)
@@ -64,30 +78,30 @@ internal sealed partial class RegistersActor : RoleActor
         switch (message)
         {
             case AbdMessage peers:
-                OnPeer(peers);
+                OnPeerMessage(peers);
                 break;
             case Persisted persisted:
                 OnPersisted(persisted.Token);
                 break;
             case Propose propose:
-                OnPropose(propose.Batch);
+                _operations.OnRequests(propose.Batch);
                 break;
             case ReadRequests reads:
-                ReadHere(reads.Batch);
+                _operations.ReadLocally(reads.Batch);
                 break;
             case RoundsDue:
-                GiveUp(_rounds.Repeat());
+                RetransmitOrTimeOut();
                 break;
-            case ForgetDue:
-                ForgetNext();
+            case TombstoneCollector.ForgetDue:
+                _collector.Step();
                 break;
-            case Admit admit when _table.Generation == 0:
-                Persist(_table.Begin(admit.Generation), admit.Generation);
+            case Admit admit when IsNew:
+                Persist(_table.Begin(admit.Generation), new Entering(admit.Generation));
                 break;
             case Refresh refresh:
-                OnRefresh(refresh.Objects);
+                _operations.OnRefresh(refresh.Objects);
                 break;
-            case KeysQuery keys when _table.Generation == 0:
+            case KeysQuery keys when IsNew:
                 keys.Refuse("it is new, and has not caught up");
                 keys.PassOn(Sender);
                 break;
@@ -99,110 +113,78 @@ internal sealed partial class RegistersActor : RoleActor
             case OwnerQuery:
                 Sender.Tell(new OwnerAnswer(null, Ballot.Zero));
                 break;
-            case Admit or QueueDue:
+            case Admit or OperationCoordinator.QueueDue:
                 break;
             default:
                 Unhandled(message);
                 break;
         }
 
-        BeginRounds();
-        _desk.Send();
+        _operations.Flush();
     }
 
-    private void OnPeer(AbdMessage message)
+    private void OnPeerMessage(AbdMessage message)
     {
         switch (message)
         {
             case Answer or Stored:
-                OnAnswered(message);
+                OnAnswer(message);
                 break;
-            case List:
-                _context.Links.Send(message.From, new Listed(_context.Self, message.Round, _table.Generation, NamesAfter(message.Registers.Count == 0 ? null : message.Registers[0].Object)));
+            case List list:
+                OnList(list);
                 break;
-            case var _ when _table.Generation == 0:
-                // It has not begun, and its word does not count.
-                break;
-            case Ask ask when ask.Generation > _table.Generation:
-                MoveOn(ask.Generation, ask);
+            case var _ when IsNew:
                 break;
             case Ask ask:
-                Reply(ask);
-                break;
-            case Store store when Generations.IsRefused(store.Generation, _table.Generation):
-                _context.Links.Send(store.From, new Stored(_context.Self, store.Round, _table.Generation));
+                OnAsk(ask);
                 break;
             case Store store:
                 OnStore(store);
                 break;
             case Forget forget:
-                var writes = new List<JournalWrite>();
-                Persist(writes, forget with { Registers = [.. forget.Registers.Where(deleted => _table.Forget(deleted, writes))] });
+                OnForget(forget);
                 break;
         }
     }
 
-    private List<Register> NamesAfter(ObjectKey? after)
+    // The query phase.
+
+    private void OnAsk(Ask ask)
     {
-        var (names, bytes, all) = (new List<Register>(), 0, 0);
-        foreach (var (name, read) in _table.Generation == 0 ? [] : _table.NamesAfter(after))
+        if (ask.Generation <= _table.Generation)
         {
-            names.Add(name);
-            (bytes, all) = (bytes + name.Size, all + read);
-            if (names.Count == MaxNames || bytes > MaxNameBytes || all > MaxReadBytes)
-            {
-                break;
-            }
+            Reply(ask);
+            return;
         }
 
-        return names;
-    }
-
-    private void OnPersisted(object token)
-    {
-        switch (token)
+        var writes = new List<JournalWrite>();
+        _table.MoveOn(ask.Generation, writes);
+        Persist(writes, ask);
+        if (ask.Registers.Count == 0 && ask.From != _context.Self)
         {
-            case Storing storing:
-                foreach (var register in storing.Kept)
-                {
-                    _table.Set(register);
-                    _context.Observer.Holds(_context.Self, NameOf(register), register.Version);
-                }
-
-                _table.Reach(storing.Generation);
-                _context.Links.Send(storing.Store.From, new Stored(_context.Self, storing.Store.Round, _table.Generation));
-                break;
-            case Ask ask:
-                _table.Reach(ask.Generation);
-                Reply(ask);
-                break;
-            case long generation:
-                _table.Reach(generation);
-                break;
-            case Forget forget:
-                foreach (var deleted in forget.Registers)
-                {
-                    _table.Remove(deleted);
-                    _context.Observer.Forgets(_context.Self, NameOf(deleted), deleted.Version);
-                }
-
-                break;
-            case Synced synced:
-                _context.Role(KernelRoles.Epochs).Tell(synced, Self);
-                break;
+            // Only a collector asks about no registers, and one collector is enough.
+            _collector.Postpone();
         }
     }
 
-    /// <summary>Commands go along where the asker has none or an earlier one, as many as fit: for the others it asks again.</summary>
+    /// <summary>Includes the values that the asker lacks, as many as fit. It asks again for the others.</summary>
     private void Reply(Ask ask)
     {
+        if (IsNew || _table.Generation < ask.Generation)
+        {
+            throw new InvariantException(
+                "a replica answers only as a voter in the query's generation or a later one",
+                $"it is in generation {_table.Generation} and the query in {ask.Generation}");
+        }
+
         var held = new Register[ask.Registers.Count];
         var bytes = 0L;
         for (var index = 0; index < held.Length; index++)
         {
             held[index] = _table.Find(ask.Registers[index].Object);
             var size = held[index].Command.GetValueOrDefault().Length;
-            if (held[index].Version <= ask.Registers[index].Version || (bytes > 0 && bytes + size > _options.MaxBatchBytes))
+            if (held[index].Version <= ask.Registers[index].Version
+                || (bytes > 0 && bytes + size > _options.MaxBatchBytes))
             {
                 held[index] = held[index] with { Command = null };
             }
@@ -215,10 +197,20 @@ internal sealed partial class RegistersActor : RoleActor
         _context.Links.Send(ask.From, new Answer(_context.Self, ask.Round, _table.Generation, held));
     }
 
+    // The propagation phase.
+
     private void OnStore(Store store)
     {
-        var (writes, kept, generation) = (new List<JournalWrite>(store.Registers.Count), new List<Register>(store.Registers.Count), 0L);
-        for (var index = 0; index < store.Registers.Count; index++)
+        if (Generations.IsRefused(store.Generation, _table.Generation))
+        {
+            // The generation in the answer tells the sender that nothing was stored.
+            Acknowledge(store);
+            return;
+        }
+
+        var count = store.Registers.Count;
+        var (writes, kept, generation) = (new List<JournalWrite>(count), new List<Register>(count), 0L);
+        for (var index = 0; index < count; index++)
         {
             if (_table.Store(store.Registers[index], writes) is { } register)
             {
@@ -227,29 +219,127 @@ internal sealed partial class RegistersActor : RoleActor
             }
         }
 
-        // Behind all that was written before, also when there is nothing to write.
+        // Even without writes the answer waits for the journal, because a later version may not be durable yet.
         _table.MoveOn(generation, writes);
         Persist(writes, new Storing(store, kept, generation));
     }
 
-    /// <param name="token">What is to be done there: to answer, or nothing.</param>
-    private void MoveOn(long generation, object token)
+    private void OnDurable(Storing storing)
     {
-        var writes = new List<JournalWrite>();
-        _table.MoveOn(generation, writes);
-        if (writes.Count > 0 || token is Ask)
+        foreach (var register in storing.Kept)
         {
-            Persist(writes, token);
+            _table.Set(register);
+            _context.Observer.Holds(_context.Self, NameOf(register), register.Version);
         }
 
-        if (token is Ask { Registers.Count: 0 } ask && ask.From != _context.Self)
+        _table.Reach(storing.Generation);
+        Acknowledge(storing.Store);
+    }
+
+    private void Acknowledge(Store store) =>
+        _context.Links.Send(store.From, new Stored(_context.Self, store.Round, _table.Generation));
+
+    // Answers to the rounds of this replica.
+
+    private void OnAnswer(AbdMessage answer)
+    {
+        if (answer.Generation > _table.Generation)
         {
-            // Another replica is forgetting deletions. An Ask with registers is a client's, and only carries the news.
-            ForgetLater();
+            var writes = new List<JournalWrite>();
+            _table.MoveOn(answer.Generation, writes);
+            if (writes.Count > 0)
+            {
+                Persist(writes, new Entering(answer.Generation));
+            }
+        }
+
+        if (!_rounds.TryTake<Round>(answer.Round, answer.From, out var round))
+        {
+            return;
+        }
+
+        if (round is TombstoneCollector.StepRound step)
+        {
+            _collector.OnAnswer(step, answer.Generation);
+        }
+        else
+        {
+            _operations.OnAnswer(round, answer);
         }
     }
 
-    private void Persist(IReadOnlyList<JournalWrite> writes, object? token = null) => _context.Journal.Tell(new Persist(writes, token ?? 0L));
+    private void RetransmitOrTimeOut()
+    {
+        foreach (var round in _rounds.Repeat())
+        {
+            if (round is TombstoneCollector.StepRound step)
+            {
+                _collector.OnTimeout(step);
+            }
+            else
+            {
+                _operations.OnTimeout(round);
+            }
+        }
+    }
+
+    // Beyond the paper: deletions and new voters.
+
+    private void OnForget(Forget forget)
+    {
+        var writes = new List<JournalWrite>();
+        Register[] forgotten = [.. forget.Registers.Where(tombstone => _table.Forget(tombstone, writes))];
+        Persist(writes, forget with { Registers = forgotten });
+    }
+
+    private void OnList(List list)
+    {
+        ObjectKey? after = list.Registers.Count == 0 ? null : list.Registers[0].Object;
+        var (names, nameBytes, readBytes) = (new List<Register>(), 0, 0);
+        foreach (var (name, read) in IsNew ? [] : _table.NamesAfter(after))
+        {
+            names.Add(name);
+            (nameBytes, readBytes) = (nameBytes + name.Size, readBytes + read);
+            if (names.Count == MaxNames || nameBytes > MaxNameBytes || readBytes > MaxReadBytes)
+            {
+                break;
+            }
+        }
+
+        _context.Links.Send(list.From, new Listed(_context.Self, list.Round, _table.Generation, names));
+    }
+
+    /// <param name="token"><see cref="OnPersisted"/> gets it when these and all earlier writes are durable.</param>
+    private void Persist(IReadOnlyList<JournalWrite> writes, object token) =>
+        _context.Journal.Tell(new Persist(writes, token));
+
+    private void OnPersisted(object token)
+    {
+        switch (token)
+        {
+            case Storing storing:
+                OnDurable(storing);
+                break;
+            case Ask ask:
+                _table.Reach(ask.Generation);
+                Reply(ask);
+                break;
+            case Entering entering:
+                _table.Reach(entering.Generation);
+                break;
+            case Forget forget:
+                foreach (var tombstone in forget.Registers)
+                {
+                    _table.Remove(tombstone);
+                    _context.Observer.Forgets(_context.Self, NameOf(tombstone), tombstone.Version);
+                }
+
+                break;
+            case Synced synced:
+                _context.Role(KernelRoles.Epochs).Tell(synced, Self);
+                break;
+        }
+    }
 
     private string NameOf(in Register register) => _context.Observer.LogOf(register.Object);
 
@@ -257,8 +347,11 @@ internal sealed partial class RegistersActor : RoleActor
         ("objects", _table.Count - _table.DeletedCount),
         ("deleted", _table.DeletedCount),
         ("generation", _table.Generation),
-        ("requests", _desk.Open));
+        ("requests", _operations.OpenRequests));
 
-    /// <summary>What a <see cref="Store"/> has brought.</summary>
+    /// <summary>A journal token: the versions of a <see cref="Store"/> that were new, and their generation.</summary>
     internal sealed record Storing(Store Store, IReadOnlyList<Register> Kept, long Generation);
+
+    /// <summary>A journal token: the generation that this replica enters.</summary>
+    private sealed record Entering(long Generation);
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -126,6 +127,61 @@ public sealed class RegistersTests() : RoleSpec(AbdProtocol.Registers, "retransm
         Assert.Empty(Told<Store>());
         Assert.Equal(answers, Told<Executed>().Count);
         Assert.Equal("0", Status("requests"));
+    }
+
+    [Fact]
+    public void A_version_that_decreases_violates_an_invariant()
+    {
+        var table = new RegisterTable(new MemoryJournalStore());
+        table.Set(Version(2, "new"));
+        var violation = Assert.ThrowsAny<InvalidOperationException>(() => table.Set(Version(1, "old")));
+        Assert.Contains("a register's version never decreases", violation.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Malformed_and_stale_messages_violate_no_invariant()
+    {
+        Receive(new Store(Second, 1, 1, [Version(3, "new"), Version(2, "old"), Version(3, "new")]));
+        Receive(new Store(Third, 1, 1, [Version(1, "none") with { Command = null }]));
+        Tell(new Admit(7));
+        Receive(new Ask(Second, 2, 9, []));
+        Receive(new Ask(Third, 2, 5, []));
+        Propose(new Actors.Clients.Get("k"));
+        Receive(new Answer(Second, Assert.Single(Sent<Ask>(Second)).Round, 1, []));
+        Advance(20);
+        Assert.Equal(("1", "9", "1"), (Status("objects"), Status("generation"), Status("requests")));
+    }
+
+    /// <summary>Each step needs the answers of all members, and only the last one lets them forget.</summary>
+    [Fact]
+    public void A_deletion_is_forgotten_two_generations_after_all_members_have_stored_it()
+    {
+        Receive(new Store(Second, 1, 1, [Version(1, "") with { Command = ReadOnlyMemory<byte>.Empty }]));
+        var round = AwaitSent<Store>().Round;
+        Array.ForEach([First, Second], member => Receive(new Stored(member, round, 1)));
+        Receive(new Stored(Third, round, 2));
+        foreach (var generation in (long[])[3, 4])
+        {
+            var ask = AwaitSent<Ask>();
+            Assert.Equal(generation, ask.Generation);
+            Assert.Empty(Sent<Forget>());
+            Array.ForEach([First, Second, Third], member => Receive(new Answer(member, ask.Round, generation, [])));
+        }
+
+        Assert.Equal(s_key, Assert.Single(AwaitSent<Forget>().Registers).Object);
+    }
+
+    private T AwaitSent<T>()
+        where T : IWireMessage
+    {
+        var sent = Sent<T>(Second);
+        for (var step = 0; step < 4_000 && sent.Count == 0; step++)
+        {
+            Advance(40);
+            sent = Sent<T>(Second);
+        }
+
+        return Assert.Single(sent);
     }
 
     private static Register Version(long number, string value) => new(s_key, new RegisterVersion(number, 7), SetCommand(value));
