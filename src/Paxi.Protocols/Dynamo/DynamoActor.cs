@@ -8,23 +8,37 @@ using Paxi.Actors.StateMachines;
 
 namespace Paxi.Protocols.Dynamo;
 
-/// <summary>The role of a replica. This part answers the others by what is on its disk, and stores for them.</summary>
-internal sealed partial class DynamoActor : RoleActor
+/// <summary>
+/// A storage node. This class answers other nodes from the durable rows, and stores what they send. The paper's other
+/// components run in the same mailbox, and each describes its own states:
+/// <list type="bullet">
+/// <item><see cref="RequestCoordinator"/>: get and put, and data versioning (sections 4.4 and 4.5);</item>
+/// <item><see cref="SloppyQuorums"/>: R and W answers, and read repair (sections 4.5, 4.6 and 5);</item>
+/// <item><see cref="ReplicaSynchronizer"/>: hinted handoff and anti-entropy (sections 4.6 and 4.7);</item>
+/// <item><see cref="Peers"/>: failure detection (section 4.8.3);</item>
+/// <item><see cref="RingChange"/>: adding and removing nodes (section 4.9).</item>
+/// </list>
+/// The node itself has three states, which follow its <see cref="WriteQueue"/>:
+/// <code>
+/// Serving            --too many bytes wait for the disk--> Full: ignores Store and Transfer, until enough are durable
+/// Serving or Full    --no write finishes for too long----> Stalled: answers no node, until a write finishes
+/// </code>
+/// </summary>
+internal sealed class DynamoActor : RoleActor
 {
-    /// <summary>In the answers to one <see cref="Fetch"/>; the rest is asked for again.</summary>
+    /// <summary>The most bytes in the answers to one <see cref="Fetch"/>. The sender asks again for the rest.</summary>
     private const long MaxFetchedBytes = 8 << 20;
-
-    /// <summary>Waiting for the disk. Coordinators go on without the slowest, so only this holds them back.</summary>
-    private const long MaxUnsyncedBytes = 64 << 20;
 
     private readonly ReplicaContext _context;
     private readonly DynamoOptions _options;
     private readonly Placement _placement;
     private readonly RowTable _table;
+    private readonly WriteQueue _writes;
     private readonly Peers _peers;
+    private readonly RequestCoordinator _coordinator;
+    private readonly ReplicaSynchronizer _synchronizer;
+    private readonly RingChange _ringChange;
     private readonly Outbox _fetched;
-    private long _unsyncedBytes;
-    private long _ticksWithoutSync;
 
     public DynamoActor(ReplicaContext context, DynamoOptions options)
     {
@@ -32,17 +46,12 @@ internal sealed partial class DynamoActor : RoleActor
         context.Observer.Spreads(context.Self, new Spread(options.N, options.W, OwnersOf));
         _table = new RowTable(context, _placement, options.MaxHintBytes);
         context.CountTowardsQuota(() => _table.Bytes);
-        _objects = new OverwrittenObjects((IObjectStateMachine)context.StateMachine());
-        _desk = new RequestDesk(context, options.MaxWaiting, MaxRequestBytes);
-        _rounds = new RoundTable(context, this, DynamoProtocol.Registers, options.RetransmitInterval, DynamoOptions.Patience);
-        _stores = new Outbox(context.Links, options.MaxBatchBytes, entries => new Store(context.Self, entries));
-        _fetches = new Outbox(context.Links, options.MaxBatchBytes, entries => new Fetch(context.Self, entries));
+        _writes = new WriteQueue(context.Journal, _table);
+        _coordinator = new RequestCoordinator(
+            context, options, _placement, _table, _writes, _peers, Context.System.Scheduler);
+        _synchronizer = new ReplicaSynchronizer(context, options, _placement, _table, _writes, _peers, this);
+        _ringChange = new RingChange(context, options, _placement, _table, _peers, _synchronizer);
         _fetched = new Outbox(context.Links, options.MaxBatchBytes, entries => new Fetched(context.Self, entries));
-
-        // Neither answers nor writers from before a crash must be taken for those of this start.
-        var random = context.Random(DynamoProtocol.Registers);
-        (_lastRequest, _lastWriter) = (random.NextInt64(1L << 48), (uint)random.NextInt64(1L << 32));
-        _turn = Math.Max(0, _placement.Self);
     }
 
     public static Props Props(ReplicaContext context, DynamoOptions options) =>
@@ -55,39 +64,37 @@ internal sealed partial class DynamoActor : RoleActor
             case Stored or Fetched or Lacks or Pong:
                 OnAnswer((DynamoMessage)message);
                 break;
-            case DynamoMessage when _ticksWithoutSync > Peers.TicksToGiveUp:
-                // Its disk hangs, and only silence makes the others take a stand-in.
+            case DynamoMessage when _writes.IsStalled:
+                // Only silence makes the other nodes choose a stand-in.
                 break;
             case DynamoMessage question:
                 OnQuestion(question);
                 break;
-            case Persisted { Token: Syncing synced }:
-                (_unsyncedBytes, _ticksWithoutSync) = (_unsyncedBytes - synced.Bytes, 0);
-                _table.Apply(synced.Changes);
-                synced.Then?.Invoke();
+            case Persisted { Token: WriteQueue.Syncing synced }:
+                _writes.OnDurable(synced);
                 break;
             case Propose propose:
-                Take(propose.Batch, propose);
+                _coordinator.OnRequests(propose.Batch, propose);
                 break;
             case ReadRequests reads:
-                Take(reads.Batch, null);
+                _coordinator.OnRequests(reads.Batch, propose: null);
                 break;
             case Tick:
-                _ticksWithoutSync += _unsyncedBytes > 0 ? 1 : 0;
+                _writes.OnTick();
                 _peers.Tick();
-                RepeatRequests();
-                FollowChange();
+                _coordinator.Quorums.OnTick();
+                _ringChange.Advance();
                 break;
             case RepairDue:
-                Repair();
+                _synchronizer.BeginRepairs();
                 break;
             case RoundsDue:
-                RepeatPushes();
+                _synchronizer.Retransmit();
                 break;
             case RolesStarted:
                 Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.SuspectAfter / Peers.TicksToSuspect);
                 Timers.StartPeriodicTimer(nameof(RepairDue), new RepairDue(), _options.RepairInterval);
-                FollowChange();
+                _ringChange.Advance();
                 break;
             case KeysQuery keys:
                 // Any replica may stand in for the owners of a key.
@@ -104,13 +111,8 @@ internal sealed partial class DynamoActor : RoleActor
                 break;
         }
 
-        _stores.Send();
-        _fetches.Send();
-        _desk.Send();
+        _coordinator.Flush();
     }
-
-    private static long[] PlacesOf<T>(IReadOnlyList<T> asked, Func<T, bool> lacks) =>
-        [.. asked.Index().Where(one => lacks(one.Item)).Select(static one => (long)one.Index)];
 
     private void OnAnswer(DynamoMessage answer)
     {
@@ -124,16 +126,16 @@ internal sealed partial class DynamoActor : RoleActor
         switch (answer)
         {
             case Stored stored:
-                OnStored(stored, member);
+                _coordinator.Quorums.OnStored(stored, member);
                 break;
             case Fetched fetched:
-                OnFetched(fetched, member);
+                _coordinator.Quorums.OnFetched(fetched, member);
                 break;
             case Lacks lacks:
-                OnLacks(lacks, member);
+                _synchronizer.OnLacks(lacks);
                 break;
             case Pong { HasHandedOver: true }:
-                _handedOver = _handedOver.With(member);
+                _ringChange.OnHandedOver(member);
                 break;
         }
     }
@@ -143,33 +145,28 @@ internal sealed partial class DynamoActor : RoleActor
         var (self, from) = (_context.Self, question.From);
         switch (question)
         {
-            case Store store when _unsyncedBytes < MaxUnsyncedBytes:
+            case Store store when !_writes.IsFull:
                 OnStore(store);
-                break;
-            case Transfer transfer when _unsyncedBytes < MaxUnsyncedBytes:
-                var changes = new Changes();
-                var refused = new Lacks(self, transfer.Round, PlacesOf(transfer.Entries, entry => !TryMerge(entry, changes)));
-                Sync(changes, refused.SizeHint, () => _context.Links.Send(from, refused));
                 break;
             case Fetch fetch:
                 OnFetch(fetch);
                 break;
             case Compare compare:
-                var nodes = PlacesOf(compare.Branches, branch => _table.Trees.DigestOf(branch.Node) != branch.Digest);
+                var nodes = IndexesOf(compare.Branches, branch => _table.Trees.DigestOf(branch.Node) != branch.Digest);
                 _context.Links.Send(from, new Lacks(self, compare.Round, nodes));
                 break;
             case Offer offer:
-                var rows = PlacesOf(offer.Entries, entry => _table.Durable(entry.Object).Digest != entry.Digest);
+                var rows = IndexesOf(offer.Entries, entry => _table.Durable(entry.Object).Digest != entry.Digest);
                 _context.Links.Send(from, new Lacks(self, offer.Round, rows));
                 break;
+            case Transfer transfer when !_writes.IsFull:
+                OnTransfer(transfer);
+                break;
             case Ping:
-                _context.Links.Send(from, new Pong(self, _handedOver.Contains(_placement.Self)));
+                _context.Links.Send(from, new Pong(self, _ringChange.HasHandedOver));
                 break;
         }
     }
-
-    private bool TryMerge(Entry entry, Changes changes) => entry.Versions is { } versions
-        && changes.Bytes < MaxUnsyncedBytes && _table.TryMerge(entry.Object, versions, changes);
 
     private void OnStore(Store store)
     {
@@ -182,9 +179,9 @@ internal sealed partial class DynamoActor : RoleActor
             }
         }
 
-        // Also when nothing is new: what made it old may not be synced yet.
+        // Even without changes the answer waits for the journal, because a later version may not be durable yet.
         var stored = new Stored(_context.Self, requests);
-        Sync(changes, stored.SizeHint, requests.Count == 0 ? null : () => _context.Links.Send(from, stored));
+        _writes.Add(changes, stored.SizeHint, requests.Count == 0 ? null : () => _context.Links.Send(from, stored));
     }
 
     private void OnFetch(Fetch fetch)
@@ -204,13 +201,19 @@ internal sealed partial class DynamoActor : RoleActor
         _fetched.Send();
     }
 
-    /// <param name="answerBytes">Of what waits with them.</param>
-    /// <param name="then">Done when they, and all before them, are durable.</param>
-    private void Sync(Changes changes, int answerBytes = 0, Action? then = null)
+    private void OnTransfer(Transfer transfer)
     {
-        _unsyncedBytes += changes.Bytes + answerBytes;
-        _context.Journal.Tell(new Persist(changes.Writes, new Syncing(changes, changes.Bytes + answerBytes, then)));
+        var (changes, from) = (new Changes(), transfer.From);
+        var refused = IndexesOf(transfer.Entries, entry => !TryMerge(entry, changes));
+        var answer = new Lacks(_context.Self, transfer.Round, refused);
+        _writes.Add(changes, answer.SizeHint, () => _context.Links.Send(from, answer));
     }
+
+    private bool TryMerge(Entry entry, Changes changes) => entry.Versions is { } versions
+        && changes.Bytes < WriteQueue.MaxBytes && _table.TryMerge(entry.Object, versions, changes);
+
+    private static long[] IndexesOf<T>(IReadOnlyList<T> items, Func<T, bool> matches) =>
+        [.. items.Index().Where(one => matches(one.Item)).Select(static one => (long)one.Index)];
 
     private ReplicaId[] OwnersOf(string key)
     {
@@ -219,11 +222,14 @@ internal sealed partial class DynamoActor : RoleActor
     }
 
     protected override RoleStatus Status() => StatusOf(DynamoProtocol.Registers,
-        ("objects", _table.Objects), ("deleted", _table.Deleted), ("conflicts", _table.Conflicts),
-        ("hints", _table.Hints), ("repaired", _repaired), ("transferred", _transferred),
-        ("requests", _desk.Open), ("suspected", _context.Quorums.Show(_peers.Suspected)));
-
-    internal sealed record Syncing(Changes Changes, long Bytes, Action? Then);
+        ("objects", _table.Objects),
+        ("deleted", _table.Deleted),
+        ("conflicts", _table.Conflicts),
+        ("hints", _table.Hints),
+        ("repaired", _coordinator.Quorums.RepairCount),
+        ("transferred", _synchronizer.TransferCount),
+        ("requests", _coordinator.OpenRequests),
+        ("suspected", _context.Quorums.Show(_peers.Suspected)));
 
     private sealed record RepairDue : INoSerializationVerificationNeeded;
 }

@@ -67,7 +67,7 @@ internal sealed class Push(RowTable table, long maxBytes)
     }
 
     /// <returns>False when the push cannot end: the other has no room, or answers what was not asked.</returns>
-    public bool TryTake(object question, Lacks answer)
+    public bool TryApply(object question, Lacks answer)
     {
         foreach (var place in answer.Places)
         {

@@ -2,6 +2,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.Dynamo;
 
@@ -135,6 +136,11 @@ internal sealed class RowTable
     /// <summary>Drops rows that have not changed since. One that a crash brings back is handed off again.</summary>
     public void Drop(int partition, long upTo, Changes changes)
     {
+        if (_placement.IsOwn(partition))
+        {
+            throw new InvariantException("only hints are dropped", $"this node owns partition {partition}");
+        }
+
         var rows = Trees.Rows(MerkleTrees.RootOf(partition));
         foreach (var row in rows.Where(row => row.Changed <= upTo && row.Durable == row.Latest).ToArray())
         {

@@ -47,7 +47,7 @@ internal static class DynamoBugs
         },
         Of("version said to be stored before the sync", "a replica tells of a version that its disk may still lose",
             "Dynamo, section 6.1: buffered writes trade durability for speed",
-            (right, context) => Props.Create(() => new EagerRole<DynamoActor.Syncing>(right, context))) with
+            (right, context) => Props.Create(() => new EagerRole<WriteQueue.Syncing>(right, context))) with
         {
             Options = Runs.Three with { Faults = FaultChoice.Parse("crash,slowdisk") },
         },
