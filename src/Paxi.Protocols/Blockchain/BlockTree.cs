@@ -1,3 +1,5 @@
+using Paxi.Shared;
+
 namespace Paxi.Protocols.Blockchain;
 
 /// <summary>The blocks above the last final one: the branches that grow from it, and orphans without a parent.</summary>
@@ -101,6 +103,11 @@ internal sealed class BlockTree(BlockId root, long orphanBytes)
     /// <returns>The blocks that go: all that do not grow from it.</returns>
     public List<Block> MoveRoot(BlockId final)
     {
+        if (final.Height <= Root.Height)
+        {
+            throw new InvariantException("a final block is never undone", $"{final} would replace {Root}");
+        }
+
         Root = final;
         return Remove(block => !Has(block.Parent));
     }

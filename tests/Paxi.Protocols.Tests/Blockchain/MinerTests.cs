@@ -36,6 +36,26 @@ public sealed class MinerTests() : RoleSpec(BlockchainProtocol.Role,
     }
 
     [Fact]
+    public void Undoing_a_final_block_violates_an_invariant()
+    {
+        var chain = Chain(default, "a", "b");
+        var tree = new BlockTree(chain[1].Id, orphanBytes: 0);
+        var violation = Assert.ThrowsAny<InvalidOperationException>(() => tree.MoveRoot(chain[0].Id));
+        Assert.Contains("a final block is never undone", violation.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Messages_about_blocks_that_do_not_exist_violate_no_invariant()
+    {
+        BlockId unknown = new(5, 1 << 20, 1), rivalOfGenesis = new(0, 0, 1);
+        Receive(new View(Second, unknown, unknown, new Votes(9, unknown, unknown, unknown)));
+        Receive(new View(Third, rivalOfGenesis, rivalOfGenesis, new Votes(9, rivalOfGenesis)));
+        Receive(new Behind(Third, rivalOfGenesis, IsRival: false));
+        Advance(20);
+        Assert.Equal(($"{default(BlockId)}", "0"), (Status("final"), Status("work")));
+    }
+
+    [Fact]
     public void A_request_stands_once_on_a_branch()
     {
         var chain = Chain(default, "a", "b", "a");
