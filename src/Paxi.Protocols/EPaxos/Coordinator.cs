@@ -170,7 +170,13 @@ internal sealed class Coordinator(
     }
 
     /// <summary>A sole voter's vote counts like any other: when it is durable.</summary>
-    private void CommitAlone(PreAccepting attempt) => outbox.Then(() => ChoosePath(attempt));
+    private void CommitAlone(PreAccepting attempt) => outbox.Then(() =>
+    {
+        if (!attempt.State.IsCommitted)
+        {
+            ChoosePath(attempt);
+        }
+    });
 
     /// <summary>A majority is enough for the slow path; more are waited for only while all answers agree.</summary>
     private void ChoosePath(PreAccepting attempt)

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 
@@ -161,6 +162,11 @@ internal sealed class ExecutionGraph(ExecutedSet executed, IStateMachine machine
         component.Sort(static (one, other) => one.Order.CompareTo(other.Order));
         foreach (var member in component)
         {
+            if (executed.Contains(member.Commit.Instance))
+            {
+                throw new InvariantException("an instance executes once", $"{member.Commit.Instance} would again");
+            }
+
             (member.IsDone, member.Edges) = (true, null);
             OwnerOf(member.Commit.Instance.Owner).Nodes.Remove(member.Commit.Instance.Index);
             executed.Add(member.Commit.Instance);

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.EPaxos;
 
@@ -8,10 +9,21 @@ internal sealed class InstanceState(Instance id)
 {
     public Instance Id { get; } = id;
 
-    public Phase Phase { get; set; }
+    /// <summary>Every vote and commit sets this first, so its check guards the command and dependencies too.</summary>
+    public Phase Phase
+    {
+        get;
+        set => field = field != Phase.Committed ? value : throw new InvariantException(
+            "a committed instance never changes", $"{Id} would be {value} anew");
+    }
 
     /// <summary><c>bal</c>: the highest ballot joined. Zero is the coordinator's.</summary>
-    public Ballot Promised { get; set; }
+    public Ballot Promised
+    {
+        get;
+        set => field = value >= field ? value : throw new InvariantException(
+            "a ballot never decreases", $"that of {Id} would fall from {field} to {value}");
+    }
 
     /// <summary><c>abal</c>: the ballot of the last <see cref="Accept"/>.</summary>
     public Ballot Voted { get; set; }

@@ -1,4 +1,5 @@
 using Paxi.Protocols.Zones;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.VPaxos;
 
@@ -41,7 +42,15 @@ internal sealed class VPaxosRules(TimeSpan moveTimeout) : ZoneRules
 
     public override string WideName => "master";
 
-    public override Row Apply(Row row, Step step) => step.Verb switch
+    public override Row Apply(Row row, Step step)
+    {
+        var next = Next(row, step);
+        return next.NextBallot >= row.NextBallot ? next : throw new InvariantException(
+            "an object's highest ballot never decreases",
+            $"{step.Verb} would lower it from {row.NextBallot} to {next.NextBallot}");
+    }
+
+    private static Row Next(Row row, Step step) => step.Verb switch
     {
         // The master. The first ballot has nothing to take over, and is active at once.
         Move when step.Ballot == 1 && row.NextBallot == 0 => new Row { Ballot = 1, NextBallot = 1, Zone = step.Zone, NextZone = step.Zone },

@@ -1,4 +1,5 @@
 using Paxi.Protocols.Zones;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WanKeeper;
 
@@ -39,6 +40,14 @@ internal sealed class WanKeeperRules(TimeSpan shipAfter) : ZoneRules
     public override bool HasCopies => true;
 
     public override Row Apply(Row row, Step step)
+    {
+        // Only malformed steps reach the largest ballot, and a decided step must not stop the group.
+        var next = Next(row, step);
+        return next.Ballot >= row.Ballot || row.Ballot == long.MaxValue ? next : throw new InvariantException(
+            "a token's ballot never decreases", $"{step.Verb} would lower it from {row.Ballot} to {next.Ballot}");
+    }
+
+    private static Row Next(Row row, Step step)
     {
         var isFrozenInBallot = row.Custody == Custody.Frozen && step.Ballot == row.Ballot;
         return step.Verb switch
