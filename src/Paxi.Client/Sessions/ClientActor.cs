@@ -97,33 +97,33 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         switch (message)
         {
             case ClientReplies replies:
-                Take(replies, now);
+                OnReplies(replies, now);
                 break;
             case ClientIntake intake:
-                Take(intake, now);
+                OnIntake(intake, now);
                 break;
             case Command command:
-                Take(command, now);
+                OnCommand(command, now);
                 break;
             case Flush:
                 _flushQueued = false;
                 FlushAll(now);
                 break;
             case ClientRefusal refusal:
-                _home.Take(refusal, now);
-                Find(refusal.Session)?.Take(refusal, now);
+                _home.OnRefusal(refusal, now);
+                Find(refusal.Session)?.OnRefusal(refusal, now);
                 break;
             case ClientInterrupted interrupted:
-                Find(interrupted.Session)?.TakeInterrupted(now);
+                Find(interrupted.Session)?.OnInterrupted(now);
                 break;
             case DisassociatedEvent closed:
-                TakeDisconnected(closed.RemoteAddress, now);
+                OnDisconnected(closed.RemoteAddress, now);
                 break;
             case CancelCommand cancel:
                 Cancel(cancel.Command);
                 break;
             case Reply begun when _isBeginning:
-                TakeBeginning(begun, now);
+                OnRevisionsReply(begun, now);
                 break;
             case Tick:
                 Sweep(now);
@@ -147,11 +147,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Take(Command command, long now)
+    private void OnCommand(Command command, long now)
     {
         try
         {
-            Take(PendingCommand.Of(command, Sender), now);
+            Accept(PendingCommand.Of(command, Sender), now);
         }
         catch (InvalidCommandException fault)
         {
@@ -167,13 +167,13 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
-    private void Take(ClientIntake intake, long now)
+    private void OnIntake(ClientIntake intake, long now)
     {
         var taken = 0;
         while (taken < ClientIntake.Capacity && intake.TryTake(out var command))
         {
             taken++;
-            Take(command, now);
+            Accept(command, now);
         }
 
         FlushAll(now);
@@ -194,7 +194,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         return commands <= 1;
     }
 
-    private void Take(PendingCommand command, long now)
+    private void Accept(PendingCommand command, long now)
     {
         if (command.IsOver)
         {
@@ -245,16 +245,16 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         return session;
     }
 
-    private void TakeBeginning(Reply begun, long now)
+    private void OnRevisionsReply(Reply begun, long now)
     {
         _isBeginning = false;
         foreach (var session in _sessions)
         {
-            session.TakeBeginning(begun, now);
+            session.OnRevisionsReply(begun, now);
         }
     }
 
-    private void TakeDisconnected(Address address, long now)
+    private void OnDisconnected(Address address, long now)
     {
         for (var replica = 0; replica < _settings.Replicas.Length; replica++)
         {
@@ -262,7 +262,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             {
                 foreach (var session in _sessions)
                 {
-                    session.TakeDisconnected(replica, now);
+                    session.OnDisconnected(replica, now);
                 }
             }
         }
@@ -294,11 +294,11 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         return waiting >= _settings.MaxWaiting || bytes + command.Body.Length > MaxPendingBytes;
     }
 
-    private void Take(ClientReplies replies, long now)
+    private void OnReplies(ClientReplies replies, long now)
     {
         try
         {
-            Find(replies.Session)?.Take(replies, now);
+            Find(replies.Session)?.OnReplies(replies, now);
         }
         catch (WireFormatException fault)
         {

@@ -7,50 +7,58 @@ namespace Paxi.Actors.Clients;
 /// <summary>
 /// The commands of a client that have one read mode, with their sequence numbers. Commands that go through the log need
 /// a real session: it is opened first, and the replicas track it so that a retried command takes effect once. Reads
-/// outside the log need no tracking. Each read mode has its own session that is never opened, so that those reads
-/// neither wait for the log nor hold up its sequence numbers.
+/// outside the log need no tracking. Each read mode has its own session that is always <see cref="Open"/>, so that
+/// those reads neither wait for the log nor hold up its sequence numbers.
+/// <code>
+///   Closed  --- a command is queued ----------------------> Opening
+///   Opening --- a replica has opened the session ---------> Open
+///   Opening --- the opening is denied or invalid ---------> Closed, with a new ID; the queued commands end
+///   Opening, Open --- the replicas have expired the ID ---> Expired
+///   Expired --- no command is in flight any more ---------> Closed, with a new ID
+/// </code>
+/// A command waits in the <see cref="CommandQueue"/>, gets its number in the <see cref="CommandWindow"/>, and is resent
+/// with that number until it is answered or given up. Times are ticks of the monotonic clock.
 /// </summary>
-internal sealed partial class ClientSession
+internal sealed class ClientSession
 {
-    /// <summary>The maximum size of a block. A larger command is sent in a block by itself.</summary>
-    public const int MaxBlockBytes = 512 << 10;
+    /// <summary>The retry time of a command that is in flight and is not to be sent again.</summary>
+    private const long NeverAgain = long.MaxValue;
 
     private readonly ClientSettings _settings;
     private readonly IRequestSink _sink;
-    private readonly HomeZone _home;
-    private readonly Random _random;
+    private readonly CommandLedger _ledger;
+    private readonly CommandQueue _queue;
     private readonly CommandWindow _window;
-    private readonly AnswerTime _answers;
-    private readonly List<PendingCommand> _block = [];
-    private readonly List<(long Sequence, ReadOnlyMemory<byte> Body)> _bodies = [];
-    private Queue<PendingCommand> _waiting = new();
+    private readonly StoreRetries _storeRetries;
+    private readonly BatchingDelay _batching = new();
+    private readonly ReplicaSelector _replicas;
+    private readonly ReplyTimer _timer;
+    private readonly Backoff _backoff;
 
-    /// <summary>How many commands in the queue were already cancelled.</summary>
-    private int _dead;
+    /// <summary>Its block is empty between two calls of this session.</summary>
+    private readonly BlockSender _block;
 
-    private PendingCommand? _opening;
-    private bool _isOpen;
-
-    /// <summary>
-    /// Set when the replicas have expired the session: the smallest ID that a new session may have. Until the commands
-    /// in flight have ended, no new ones are sent.
-    /// </summary>
-    private ulong? _floor;
+    private State _state;
 
     /// <param name="mode">The read mode of its commands.</param>
     /// <param name="settings">The limits and timeouts.</param>
     /// <param name="sink">Sends the requests.</param>
     /// <param name="home">The client's local replicas.</param>
     /// <param name="random">The source of jitter.</param>
-    /// <param name="first">The position of the replica to ask first.</param>
+    /// <param name="first">The index of the replica to ask first.</param>
     public ClientSession(
         ReadMode mode, ClientSettings settings, IRequestSink sink, HomeZone home, Random random, int first)
     {
-        (Mode, _settings, _sink, _random, _target, _retryTarget) = (mode, settings, sink, random, first, first);
-        _home = home;
+        (Mode, _settings, _sink) = (mode, settings, sink);
+        _ledger = new CommandLedger(sink);
+        _queue = new CommandQueue(_ledger);
         _window = new CommandWindow(settings.MaxOutstanding);
-        _answers = new AnswerTime(MaxTimeoutIntervals * settings.RetryInterval.Ticks);
-        _interval = Jittered(settings.RetryInterval.Ticks);
+        _storeRetries = new StoreRetries(settings, sink, _ledger, _queue);
+        _replicas = new ReplicaSelector(mode, settings, home, first);
+        _timer = new ReplyTimer(settings.RetryInterval, random);
+        _backoff = new Backoff(settings.RetryInterval, random);
+        _block = new BlockSender(mode, settings, sink);
+        _state = mode == ReadMode.Log ? new Closed() : new Open();
         Id = sink.ChooseSession(0);
     }
 
@@ -58,149 +66,199 @@ internal sealed partial class ClientSession
 
     public ulong Id { get; private set; }
 
-    public bool IsOpen => _isOpen || Mode != ReadMode.Log;
+    public bool IsOpen => _state is Open;
 
     /// <summary>Commands that have no sequence number yet.</summary>
-    public int Waiting => _waiting.Count - _dead;
+    public int Waiting => _queue.Count;
 
     /// <summary>Commands that wait for revisions to be enabled.</summary>
-    public int Parked => _parked.Count;
+    public int Parked => _storeRetries.Parked;
 
     /// <summary>Commands that were sent and are not answered.</summary>
     public int Outstanding => _window.Count;
 
     /// <summary>The total size of the session's commands, in bytes.</summary>
-    public long Bytes { get; private set; }
+    public long Bytes => _ledger.Bytes;
 
     /// <summary>Whether one more command would wait for the window, or follow at least a full block.</summary>
-    public bool HasBacklog => Waiting >= _window.Room || Bytes >= MaxBlockBytes;
+    public bool HasBacklog => Waiting >= _window.Room || Bytes >= BlockSender.MaxBytes;
 
     /// <summary>The replica that new commands are sent to.</summary>
-    public ReplicaId Target => _settings.Replicas[_target];
+    public ReplicaId Target => _settings.Replicas[_replicas.Target];
 
-    /// <summary>
-    /// When <see cref="Sweep"/> has something to do at the earliest, in ticks of the monotonic clock.
-    /// </summary>
+    /// <summary>When <see cref="Sweep"/> has something to do at the earliest.</summary>
     public long Due { get; private set; } = long.MaxValue;
 
     /// <summary>Queues a command. <see cref="Flush"/> sends it.</summary>
     public void Add(PendingCommand command)
     {
         command.Session = this;
-        _waiting.Enqueue(command);
-        _expectsNext = command.Command is Store.StoreCommand { IsFollowed: true };
-        Bytes += command.Body.Length;
+        _ledger.Add(command);
+        _queue.Enqueue(command);
+        _batching.OnQueued(command);
         WakeAt(command.Deadline);
     }
 
     /// <summary>
     /// Sends the queued commands in as few blocks as possible, as far as the window allows, unless they should wait to
-    /// be batched.
+    /// be batched. It opens the session first.
     /// </summary>
     public void Flush(long now)
     {
-        if (_floor is { } floor && Outstanding == 0)
+        if (_state is Expired expired && Outstanding == 0)
         {
-            Renew(floor);
+            Close(expired.Floor);
         }
 
-        if (Waiting > 0 && now >= _pausedUntil && _floor is null)
+        switch (Waiting == 0 || _backoff.IsPaused(now) ? null : _state)
         {
-            if (!IsOpen)
-            {
-                Open(now);
-            }
-            else if (Holds(now))
-            {
+            case Closed:
+                var opening = new Opening(PendingCommand.Opening());
+                _state = opening;
+                _window.Add(opening.Command);
+                SendOpening(opening, now);
+                break;
+            case Opening { IsSuspended: true } suspended:
+                SendOpening(suspended, now);
+                break;
+            case Open:
+                SendOrDelay(now);
                 return;
-            }
-            else
-            {
-                SendWaiting(now);
-            }
         }
 
-        _heldSince = NotHeld;
+        _batching.Stop();
     }
 
     /// <summary>Completes the command of each result. Late and duplicate results are ignored.</summary>
     /// <exception cref="Wire.WireFormatException">
     /// The message is malformed. The results before the error have been applied.
     /// </exception>
-    public void Take(ClientReplies replies, long now)
+    public void OnReplies(ClientReplies replies, long now)
     {
-        Heard(now);
+        _timer.OnHeard(now);
         if (ProgressNotice.IsOne(replies))
         {
             PostponeRetries(ProgressNotice.Sequences(replies), now);
             return;
         }
 
-        Forget();
-        _backOff = FirstBackOff;
+        _batching.OnReplies();
+        _backoff.Reset();
         if (Mode is ReadMode.Log or ReadMode.Leader)
         {
-            Follow(replies.Leader);
+            _replicas.Follow(replies.Leader);
         }
 
-        List<PendingCommand>? expired = null;
-        List<PendingCommand>? continued = null;
-        var longest = 0L;
-        var reader = new ResultReader(replies);
-        while (reader.Next())
+        var read = default(ResultsRead);
+        try
         {
-            if (reader.Status == CommandStatus.SessionExpired && Mode == ReadMode.Log)
+            for (var result = new ResultReader(replies); result.Next();)
             {
-                _floor = Math.Max(_floor ?? 0, reader.Floor);
-                if (_window.Find(reader.Sequence) is { } refused)
-                {
-                    _window.Remove(refused);
-                    (expired ??= []).Add(refused);
-                }
-            }
-            else if (reader.Status == CommandStatus.NotRepeated && expired?[^1] is { Copies: 1 } only
-                && only.Sequence == reader.Sequence)
-            {
-                only.Copies = 0;
-            }
-            else if (_window.Find(reader.Sequence) is { } command)
-            {
-                longest = command.IsHeld ? longest : Math.Max(longest, now - command.SentAt);
-                if (Denials.IsOne(replies, reader.Status))
-                {
-                    Deny(command, Encoding.UTF8.GetString(reader.Body.Span));
-                }
-                else if (reader.Status != CommandStatus.Continue)
-                {
-                    Finish(command, reader.Status, reader.Body, replies, now);
-                }
-                else if (!command.IsContinued && !command.IsOpening)
-                {
-                    // A retry may have reached another replica that chose differently. The first answer wins.
-                    EndProbe(command, reader.Status);
-                    Bytes += command.Continue(reader.Body);
-                    (continued ??= []).Add(command);
-                }
+                OnResult(in result, replies, ref read, now);
             }
         }
-
-        RestartCycle();
-        if (longest > 0)
+        finally
         {
-            _answers.Add(longest);
+            // The expired commands have left the window, so nothing else would end them after a malformed result.
+            AfterResults(read, now);
+        }
+    }
+
+    /// <summary>
+    /// Handles a refusal. It may apply to only part of the request, because different replicas may lead different
+    /// objects or groups. It proves nothing about attempts in other requests.
+    /// </summary>
+    public void OnRefusal(ClientRefusal refusal, long now)
+    {
+        var refused = _window.InFlight.Where(one => one.Request == refusal.Request && !one.WasRefused).ToList();
+        if (refused.Count == 0)
+        {
+            return;
         }
 
-        if (expired is not null)
+        _timer.OnHeard(now);
+        if (refusal.Reason == RefusalReason.Unsupported)
         {
-            SendInNewSession(expired);
+            refused.ForEach(EndUnsupported);
+            Flush(now);
         }
-
-        if (continued is not null)
+        else if (_replicas.IsProbe(refusal.Request))
         {
-            SendOn(continued, now);
+            // This says nothing about the replica that the session uses.
+            ResendSoon(command => command.Request == refusal.Request, now);
         }
+        else if (refusal.Reason == RefusalReason.NoLeader
+            && refused.TrueForAll(command => command.IsHeld && command.Copies >= _settings.Replicas.Length))
+        {
+            // No address is left to try. The watch falls back to a linearizable read, which any replica forwards.
+            foreach (var command in refused)
+            {
+                _window.Remove(command);
+                _ledger.End(command, Replies.Failed(Replies.NotHeld));
+            }
 
+            Flush(now);
+        }
+        else
+        {
+            BackOff(refusal, refused, now);
+        }
+    }
+
+    /// <summary>The commands in flight may be lost, but the replica is alive, so it gets them again at once.</summary>
+    public void OnInterrupted(long now)
+    {
+        _timer.OnHeard(now);
+        ResendSoon(static _ => true, now);
+    }
+
+    /// <summary>
+    /// The connection to a replica has closed or could not be opened, so no reply will come from it. The session moves
+    /// to the next replica without waiting for the reply timeout. Akka.Remote pauses before it connects to that replica
+    /// again, which limits the attempts while all replicas are down.
+    /// </summary>
+    /// <param name="replica">Its index in the list of replicas.</param>
+    /// <param name="now">The current time.</param>
+    public void OnDisconnected(int replica, long now)
+    {
+        _replicas.OnDisconnected(replica, now);
+        ResendSoon(command => command.Target == replica, now);
+    }
+
+    /// <summary>Handles the reply to enabling revisions. Parked commands are retried, or fail with it.</summary>
+    public void OnRevisionsReply(Reply begun, long now)
+    {
+        _storeRetries.OnRevisionsReply(begun);
         Flush(now);
+    }
+
+    /// <summary>Ends commands past their deadline, resends unanswered ones, and resumes after a pause.</summary>
+    public void Sweep(long now)
+    {
+        _queue.Expire(now);
+        _storeRetries.Expire(now, "timed out");
+        foreach (var command in _window.InFlight)
+        {
+            if (command.Deadline <= now)
+            {
+                _timer.OnTimedOut(command, now);
+                GiveUp(command, "timed out");
+            }
+            else if (command.Command is Store.ReadChanges && command.Copies > 2 * _settings.Replicas.Length
+                && _sink.IsClusterReplaced)
+            {
+                // The remaining addresses may still lead to its own cluster, so they were all asked first.
+                GiveUp(command, "the watch ended");
+            }
+        }
+
+        if (!_backoff.IsPaused(now))
+        {
+            Retry(now);
+            Flush(now);
+        }
+
+        Due = NextDue(now);
     }
 
     /// <summary>Cancels a command. It fails if it was never sent, and otherwise has an unknown outcome.</summary>
@@ -214,60 +272,171 @@ internal sealed partial class ClientSession
         if (command.Sequence > 0)
         {
             GiveUp(command, "cancelled");
-            if (_floor is not null && Outstanding == 0)
+            if (_state is Expired && Outstanding == 0)
             {
                 WakeAt(0);
             }
         }
         else if (command.IsParked)
         {
-            End(command, Ending(command, "cancelled"));
+            _ledger.Abandon(command, "cancelled");
         }
         else
         {
-            End(command, Ending(command, "cancelled"));
-            _dead++;
-            if (_dead > 64 && _dead > _waiting.Count / 2)
-            {
-                ExpireWaiting(0);
-            }
+            _queue.Cancel(command);
         }
     }
 
-    /// <summary>Ends all commands.</summary>
+    /// <summary>Ends all commands. The session is not used afterwards.</summary>
     public void Stop(string reason)
     {
-        ForEachOutstanding(command =>
+        foreach (var command in _window.InFlight.Where(static command => !command.IsOpening))
         {
-            if (!command.IsOpening)
-            {
-                End(command, Ending(command, reason));
-            }
-        });
-        _window.Reset();
-        EndWaiting(reason);
-        EndParked(long.MaxValue, reason);
+            GiveUp(command, reason);
+        }
+
+        _queue.EndAll(reason);
+        _storeRetries.Expire(long.MaxValue, reason);
     }
 
-    /// <summary>
-    /// The reply for a command that ends unanswered: failed if it was never sent, and otherwise unknown.
-    /// </summary>
-    private Reply Ending(PendingCommand command, string reason)
+    private void SendOpening(Opening opening, long now)
     {
-        var why = (command.Denial ?? _sink.ConnectionError) is { } error ? $"; {error}" : "";
-        why += _sink.IsClusterReplaced ? $". {Remoting.ClusterPin.Replaced}" : "";
-        return command.Copies == 0
-            ? Replies.Failed($"{reason} before it was sent{why}")
-            : Replies.Unknown($"{reason} before it was answered{why}");
+        _block.Add(opening.Command);
+        SendBlock(_replicas.Target, _timer.ResendAfter, now);
+    }
+
+    private void SendOrDelay(long now)
+    {
+        _batching.RecordLoad(Waiting + Outstanding);
+        if (_batching.ExpectsMore(_queue, Outstanding))
+        {
+            _batching.Start(now);
+            WakeAt(_batching.Until);
+            if (now < _batching.Until)
+            {
+                return;
+            }
+        }
+
+        _batching.Stop();
+        for (_queue.MoveTo(_window, _block); !_block.IsEmpty; _queue.MoveTo(_window, _block))
+        {
+            SendNewBlock(now);
+        }
+    }
+
+    /// <summary>Sends new commands to the target, or to a local replica as a probe.</summary>
+    private void SendNewBlock(long now)
+    {
+        if (_replicas.IsAway && _block.CanProbe)
+        {
+            _replicas.PingHome(now);
+            if (_replicas.FindProbeTarget(now) is { } local)
+            {
+                _replicas.StartProbe(local, _block.NextRequest, now);
+                SendBlock(local, _timer.Interval, now);
+                return;
+            }
+        }
+
+        SendBlock(_replicas.Target, _timer.ResendAfter, now);
+    }
+
+    private void SendBlock(int target, long timeout, long now) =>
+        WakeAt(_block.Send(Id, _window.Lowest, target, timeout, now));
+
+    private void OnResult(in ResultReader result, ClientReplies from, ref ResultsRead read, long now)
+    {
+        var command = _window.Find(result.Sequence);
+        if (result.Status == CommandStatus.SessionExpired && Mode == ReadMode.Log)
+        {
+            OnExpired(command, result.Floor, ref read);
+            return;
+        }
+
+        if (result.Status == CommandStatus.NotRepeated && read.Expired?[^1] is { Copies: 1 } only
+            && only.Sequence == result.Sequence)
+        {
+            only.Copies = 0;
+            return;
+        }
+
+        if (command is null)
+        {
+            return;
+        }
+
+        read.LongestWait = command.IsHeld ? read.LongestWait : Math.Max(read.LongestWait, now - command.SentAt);
+        if (Denials.IsOne(from, result.Status))
+        {
+            OnDenied(command, $"denied: {Encoding.UTF8.GetString(result.Body.Span)}");
+        }
+        else if (result.Status != CommandStatus.Continue)
+        {
+            Finish(command, result.Status, result.Body, from, now);
+        }
+        else if (!command.IsContinued && !command.IsOpening)
+        {
+            // A retry may have reached another replica that chose differently. The first answer wins.
+            _replicas.OnResult(command.Request, result.Status);
+            _ledger.Continue(command, result.Body);
+            (read.Continued ??= []).Add(command);
+        }
+    }
+
+    private void AfterResults(ResultsRead read, long now)
+    {
+        _replicas.OnReplies(isIdle: Outstanding == 0);
+        if (read.LongestWait > 0)
+        {
+            _timer.OnAnswered(read.LongestWait);
+        }
+
+        if (read.Expired is { } expired)
+        {
+            QueueForNewSession(expired);
+        }
+
+        if (read.Continued is { } continued)
+        {
+            // The target is now the replica that answered. A later result of the same message may have ended some.
+            continued.RemoveAll(command => _window.Find(command.Sequence) != command);
+            Resend(continued.OrderBy(static command => command.Sequence), _replicas.Target, now);
+        }
+
+        Flush(now);
+    }
+
+    private void Finish(
+        PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    {
+        _window.Remove(command);
+        _replicas.OnResult(command.Request, status);
+        if (StoreRequest.IsNeededBy(command.Command))
+        {
+            _storeRetries.OnResult(command, status, body, from, now);
+        }
+        else if (!command.IsOpening)
+        {
+            _ledger.End(command, Replies.Of(command, status, body, from));
+        }
+        else if (status == CommandStatus.Done)
+        {
+            _state = new Open();
+            _replicas.OnOpened(from);
+        }
+        else
+        {
+            FailOpening($"no session was opened: status {(byte)status}");
+        }
     }
 
     /// <summary>
     /// Handles an attempt that lacked a permission. Each replica has its own access rules, so a write has failed only
     /// when all its attempts were denied. No further attempt is made.
     /// </summary>
-    private void Deny(PendingCommand command, string reason)
+    private void OnDenied(PendingCommand command, string error)
     {
-        var error = $"denied: {reason}";
         // The attempts of a continued command are counted from zero again, and this may be an earlier one.
         if (!command.IsOpening && !command.IsRead && (command.IsContinued || --command.Copies > 0))
         {
@@ -278,57 +447,54 @@ internal sealed partial class ClientSession
         _window.Remove(command);
         if (command.IsOpening)
         {
-            Renew(0);
-            EndWaiting(error, isFullMessage: true);
+            FailOpening(error, isFullMessage: true);
         }
         else
         {
-            End(command, Replies.Failed(error));
+            _ledger.End(command, Replies.Failed(error));
         }
     }
 
-    private void Open(long now)
-    {
-        if (_opening is null)
-        {
-            _opening = PendingCommand.Opening();
-            _window.Add(_opening);
-        }
-        else if (_opening.RetryAt != NeverAgain)
-        {
-            return;
-        }
-
-        _block.Add(_opening);
-        SendBlock(_target, now);
-    }
-
-    private void Finish(
-        PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    private void EndUnsupported(PendingCommand command)
     {
         _window.Remove(command);
-        EndProbe(command, status);
-        if (StoreRequest.IsNeededBy(command.Command))
+        var error = Mode == ReadMode.Log
+            ? "refused: no replica accepts this kind of request"
+            : $"refused: this protocol has no {Mode.ToString().ToLowerInvariant()} reads; use the read mode log or any";
+        if (command.IsOpening)
         {
-            FinishStore(command, status, body, from, now);
-            return;
-        }
-
-        if (!command.IsOpening)
-        {
-            End(command, Replies.Of(command, status, body, from));
-            return;
-        }
-
-        _opening = null;
-        if (status == CommandStatus.Done)
-        {
-            (_isOpen, _wasOpenedLocally) = (true, from.Slot == 0 && from.Ballot == Ballot.Zero);
+            FailOpening(error);
         }
         else
         {
-            Renew(0);
-            EndWaiting($"no session was opened: status {(byte)status}");
+            _ledger.End(command, command.IsRead || command.Copies == 1
+                ? Replies.Failed(error)
+                : Replies.Unknown($"{error}; an earlier attempt may have taken effect"));
+        }
+    }
+
+    private void FailOpening(string reason, bool isFullMessage = false)
+    {
+        Close(floor: 0);
+        _queue.EndAll(reason, isFullMessage);
+    }
+
+    /// <param name="command">The command that the replica has refused, or null if it is no longer in flight.</param>
+    /// <param name="floor">The smallest ID that the replica accepts.</param>
+    /// <param name="read">Collects the command.</param>
+    private void OnExpired(PendingCommand? command, ulong floor, ref ResultsRead read)
+    {
+        // An opening session has sent nothing but its opening, which must leave the window before the state ends.
+        if (command is null && _state is Opening)
+        {
+            return;
+        }
+
+        _state = new Expired(Math.Max(floor, (_state as Expired)?.Floor ?? 0));
+        if (command is not null)
+        {
+            _window.Remove(command);
+            (read.Expired ??= []).Add(command);
         }
     }
 
@@ -336,46 +502,138 @@ internal sealed partial class ClientSession
     /// Handles commands whose session has expired. Reads, and writes that certainly had no effect, are retried in a new
     /// session. The others have an unknown outcome.
     /// </summary>
-    private void SendInNewSession(List<PendingCommand> expired)
+    private void QueueForNewSession(List<PendingCommand> expired)
     {
-        var waiting = new Queue<PendingCommand>(_waiting.Count + expired.Count);
-        foreach (var command in expired)
+        var retried = new List<PendingCommand>();
+        foreach (var command in expired.Where(static command => !command.IsOpening))
         {
-            if (command.IsOpening)
-            {
-                _opening = null;
-            }
-            else if (command.Copies == 0 || command.IsRead)
+            if (command.Copies == 0 || command.IsRead)
             {
                 (command.Sequence, command.Request) = (0, 0);
-                waiting.Enqueue(command);
+                retried.Add(command);
             }
             else
             {
-                End(command, Replies.Unknown("the session expired; an earlier attempt may have taken effect"));
+                _ledger.End(command, Replies.Unknown("the session expired; an earlier attempt may have taken effect"));
             }
         }
 
-        foreach (var command in _waiting.Where(command => !command.IsOver))
-        {
-            waiting.Enqueue(command);
-        }
-
-        (_waiting, _dead) = (waiting, 0);
+        _queue.Prepend(retried);
     }
 
-    /// <summary>Starts a new session for the queued commands.</summary>
-    private void Renew(ulong floor)
+    /// <summary>Drops the session's ID and sequence numbers. The queued commands get a new session.</summary>
+    private void Close(ulong floor)
     {
         _window.Reset();
-        (_floor, _opening, _isOpen) = (null, null, false);
+        _state = new Closed();
         try
         {
             Id = _sink.ChooseSession(floor);
         }
         catch (InvalidOperationException fault)
         {
-            EndWaiting(fault.Message);
+            _queue.EndAll(fault.Message);
+        }
+    }
+
+    /// <summary>Pauses once for all refusals of requests that were sent before the pause, and then resends.</summary>
+    private void BackOff(ClientRefusal refusal, List<PendingCommand> refused, long now)
+    {
+        // Held reads are refused one by one, and only the first of them is a reason to ask another replica.
+        if (refused[0].Lane == ClientLane.Held && refused[0].Target != _replicas.Target)
+        {
+            WakeAt(now);
+        }
+        else if (!_backoff.IsPaused(now))
+        {
+            _backoff.Pause(now);
+            WakeAt(_backoff.Until);
+            _replicas.OnRefusal(refusal, now);
+        }
+
+        foreach (var command in refused)
+        {
+            (command.WasRefused, command.RetryAt) = (true, _backoff.Until);
+        }
+    }
+
+    /// <summary>Restarts the reply timeout of commands that wait for a saturated link. Deadlines stay.</summary>
+    private void PostponeRetries(List<long> sequences, long now)
+    {
+        foreach (var sequence in sequences)
+        {
+            if (_window.Find(sequence) is { WasRefused: false } command)
+            {
+                command.RetryAt = Math.Max(command.RetryAt, now + _timer.Timeout);
+            }
+        }
+    }
+
+    /// <summary>Resends lost commands to the current target, at once or when the pause ends.</summary>
+    private void ResendSoon(Predicate<PendingCommand> isLost, long now)
+    {
+        foreach (var command in _window.InFlight.Where(command => command.RetryAt != NeverAgain && isLost(command)))
+        {
+            (command.WasRefused, command.RetryAt) = (true, Math.Max(now, _backoff.Until));
+        }
+
+        if (!_backoff.IsPaused(now))
+        {
+            Retry(now);
+        }
+    }
+
+    /// <summary>
+    /// Resends an unanswered probe and refused commands to the target, and other unanswered ones to the next replica.
+    /// </summary>
+    private void Retry(long now)
+    {
+        if (_state is Opening opening && opening.Command.RetryAt <= now && Waiting == 0)
+        {
+            opening.Suspend();
+        }
+
+        Resend(Unanswered(now).Where(command => _replicas.IsProbe(command.Request)), _replicas.Target, now);
+        if (Unanswered(now).Any())
+        {
+            var due = now;
+            if (_timer.MayRotate(now))
+            {
+                _timer.OnRotated(now);
+                _replicas.RotateRetries();
+                if (_timer.IsSilent(now))
+                {
+                    // A replica that has been silent for this long will not answer its latest requests either.
+                    _replicas.AbandonTarget(now);
+                    due = NeverAgain - 1;
+                }
+            }
+
+            Resend(Unanswered(due), _replicas.RetryTarget, now);
+        }
+
+        Resend(_window.InFlight.Where(command => command.WasRefused && command.RetryAt <= now), _replicas.Target, now);
+    }
+
+    private IEnumerable<PendingCommand> Unanswered(long due) =>
+        _window.InFlight.Where(command => !command.WasRefused && command.RetryAt <= due);
+
+    /// <summary>Sends commands that are in flight again. They must ascend by their sequence numbers.</summary>
+    private void Resend(IEnumerable<PendingCommand> commands, int target, long now)
+    {
+        foreach (var command in commands)
+        {
+            if (!_block.HasRoomFor(command))
+            {
+                SendBlock(target, _timer.ResendAfter, now);
+            }
+
+            _block.Add(command);
+        }
+
+        if (!_block.IsEmpty)
+        {
+            SendBlock(target, _timer.ResendAfter, now);
         }
     }
 
@@ -386,69 +644,53 @@ internal sealed partial class ClientSession
     private void GiveUp(PendingCommand command, string reason)
     {
         _window.Remove(command);
-        End(command, Ending(command, reason));
+        _ledger.Abandon(command, reason);
     }
 
-    /// <param name="reason">Why they end.</param>
-    /// <param name="isFullMessage">
-    /// Whether the reason is the complete error message for commands that were never sent.
-    /// </param>
-    private void EndWaiting(string reason, bool isFullMessage = false)
+    private void WakeAt(long time) => Due = Math.Min(Due, time);
+
+    private long NextDue(long now)
     {
-        foreach (var command in _waiting)
+        var due = Math.Min(_batching.Until, Math.Min(_queue.EarliestDeadline(), _storeRetries.EarliestDeadline()));
+        foreach (var command in _window.InFlight)
         {
-            if (!command.IsOver)
-            {
-                End(command, isFullMessage && command.Copies == 0 ? Replies.Failed(reason) : Ending(command, reason));
-            }
+            due = Math.Min(due, Math.Min(command.Deadline, Math.Max(command.RetryAt, _backoff.Until)));
         }
 
-        _waiting.Clear();
-        _dead = 0;
+        return _backoff.IsPaused(now) && Waiting > 0 ? Math.Min(due, _backoff.Until) : due;
     }
 
-    private void End(PendingCommand command, Reply reply)
+    private abstract record State;
+
+    /// <summary>The replicas do not know the ID, and nothing is in flight.</summary>
+    private sealed record Closed : State;
+
+    /// <summary>Only the command that opens the session is in flight. Its retry time is the state's timer.</summary>
+    private sealed record Opening(PendingCommand Command) : State
     {
-        Bytes -= command.Body.Length;
-        _sink.Ended(reply.Outcome);
-        command.End(reply);
+        /// <summary>Whether its retries have stopped until a command needs the session again.</summary>
+        public bool IsSuspended => Command.RetryAt == NeverAgain;
+
+        public void Suspend() => Command.RetryAt = NeverAgain;
     }
 
-    private void ForEachOutstanding(Action<PendingCommand> action)
+    /// <summary>Queued commands are sent.</summary>
+    private sealed record Open : State;
+
+    /// <summary>The replicas have expired the session. No new commands are sent until those in flight end.</summary>
+    /// <param name="Floor">The smallest ID that a new session may have.</param>
+    private sealed record Expired(ulong Floor) : State;
+
+    /// <summary>What the results of one message leave to be done after the last of them.</summary>
+    private struct ResultsRead
     {
-        for (var sequence = _window.Lowest; sequence < _window.Next; sequence++)
-        {
-            if (_window.Find(sequence) is { } command)
-            {
-                action(command);
-            }
-        }
+        /// <summary>The commands whose session has expired, which have left the window.</summary>
+        public List<PendingCommand>? Expired { get; set; }
+
+        /// <summary>The commands that a replica wants again with its continuation.</summary>
+        public List<PendingCommand>? Continued { get; set; }
+
+        /// <summary>The longest time that one of the commands waited for its result, not counting held reads.</summary>
+        public long LongestWait { get; set; }
     }
-}
-
-/// <summary>What a session needs from the client actor.</summary>
-internal interface IRequestSink
-{
-    /// <summary>Why replicas may not be answering, as far as the transport knows.</summary>
-    string? ConnectionError => null;
-
-    /// <summary>Whether most of the client's addresses lead to another cluster than its own.</summary>
-    bool IsClusterReplaced => false;
-
-    void Send(ReplicaId to, ClientRequests requests);
-
-    /// <summary>An id for a new session, at least <paramref name="floor"/>.</summary>
-    /// <exception cref="InvalidOperationException">There is none; the message says why.</exception>
-    ulong ChooseSession(ulong floor);
-
-    /// <summary>
-    /// Tries to enable revisions, and reports the reply to all sessions through
-    /// <see cref="ClientSession.TakeBeginning"/>.
-    /// </summary>
-    void BeginRevisions()
-    {
-    }
-
-    /// <summary>A command ended.</summary>
-    void Ended(Outcome outcome);
 }

@@ -30,6 +30,21 @@ internal sealed class CommandWindow(int limit)
 
     public bool IsFull => Room <= 0 || _bytes >= MaxBytes;
 
+    /// <summary>The commands in ascending order. The current one may be removed during the enumeration.</summary>
+    public IEnumerable<PendingCommand> InFlight
+    {
+        get
+        {
+            for (var sequence = Lowest; sequence < Next; sequence++)
+            {
+                if (Find(sequence) is { } command)
+                {
+                    yield return command;
+                }
+            }
+        }
+    }
+
     /// <summary>Gives the command the next number.</summary>
     public void Add(PendingCommand command)
     {
@@ -71,11 +86,15 @@ internal sealed class CommandWindow(int limit)
         }
     }
 
-    /// <summary>Empties the window and restarts the numbers at 1.</summary>
+    /// <summary>Restarts the numbers at 1.</summary>
     public void Reset()
     {
-        Array.Clear(_slots);
-        (Lowest, Next, Count, _bytes) = (1, 1, 0, 0);
+        if (Count > 0)
+        {
+            throw new InvalidOperationException($"numbers restart only in an empty window, but {Count} are in flight");
+        }
+
+        (Lowest, Next) = (1, 1);
     }
 
     private static int Capacity(int limit) => (int)System.Numerics.BitOperations.RoundUpToPowerOf2((uint)limit);

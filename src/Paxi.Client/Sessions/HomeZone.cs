@@ -62,8 +62,8 @@ internal sealed class HomeZone
         }
     }
 
-    /// <summary>Takes the answer to a ping. A replica that is stopping gives another reason.</summary>
-    public void Take(ClientRefusal refusal, long now)
+    /// <summary>Notes the answer to a ping. A replica that is stopping gives another reason.</summary>
+    public void OnRefusal(ClientRefusal refusal, long now)
     {
         if (refusal.Session == _session && refusal.Reason == RefusalReason.Unsupported
             && refusal.Request >= 0 && refusal.Request < _answeredAt.Length)

@@ -1,0 +1,80 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Telemetry;
+
+namespace Paxi.Actors.Clients;
+
+/// <summary>Collects commands of a session into a block, sends it as one request, and records the attempt.</summary>
+internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IRequestSink sink)
+{
+    /// <summary>The maximum size of a block. A larger command is sent in a block by itself.</summary>
+    public const int MaxBytes = 512 << 10;
+
+    /// <summary>The next block, in ascending order of sequence numbers.</summary>
+    private readonly List<PendingCommand> _commands = [];
+
+    /// <summary>Empty except during <see cref="Send"/>. It is kept to avoid an allocation.</summary>
+    private readonly List<(long Sequence, ReadOnlyMemory<byte> Body)> _bodies = [];
+
+    /// <summary>The total size of <see cref="_commands"/>.</summary>
+    private long _bytes;
+
+    /// <summary>The number of the next request. Numbers are never reused, even under a new session ID.</summary>
+    public long NextRequest { get; private set; } = 1;
+
+    public bool IsEmpty => _commands.Count == 0;
+
+    /// <summary>
+    /// Whether an answer to this block shows that a replica is healthy. A stale replica refuses held reads, but answers
+    /// the scans of a watch.
+    /// </summary>
+    public bool CanProbe => _commands[0].Lane != ClientLane.Held || HasHeldRead;
+
+    private bool HasHeldRead => _commands.Exists(static command => command.IsHeld);
+
+    public bool HasRoomFor(PendingCommand command) =>
+        IsEmpty || (_commands.Count < BatchReader.MaxCommandsPerBlock && _bytes + command.Body.Length <= MaxBytes);
+
+    public void Add(PendingCommand command)
+    {
+        _commands.Add(command);
+        _bytes += command.Body.Length;
+    }
+
+    /// <summary>Sends the block and empties it.</summary>
+    /// <param name="session">The session's ID.</param>
+    /// <param name="lowest">The session's lowest outstanding sequence number.</param>
+    /// <param name="target">The index of the replica.</param>
+    /// <param name="timeout">How long to wait for the reply, in addition to the time that a read may be held.</param>
+    /// <param name="now">The current time in ticks.</param>
+    /// <returns>When its unanswered commands are to be sent again.</returns>
+    public long Send(ulong session, long lowest, int target, long timeout, long now)
+    {
+        var request = NextRequest++;
+        var retryAt = now + timeout + (HasHeldRead ? Store.WatchHold.Longest.Ticks : 0);
+        List<CommandTrace>? traces = null;
+        foreach (var command in _commands)
+        {
+            if (command.Span is { } span && traces?.Count is not CommandTraces.MaxCommands)
+            {
+                (traces ??= []).Add(new CommandTrace(command.Sequence, span.TraceId, span.SpanId));
+            }
+
+            if (command.Copies++ == 0)
+            {
+                (command.FirstLowest, command.WasSentUnlike, command.SentAt) = (lowest, false, now);
+            }
+
+            command.WasSentUnlike |= command.FirstLowest != lowest;
+            (command.Request, command.Target, command.RetryAt, command.WasRefused) = (request, target, retryAt, false);
+            _bodies.Add((command.Sequence, command.Body));
+        }
+
+        var block = BatchWriter.Block(session, lowest, _bodies);
+        _commands.Clear();
+        _bodies.Clear();
+        _bytes = 0;
+        var traced = traces is null ? null : new CommandTraces(session, traces);
+        sink.Send(settings.Replicas[target], new ClientRequests(session, request, mode, block) { Traces = traced });
+        return retryAt;
+    }
+}

@@ -1,0 +1,35 @@
+namespace Paxi.Actors.Clients;
+
+/// <summary>Accounts for the commands of a session, from their acceptance until they end with one reply.</summary>
+internal sealed class CommandLedger(IRequestSink sink)
+{
+    /// <summary>The total size of the commands that have not ended.</summary>
+    public long Bytes { get; private set; }
+
+    public void Add(PendingCommand command) => Bytes += command.Body.Length;
+
+    /// <summary>Prefixes the body of a command with the continuation that a replica has given.</summary>
+    public void Continue(PendingCommand command, ReadOnlyMemory<byte> given) => Bytes += command.Continue(given);
+
+    public void End(PendingCommand command, Reply reply)
+    {
+        if (command.IsOver)
+        {
+            throw new InvalidOperationException($"a command ends only once, but {command.Sequence} has already ended");
+        }
+
+        Bytes -= command.Body.Length;
+        sink.Ended(reply.Outcome);
+        command.End(reply);
+    }
+
+    /// <summary>Ends an unanswered command. It has failed if it was never sent, and is otherwise unknown.</summary>
+    public void Abandon(PendingCommand command, string reason)
+    {
+        var why = (command.Denial ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
+        why += sink.IsClusterReplaced ? $". {Remoting.ClusterPin.Replaced}" : "";
+        End(command, command.Copies == 0
+            ? Replies.Failed($"{reason} before it was sent{why}")
+            : Replies.Unknown($"{reason} before it was answered{why}"));
+    }
+}

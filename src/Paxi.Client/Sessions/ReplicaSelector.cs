@@ -1,0 +1,153 @@
+using Paxi.Actors.Commands;
+
+namespace Paxi.Actors.Clients;
+
+/// <summary>
+/// Chooses the replica that a session asks. A session follows the leader if there is one. Otherwise it stays in its
+/// <see cref="HomeZone"/>, because objects move to the zone that asks for them, and leaves only if no replica there
+/// answers. When one answers a ping again, the session sends it one block as a probe, and returns if that is served.
+/// Replicas are named by their index in the settings, and times are ticks of the monotonic clock.
+/// </summary>
+/// <param name="mode">The read mode of the session.</param>
+/// <param name="settings">The replicas and the retry interval.</param>
+/// <param name="home">The client's local replicas.</param>
+/// <param name="first">The replica to ask first.</param>
+internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, HomeZone home, int first)
+{
+    /// <summary>Retry intervals between two probes. A probe that fails delays its commands by one interval.</summary>
+    private const int IntervalsBetweenProbes = 8;
+
+    private const int None = -1;
+
+    /// <summary>
+    /// Whether a replica opened the session by itself, without a slot or a ballot. The protocol then has no common log
+    /// and no leader. A client that has only addresses cannot know that from its settings.
+    /// </summary>
+    private bool _wasOpenedLocally;
+
+    /// <summary>The local replica that served the session last. All other local ones are tried after it.</summary>
+    private int _lastLocal;
+
+    /// <summary>When the session last left its zone or probed it. Earlier answers to pings do not count.</summary>
+    private long _triedAt = long.MinValue;
+
+    /// <summary>The earliest time of the next probe.</summary>
+    private long _probeAt;
+
+    /// <summary>The request of the latest probe, until it is served.</summary>
+    private long _probeRequest = None;
+
+    /// <summary>The replica of the latest probe. The next one goes to another, if another answers pings.</summary>
+    private int _probeTarget = None;
+
+    /// <summary>The replica that gets new commands and refused ones.</summary>
+    public int Target { get; private set; } = first;
+
+    /// <summary>The replica that gets unanswered commands. It runs ahead while the target still answers.</summary>
+    public int RetryTarget { get; private set; } = first;
+
+    /// <summary>Whether the session prefers its zone, and uses a replica of another.</summary>
+    public bool IsAway => !IsPreferred(Target);
+
+    private bool StaysHome => settings.Own is not null || _wasOpenedLocally || mode is ReadMode.Any or ReadMode.Quorum;
+
+    public bool IsProbe(long request) => request == _probeRequest;
+
+    /// <summary>Learns from the reply that opened the session whether the protocol has a leader.</summary>
+    public void OnOpened(ClientReplies from) => _wasOpenedLocally = from.Slot == 0 && from.Ballot == Ballot.Zero;
+
+    /// <summary>Follows a leader hint. A session that stays home follows hints only within its zone.</summary>
+    public void Follow(ReplicaId leader)
+    {
+        var index = settings.Replicas.IndexOf(leader);
+        if (index >= 0 && IsPreferred(index) && !IsAway)
+        {
+            Target = index;
+        }
+    }
+
+    /// <summary>After an answer, the next failure tries the other local replicas before it leaves the zone.</summary>
+    /// <param name="isIdle">Whether no command is in flight any more.</param>
+    public void OnReplies(bool isIdle)
+    {
+        if (StaysHome && !IsAway && (Target != _lastLocal || isIdle))
+        {
+            (_lastLocal, RetryTarget) = (Target, Target);
+        }
+    }
+
+    /// <summary>Follows the refusal's hint, or tries the next replica if this one knows no other leader.</summary>
+    public void OnRefusal(ClientRefusal refusal, long now)
+    {
+        var before = Target;
+        if (refusal.Leader is { } leader)
+        {
+            Follow(leader);
+        }
+
+        if (refusal.Reason == RefusalReason.NoLeader && Target == before)
+        {
+            MoveTo(After(Target), now);
+        }
+    }
+
+    public void OnDisconnected(int replica, long now)
+    {
+        if (Target == replica)
+        {
+            MoveTo(After(replica), now);
+            RetryTarget = Target;
+        }
+    }
+
+    /// <summary>Moves retries to the next replica other than the target.</summary>
+    public void RotateRetries()
+    {
+        RetryTarget = After(RetryTarget);
+        if (RetryTarget == Target)
+        {
+            RetryTarget = After(Target);
+        }
+    }
+
+    /// <summary>Replaces a silent target with the replica that gets the retries.</summary>
+    public void AbandonTarget(long now) => MoveTo(RetryTarget, now);
+
+    /// <summary>Asks which local replicas are up, unless a session of this client has done so recently.</summary>
+    public void PingHome(long now) => home.Ping(now);
+
+    /// <summary>The local replica to probe now, if a probe is due and one has answered a ping.</summary>
+    public int? FindProbeTarget(long now) => now < _probeAt ? null : home.FindReachable(_probeTarget, _triedAt);
+
+    public void StartProbe(int replica, long request, long now)
+    {
+        (_triedAt, _probeAt) = (now, now + (IntervalsBetweenProbes * settings.RetryInterval.Ticks));
+        (_probeRequest, _probeTarget) = (request, replica);
+    }
+
+    /// <summary>Returns to the probed replica if the result shows that it has served the probe.</summary>
+    public void OnResult(long request, CommandStatus status)
+    {
+        // A replica that cannot commit can still refuse. Outside the log, it must refuse another feed's position.
+        var isServed = mode != ReadMode.Log || status is CommandStatus.Done or CommandStatus.Continue;
+        if (IsProbe(request) && isServed && IsAway)
+        {
+            (Target, RetryTarget, _probeRequest) = (_probeTarget, _probeTarget, None);
+        }
+    }
+
+    private bool IsPreferred(int replica) => !StaysHome || home.Contains(replica);
+
+    private int After(int replica) =>
+        StaysHome ? home.After(replica, _lastLocal) : (replica + 1) % settings.Replicas.Length;
+
+    private void MoveTo(int replica, long now)
+    {
+        if (!IsAway && !IsPreferred(replica))
+        {
+            (_triedAt, _probeAt) = (now, Math.Max(_probeAt, now + settings.RetryInterval.Ticks));
+        }
+
+        Target = replica;
+    }
+}

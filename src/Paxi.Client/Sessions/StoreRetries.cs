@@ -1,0 +1,113 @@
+using System.Text;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Actors.Clients;
+
+/// <summary>
+/// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has reported
+/// its release, the command is queued again. If revisions are not enabled yet, the command is parked until the client
+/// has enabled them, and is then queued again. In both cases the first attempt certainly had no effect.
+/// </summary>
+internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, CommandLedger ledger, CommandQueue queue)
+{
+    /// <summary>
+    /// A gateway waits briefly for the voters at each attempt, so all attempts together give a voter several seconds.
+    /// </summary>
+    private const int MaxAttempts = 8;
+
+    /// <summary>Commands that are in neither the queue nor the window. Cancelled ones stay until a sweep.</summary>
+    private readonly List<PendingCommand> _parked = [];
+
+    /// <summary>How many commands wait for revisions to be enabled.</summary>
+    public int Parked => _parked.Count;
+
+    public long EarliestDeadline() => _parked.Count == 0 ? long.MaxValue : _parked.Min(static one => one.Deadline);
+
+    /// <summary>Completes or retries a store command that has left the window.</summary>
+    public void OnResult(
+        PendingCommand command, CommandStatus status, ReadOnlyMemory<byte> body, ClientReplies from, long now)
+    {
+        if (status == CommandStatus.Invalid && IsOfEarlierRelease(command, body.Span))
+        {
+            var reason = command.Command is ScanKeys
+                ? $"replica {from.Leader} runs a release before 0.3.0, which cannot scan on this protocol; upgrade it"
+                : "the first use of this command needs every voter, "
+                    + $"and replica {from.Leader} runs an earlier release; upgrade it";
+            ledger.End(command, command.IsRead || command.Copies == 1
+                ? NotBegun(reason)
+                : Replies.Unknown($"one attempt was refused, but another may take effect: {reason}"));
+            return;
+        }
+
+        var reply = Replies.Of(command, status, body, from);
+        var isKeptOut = status == CommandStatus.Refused;
+
+        // A write that is resent too close to its deadline would end with an unknown outcome.
+        if (reply is not { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.NotBegun } }
+            || (isKeptOut ? command.Deadline - now < settings.RetryInterval.Ticks : command.Command is BeginRevisions)
+            || ++command.Attempts == MaxAttempts)
+        {
+            ledger.End(command, reply);
+            return;
+        }
+
+        (command.Sequence, command.Request, command.Copies) = (0, 0, 0);
+        if (isKeptOut)
+        {
+            queue.Enqueue(command);
+        }
+        else
+        {
+            (command.IsParked, command.Denial) = (true, "it was waiting for revisions to be enabled");
+            _parked.Add(command);
+            sink.BeginRevisions();
+        }
+    }
+
+    /// <summary>Queues the parked commands again, or fails them if revisions could not be enabled.</summary>
+    public void OnRevisionsReply(Reply begun)
+    {
+        foreach (var command in _parked.Where(static command => !command.IsOver))
+        {
+            (command.IsParked, command.Denial) = (false, null);
+            if (begun.Outcome == Outcome.Failed)
+            {
+                ledger.End(command, NotBegun(
+                    begun.Store is null ? $"revisions could not be enabled: {begun.Error}" : begun.Error!));
+            }
+            else
+            {
+                queue.Enqueue(command);
+            }
+        }
+
+        _parked.Clear();
+    }
+
+    /// <summary>Ends the parked commands whose deadline is at or before the given time.</summary>
+    public void Expire(long time, string reason)
+    {
+        foreach (var command in _parked)
+        {
+            if (!command.IsOver && command.Deadline <= time)
+            {
+                ledger.Abandon(command, reason);
+            }
+        }
+
+        _parked.RemoveAll(static command => command.IsOver);
+    }
+
+    private static Reply NotBegun(string error) =>
+        Replies.Failed(error) with { Store = new StoreRefusal(StoreFault.NotBegun, 0) };
+
+    /// <summary>Release 0.1.0 does not know the request, and a later one may not know the command in it.</summary>
+    private static bool IsOfEarlierRelease(PendingCommand command, ReadOnlySpan<byte> refusal) =>
+        refusal.SequenceEqual(StoreRequest.Unknown)
+        || (command.Command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
+            && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)))
+        || refusal.SequenceEqual(StoreRequest.UnknownLarge);
+}
