@@ -11,12 +11,16 @@ public sealed class CasPaxosProtocol() : SimpleProtocol<CasPaxosReplica>("caspax
 
 public sealed record Register(Ballot Promised, Ballot Accepted, byte[] Value);
 
+[MessageTag(42)]
 public sealed record Prepare(ObjectKey Key, Ballot Ballot) : Message;
 
+[MessageTag(43)]
 public sealed record Promise(ObjectKey Key, Ballot Ballot, Ballot Accepted, byte[] Value) : Message;
 
+[MessageTag(40)]
 public sealed record Accept(ObjectKey Key, Ballot Ballot, byte[] Value) : Message;
 
+[MessageTag(41)]
 public sealed record Accepted(ObjectKey Key, Ballot Ballot) : Message;
 
 public sealed class CasPaxosReplica() : KeyReplica<Register>(new Register(Ballot.Zero, Ballot.Zero, []))

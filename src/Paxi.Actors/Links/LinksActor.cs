@@ -293,16 +293,16 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         AskForStampsSoon();
     }
 
-    /// <summary>False if the sender's journal or log has another history, or may have.</summary>
+    /// <summary>False if the sender's journal or log may have another history, or if its tags conflict.</summary>
     private bool PassesGuard(Envelope envelope, PeerLink link)
     {
         var now = Context.System.Scheduler.MonotonicClock;
         if (_guard is null || envelope.Stamp.IsEmpty)
         {
-            return _guard?.Accepts(link.Peer, now) != false;
+            return link.TagConflict is null && _guard?.Accepts(link.Peer, now) != false;
         }
 
-        if (Stamp.TryRead(envelope.Stamp) is not { } stamp)
+        if (Stamp.TryRead(envelope.Stamp) is not { } stamp || !HasOurTags(stamp, link))
         {
             _refused++;
             return false;
@@ -317,6 +317,25 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
         AskForStampsSoon();
         return accepts;
+    }
+
+    /// <summary>
+    /// A peer's messages would be misread if a tag means another message there. The guard never hears such a peer. It
+    /// stamps every envelope to a peer that it does not hear, so the peer finds the conflict too.
+    /// </summary>
+    private bool HasOurTags(Stamp stamp, PeerLink link)
+    {
+        var conflict = _registry.FindConflict(stamp.Tags);
+        if (conflict is not null && link.TagConflict is null)
+        {
+            _log.Error(
+                "Ignoring replica {0}, whose message tags conflict with this replica's: {1}. Keep the name and the "
+                + "[MessageTag] of each existing message, or restart all replicas with the same build.",
+                link.Peer, conflict);
+        }
+
+        link.TagConflict = conflict;
+        return conflict is null;
     }
 
     /// <summary>Only the receiver can measure that a link is saturated, so it tells the sender.</summary>
@@ -349,6 +368,11 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
 
     private void Transmit(PeerLink link, OutgoingMessages messages, TimeSpan now, Stamp? stamp)
     {
+        if (stamp is not null && _registry.AnnouncedTags.Count > 0)
+        {
+            stamp = stamp with { Tags = _registry.AnnouncedTags };
+        }
+
         var fingerprint = LevelFingerprint.Of(_fingerprint, _store?.Level ?? default, _epoch > 0 ? _cluster : 0);
         var envelope = new Envelope(_self, fingerprint, messages)
         {

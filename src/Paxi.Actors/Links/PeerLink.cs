@@ -28,6 +28,9 @@ internal sealed class PeerLink
     /// <summary>The fingerprint of its settings in its last envelope; null before the first.</summary>
     public uint? Settings { get; set; }
 
+    /// <summary>How the message tags in its last stamp conflict with this replica's; null if they do not.</summary>
+    public string? TagConflict { get; set; }
+
     /// <summary>Bytes of what is queued, by the messages' own estimates.</summary>
     public int QueuedBytes => _queue.Bytes;
 

@@ -3,8 +3,9 @@ using Paxi.Actors.Wire;
 namespace Paxi.Actors.Simple;
 
 /// <summary>
-/// The base of the messages that a <see cref="SimpleReplica"/> sends. Declare each as a sealed record, and give the
-/// replica a method <c>On</c> that takes it. The binary form is derived from the record's fields.
+/// The base of the messages that a <see cref="SimpleReplica"/> sends. Declare each as a sealed record with a
+/// <see cref="MessageTagAttribute"/>, and give the replica a method <c>On</c> that takes it. The binary form is derived
+/// from the record's fields.
 /// </summary>
 /// <remarks>
 /// A field may be an integer, <see cref="double"/>, <see cref="bool"/>, <see cref="string"/>, byte array,
@@ -13,7 +14,7 @@ namespace Paxi.Actors.Simple;
 /// record, struct, array, <see cref="List{T}"/> or <see cref="IReadOnlyList{T}"/> of these. Each may be nullable.
 /// Do not change a list or array after sending it, because it is serialized later.
 /// </remarks>
-/// <example><code>public sealed record Vote(long Term, bool Granted) : Message;</code></example>
+/// <example><code>[MessageTag(43)] public sealed record Vote(long Term, bool Granted) : Message;</code></example>
 public abstract record Message : IWireMessage
 {
     /// <summary>The replica that sent the message. It is set when the message is sent.</summary>

@@ -12,8 +12,8 @@ namespace Paxi.Actors.Simple;
 /// <summary>Declares a protocol that consists of one <see cref="SimpleReplica"/> class.</summary>
 /// <example><code>public sealed class MyProtocol() : SimpleProtocol&lt;MyReplica&gt;("mine");</code></example>
 /// <remarks>
-/// The message types are those that the replica has handlers for. They are numbered in the order of their names, so all
-/// replicas of a cluster must have the same ones.
+/// The message types are those that the replica has handlers for. Give each a <see cref="MessageTagAttribute"/>.
+/// Replicas ignore each other if a tag has different message names at the two.
 /// </remarks>
 /// <typeparam name="TReplica">A <see cref="LogReplica{TState}"/> or a <see cref="KeyReplica{TState}"/>.</typeparam>
 public abstract class SimpleProtocol<TReplica> : IProtocol
@@ -22,8 +22,6 @@ public abstract class SimpleProtocol<TReplica> : IProtocol
     private const byte LogTag = 32;
     private const byte SyncTag = 36;
     private const byte HandoverTag = 38;
-    private const byte FirstMessageTag = 40;
-    private const int MaxMessageTypes = 200;
 
     private static readonly bool s_hasLog = typeof(TReplica).IsAssignableTo(typeof(ILogReplica));
 
@@ -103,12 +101,14 @@ public abstract class SimpleProtocol<TReplica> : IProtocol
             HandoverNote.Register(registry, HandoverTag, SimpleOptions.Role);
         }
 
-        foreach (var (index, type) in Handlers.Of(typeof(TReplica)).Messages.Index())
+        var messages = MessageTags.Assign(Handlers.Of(typeof(TReplica)).Messages);
+        foreach (var (tag, type) in messages)
         {
-            ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(index, MaxMessageTypes, "message types");
-            registry.RegisterPlain(type, (byte)(FirstMessageTag + index), SimpleOptions.Role,
-                static (message, from) => (Message)message with { From = from });
+            registry.RegisterPlain(
+                type, tag, SimpleOptions.Role, static (message, from) => (Message)message with { From = from });
         }
+
+        registry.AnnouncedTags = [.. messages.Select(static each => new TagName(each.Key, each.Value.Name))];
     }
 
     void IProtocol.Replay(JournalReplay replay) => LogReplay.Run(

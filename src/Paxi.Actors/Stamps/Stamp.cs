@@ -73,6 +73,9 @@ internal sealed record Stamp(
     /// </summary>
     public IReadOnlyList<ulong> Addresses { get; init; } = [];
 
+    /// <summary>The sender's <see cref="WireRegistry.AnnouncedTags"/>. Release 0.3.0 ignores them.</summary>
+    public IReadOnlyList<TagName> Tags { get; init; } = [];
+
     /// <summary>The first step of a <see cref="PendingMove"/>.</summary>
     public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
 
@@ -96,13 +99,18 @@ internal sealed record Stamp(
             writer.UInt64(hash.Value);
         }
 
-        if (Addresses.Count > 0)
+        if (Addresses.Count > 0 || Tags.Count > 0)
         {
             writer.VarInt(Addresses.Count);
             foreach (var address in Addresses)
             {
                 writer.UInt64(address);
             }
+        }
+
+        if (Tags.Count > 0)
+        {
+            TagName.Write(Tags, writer);
         }
 
         return writer.WrittenMemory;
@@ -139,6 +147,7 @@ internal sealed record Stamp(
             addresses[index] = reader.UInt64();
         }
 
-        return new Stamp(cluster, flags, lineage, seen, hashes) { Addresses = addresses };
+        TagName[] tags = reader.End ? [] : TagName.Read(ref reader);
+        return new Stamp(cluster, flags, lineage, seen, hashes) { Addresses = addresses, Tags = tags };
     }
 }

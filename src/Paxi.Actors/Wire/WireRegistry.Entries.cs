@@ -31,6 +31,12 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     /// </summary>
     internal byte StampTag => (byte)Array.LastIndexOf(_byTag, null, byte.MaxValue - 1);
 
+    /// <summary>
+    /// The tags that this replica announces to its peers: those of the simple API, which can change when an author
+    /// adds a message.
+    /// </summary>
+    internal IReadOnlyList<TagName> AnnouncedTags { get; set; } = [];
+
     /// <summary>The role that takes this type on arrival, or null when the type is not registered.</summary>
     public string? RoleOf(Type type) => _byType.TryGetValue(type, out var entry) ? entry.Role : null;
 
@@ -64,6 +70,23 @@ public sealed partial class WireRegistry : IEnvelopeCodec
     internal Entry? Find(Type type) => _byType.GetValueOrDefault(type);
 
     internal Entry? Find(byte tag) => _byTag[tag];
+
+    /// <summary>Describes a tag that means another message at the peer; null if there is none.</summary>
+    /// <remarks>A tag that only one side knows is no conflict, because the other side skips that message.</remarks>
+    internal string? FindConflict(IReadOnlyList<TagName> announced)
+    {
+        for (var index = 0; index < announced.Count; index++)
+        {
+            var (tag, name) = announced[index];
+            if (_byTag[tag] is { } own && own.Type.Name != name)
+            {
+                var shown = string.Concat(name.Where(char.IsLetterOrDigit).Take(100));
+                return $"tag {tag} is {own.Type.Name} here and {shown} there";
+            }
+        }
+
+        return null;
+    }
 
     private void Add(Entry entry)
     {

@@ -18,25 +18,52 @@ namespace Paxi.Protocols.Raft;
 /// <summary>What a Raft replica stores besides its log.</summary>
 /// <param name="Term">The highest term that it has seen.</param>
 /// <param name="VotedFor">The candidate that got its vote in that term, if any.</param>
-public sealed record RaftState(long Term, ReplicaId? VotedFor);
+public sealed record RaftState(long Term, ReplicaId? VotedFor)
+{
+    /// <summary>The state that follows this one.</summary>
+    /// <exception cref="InvalidOperationException">The change would violate an invariant.</exception>
+    internal RaftState ChangeTo(long term, ReplicaId? votedFor)
+    {
+        if (term < Term)
+        {
+            throw new InvalidOperationException(
+                $"Invariant violated: a term never decreases, but it would fall from {Term} to {term}.");
+        }
+
+        if (term == Term && VotedFor is not null && votedFor != VotedFor)
+        {
+            throw new InvalidOperationException("Invariant violated: a replica votes once in a term, but its vote for "
+                + $"{VotedFor} in term {Term} would change to {votedFor?.ToString() ?? "none"}.");
+        }
+
+        return new RaftState(term, votedFor);
+    }
+}
 
 /// <summary>Would the receiver vote for the sender in the next term?</summary>
+[MessageTag(43)]
 internal sealed record PreVote(long Term, long LastSlot, long LastTerm) : Message;
 
+[MessageTag(44)]
 internal sealed record PreVoteReply(long Term, bool Granted) : Message;
 
+[MessageTag(45)]
 internal sealed record RequestVote(long Term, long LastSlot, long LastTerm) : Message;
 
+[MessageTag(46)]
 internal sealed record VoteReply(long Term, bool Granted) : Message;
 
 /// <summary>The entries that follow the slot <paramref name="Previous"/>. Without entries it is a heartbeat.</summary>
 /// <param name="Sequence">Rises with each message of the leader, and comes back in the reply.</param>
+[MessageTag(40)]
 internal sealed record AppendEntries(
     long Term, long Sequence, long Previous, long PreviousTerm, long Committed, IReadOnlyList<LogEntry> Entries)
     : Message;
 
 /// <param name="Slot">The leader should continue after this slot. On success, the logs match up to it.</param>
+[MessageTag(41)]
 internal sealed record AppendReply(long Term, long Sequence, bool Success, long Slot) : Message;
 
 /// <summary>Tells a follower to fetch everything up to this committed slot.</summary>
+[MessageTag(42)]
 internal sealed record InstallSnapshot(long Term, long Sequence, long Slot) : Message;

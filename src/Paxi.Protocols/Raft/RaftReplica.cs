@@ -5,6 +5,11 @@ using Paxi.Actors.Simple;
 namespace Paxi.Protocols.Raft;
 
 /// <summary>A Raft replica with pre-vote, check-quorum, pipelining and ReadIndex reads.</summary>
+/// <remarks>
+/// Three invariants are checked in production. <see cref="RaftState.ChangeTo"/> checks that the term never decreases
+/// and that the replica votes once in a term. <see cref="ReplicatedLog.Truncate"/>, the only way to replace an entry,
+/// checks that a committed entry never changes.
+/// </remarks>
 public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITransfersLeadership
 {
     /// <summary>How long a new commit index waits for an entry that can carry it to the followers.</summary>
@@ -17,6 +22,9 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     private int _electionsWithoutLeader;
     private TimeSpan _leaderTrustedUntil;
     private TimeSpan _leaderHeardAt;
+
+    /// <summary>The highest commit index accepted as a follower. The log's own rises only after a sync.</summary>
+    private long _followerCommitIndex;
 
     // The leader's state.
     private Dictionary<ReplicaId, Follower> _followers = [];
@@ -45,7 +53,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     {
         if (term > Term)
         {
-            State = new RaftState(term, null);
+            State = State.ChangeTo(term, votedFor: null);
         }
 
         (Leader, _preVotes, _votes, _read) = (null, null, null, null);
@@ -124,7 +132,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
     /// <inheritdoc/>
     public void StartElection()
     {
-        State = new RaftState(Term + 1, Id);
+        State = State.ChangeTo(Term + 1, votedFor: Id);
         (_preVotes, _votes, _electionBegan) = (null, [], Now);
         _electionsWithoutLeader++;
         Broadcast(new RequestVote(Term, Log.Last, Log.LastTerm));
@@ -139,7 +147,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
             && IsUpToDate(request.LastSlot, request.LastTerm);
         if (granted)
         {
-            State = State with { VotedFor = request.From };
+            State = State.ChangeTo(Term, votedFor: request.From);
             _preVotes = null;
             After(RandomTimeout(), OnElectionTimeout);
         }
@@ -297,7 +305,7 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
             if (Log.TermAt(entry.Slot) != entry.Term)
             {
                 // A catch-up may have brought committed entries that a deposed leader does not know.
-                if (entry.Slot <= Log.Committed || (entry.Slot > Log.Last && !Log.HasRoom))
+                if (IsCommitted(entry.Slot) || (entry.Slot > Log.Last && !Log.HasRoom))
                 {
                     break;
                 }
@@ -309,9 +317,13 @@ public class RaftReplica() : LogReplica<RaftState>(new RaftState(0, null)), ITra
             match = entry.Slot;
         }
 
+        _followerCommitIndex = Math.Max(_followerCommitIndex, Math.Min(append.Committed, match));
         Log.Commit(Math.Min(append.Committed, match));
         Send(append.From, new AppendReply(Term, append.Sequence, Success: true, match));
     }
+
+    private bool IsCommitted(long slot) =>
+        slot <= Log.Committed || slot <= _commitIndex || slot <= _followerCommitIndex;
 
     internal void On(InstallSnapshot install)
     {

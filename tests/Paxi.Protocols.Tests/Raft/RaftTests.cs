@@ -208,7 +208,44 @@ public sealed class RaftTests
         Assert.Equal(1, Number(cluster, "1.2", "last"));
     }
 
-    /// <summary>Renaming a message or reordering fields would break rolling upgrades and stored journals.</summary>
+    [Fact]
+    public void An_entry_that_conflicts_with_a_commit_is_ignored_while_the_commit_waits_for_the_disk()
+    {
+        using var cluster = Start();
+        cluster.Network.Partition("1.2");
+        cluster.Node("1.2").Disk.Stall(TimeSpan.FromMilliseconds(100));
+        Deliver(cluster, "1.1", "1.2", new AppendEntries(1, 1, 1, 1, 2, [new(2, Ballot.Parse("1.1.1"), Batch.NoOp)]));
+        Deliver(cluster, "1.3", "1.2", new AppendEntries(2, 1, 1, 1, 1, [new(2, Ballot.Parse("2.1.3"), Batch.NoOp)]));
+        Run(cluster, 1);
+        cluster.ThrowIfFailed();
+        Assert.Equal(2, Number(cluster, "1.2", "committed"));
+    }
+
+    [Theory]
+    [InlineData(4, "1.1", "a term never decreases, but it would fall from 5 to 4")]
+    [InlineData(5, "1.2", "votes once in a term, but its vote for 1.1 in term 5 would change to 1.2")]
+    [InlineData(5, null, "votes once in a term, but its vote for 1.1 in term 5 would change to none")]
+    public void A_lower_term_or_a_second_vote_violates_an_invariant(long term, string? vote, string message)
+    {
+        var state = new RaftState(5, new ReplicaId(1, 1));
+        var violation = Assert.Throws<InvalidOperationException>(
+            () => state.ChangeTo(term, vote is null ? null : ReplicaId.Parse(vote)));
+        Assert.Contains(message, violation.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_request_of_an_earlier_term_or_a_second_candidate_violates_no_invariant()
+    {
+        using var cluster = Start();
+        cluster.Network.Partition("1.2");
+        Deliver(cluster, "1.1", "1.2", new RequestVote(5, 9, 1));
+        Deliver(cluster, "1.3", "1.2", new RequestVote(5, 9, 1));
+        Deliver(cluster, "1.3", "1.2", new RequestVote(-1, 9, 1));
+        cluster.ThrowIfFailed();
+        Assert.Equal(5, Number(cluster, "1.2", "term"));
+    }
+
+    /// <summary>Changing a tag or reordering fields would break rolling upgrades and stored journals.</summary>
     [Fact]
     public void The_wire_and_journal_formats_are_pinned()
     {

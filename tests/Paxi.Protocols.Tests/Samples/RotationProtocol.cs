@@ -22,10 +22,14 @@ public sealed class RotationProtocol() : SimpleProtocol<RotationReplica>("rotati
 
 public sealed record DurableState(long Term);
 
+[MessageTag(42)]
 public sealed record Elect(long Term, long LastSlot, long LastTerm) : Message;
 
+[MessageTag(43)]
 public sealed record Vote(long Term) : Message;
 
+[MessageTag(40)]
 public sealed record Append(long Term, long Previous, long? PreviousTerm, LogEntry? Entry, long Committed) : Message;
 
+[MessageTag(41)]
 public sealed record Appended(long Term, long Slot) : Message;
