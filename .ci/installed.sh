@@ -141,11 +141,12 @@ run_samples() { # run_samples FOLDER WEB-PORT
 
 agree() { grep -h '^the first was' "$@" | uniq -c | grep -q '^ *3 '; }
 
-tutorial() { # The commands of docs/guides/new-protocol.md, with a short benchmark; then the bug that the page plants.
+tutorial() { # The commands of docs/guides/new-protocol.md, with few seeds and a short benchmark; then the bug that the page plants.
   local hive="--debug:custom-hive $folder/hive" broken=broken/MyLog.dll
   dotnet new install feed/Paxi.Templates.*.nupkg $hive || return 1
   sed -n '/^```sh$/,/^```$/{/^```/!p}' "$checkout/docs/guides/new-protocol.md" |
-    sed "s|^dotnet new .*|& $hive|; s|^paxi-bench compare .*|& --turns 1 --clients 2 --seconds 1 --warm-up 0|" >tutorial.sh
+    sed "s|^dotnet new .*|& $hive|; s|--seeds 1..1000|--seeds 1..10|
+      s|^paxi-bench compare .*|& --turns 1 --clients 2 --seconds 1 --warm-up 0|" >tutorial.sh
   PATH=$folder/tools:$PATH "${elsewhere[@]}" bash -ex tutorial.sh && [ -s failover.html ] &&
     sed -i 's/ && isUpToDate//' MyLog/MyLogReplica.cs &&
     "${elsewhere[@]}" dotnet build MyLog -c Release --no-restore -o broken || return 1

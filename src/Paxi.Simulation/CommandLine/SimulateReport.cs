@@ -44,11 +44,8 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
             if (index++ < MaxShortened)
             {
                 var shortest = shrink(report);
-                WriteFailure(output, report, shortest);
-                foreach (var line in FilmPage.OfRun(protocol, shortest.Options with { Steps = null }).Explanation)
-                {
-                    output.WriteLine(line);
-                }
+                var steps = FilmPage.OfRun(protocol, shortest.Options with { Steps = null }).Explanation;
+                WriteFailure(output, report, shortest, steps);
             }
 
             output.WriteLine($"repeat it: {options.Reproduce(seed)}");
@@ -135,12 +132,36 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         }
     }
 
-    private static void WriteFailure(TextWriter output, RunReport full, RunReport shortest)
+    /// <summary>The evidence comes first, because the faults and operations can fill a screen.</summary>
+    private static void WriteFailure(TextWriter output, RunReport full, RunReport shortest, IEnumerable<string> steps)
     {
-        output.Write(full.Banner());
         output.WriteLine(
             $"shortened to {shortest.Operations} of {full.Operations} operations and {shortest.Plan.Events.Length} of "
                 + $"{full.Plan.Events.Length} faults: {shortest.Violation}");
+        var impossible = shortest.Linearizability is { Verdict: Verdict.No } result ? result : null;
+        if (impossible is not null)
+        {
+            FragmentText.Write(output, impossible);
+        }
+
+        foreach (var step in steps)
+        {
+            output.WriteLine(step);
+        }
+
+        output.WriteLine("the shortened run:");
+        WriteFaults(output, shortest);
+        if (impossible is null)
+        {
+            WriteOperations(output, shortest);
+        }
+
+        output.WriteLine("the complete run:");
+        output.Write(full.Banner());
+    }
+
+    private static void WriteFaults(TextWriter output, RunReport shortest)
+    {
         output.WriteLine($"links: {shortest.Plan.Conditions}");
         foreach (var fault in shortest.Plan.Events)
         {
@@ -151,13 +172,10 @@ internal sealed class SimulateReport(SimulateOptions options, SimulateTally tall
         {
             output.WriteLine($"permanent fault: {lasting}");
         }
+    }
 
-        if (shortest.Linearizability is { Verdict: Verdict.No } impossible)
-        {
-            FragmentText.Write(output, impossible);
-            return;
-        }
-
+    private static void WriteOperations(TextWriter output, RunReport shortest)
+    {
         string[] shown =
             [.. shortest.Calls, .. shortest.History.Operations.OrderBy(operation => operation.Start).Select(Line)];
         if (shown.Length > MaxOperations)

@@ -154,8 +154,8 @@ public sealed class SimulationRun : IDisposable
         catch (Exception fault) when (fault is not OutOfMemoryException)
         {
             // Work on another thread, a bound of the world: the run cannot go on, and the seed must not be lost.
-            _cluster.Checks.Report(
-                RolesFail, "the simulated world", $"{fault.GetType().Name}: {fault.Message.ReplaceLineEndings(" ")}");
+            var found = $"{fault.GetType().Name}: {fault.Message.ReplaceLineEndings(" ")}{WorldFailure.Where(fault)}";
+            _cluster.Checks.Report(RolesFail, "the simulated world", found);
         }
 
         if (World.FailureCount > 0)

@@ -14,6 +14,10 @@ namespace Paxi.TestKit.World;
 /// <param name="Cause">The exception, when there is one.</param>
 public sealed record WorldFailure(TimeSpan At, string System, string Source, string Message, Exception? Cause)
 {
+    private const int MaxFrames = 8;
+
+    private static readonly string[] s_frameworkFrames = ["at System.", "at Akka.", "at InvokeStub_"];
+
     /// <summary>The property that is broken, where it is another than that roles do not fail.</summary>
     public string? Check { get; init; }
 
@@ -29,18 +33,18 @@ public sealed record WorldFailure(TimeSpan At, string System, string Source, str
         return $"{At} {System} {Source}: {Message}: {root.GetType().Name}: {root.Message}{Where(root)}";
     }
 
-    /// <summary>The first line of the stack that is not of the framework: where to look.</summary>
-    private static string Where(Exception root)
+    /// <summary>
+    /// The innermost stack frames outside the frameworks. The first one may not be the author's, because a protocol can
+    /// make one of Paxi's methods throw.
+    /// </summary>
+    internal static string Where(Exception thrown)
     {
-        foreach (var line in (root.StackTrace ?? "").Split('\n'))
-        {
-            if (line.Contains("Paxi.", StringComparison.Ordinal))
-            {
-                return $" ({line.Trim()})";
-            }
-        }
-
-        return "";
+        var frames = (thrown.StackTrace ?? "").Split('\n', StringSplitOptions.TrimEntries)
+            .Where(static line => line.StartsWith("at ", StringComparison.Ordinal)
+                && !s_frameworkFrames.Any(prefix => line.StartsWith(prefix, StringComparison.Ordinal)))
+            .Take(MaxFrames)
+            .ToList();
+        return frames.Count == 0 ? "" : $" ({string.Join("; ", frames)})";
     }
 }
 

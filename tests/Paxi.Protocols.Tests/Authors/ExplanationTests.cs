@@ -30,11 +30,12 @@ public sealed class ExplanationTests
 
         Assert.Equal(SimulateCommand.Violation, status);
         Assert.Matches(
-            @"steps in slot 3:\n.* ms  1\.1 leads in 1\.1\.1\n"
+            @"FAILED: .*\nshortened to .*\nsteps in slot 3:\n.* ms  1\.1 leads in 1\.1\.1\n"
             + @".* 1\.1 votes in 1\.1\.1 for slot 3: 1 command #\w{8} \[.+\]\n"
             + @"(.* 1\.[23] votes in 1\.1\.1 for slot 3: no-op\n){2}"
             + @".* 1\.1 knows slot 3 to be decided: 1 command .*\n"
             + @".* 1\.[23] knows slot 3 to be decided: no-op\n"
+            + @"the shortened run:\nlinks: (.*\n)+the complete run:\nworkload: (.*\n)+"
             + @"repeat it: paxi simulate --protocol 'my protocols/Variant.dll' --algorithm variant --zones 1 ",
             output.ToString());
     }
