@@ -14,8 +14,18 @@ concurrency:
 
 jobs:
   ci:
+    name: ${{ matrix.parts }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # Every part of .ci/run, once.
+        parts:
+          - quick packages browser lint
+          - swarm papers
+          - processes compatibility
+          - robustness etcd-users
     runs-on: ubuntu-latest
-    timeout-minutes: 75
+    timeout-minutes: 60
     container:
       # .ci/run installs Debian packages. The tests kill process groups, so an init process must reap the orphans.
       image: debian:bookworm
@@ -34,9 +44,10 @@ jobs:
         with:
           node-version: 20
       - name: Install micromamba, with which .ci/run installs Kubernetes
+        if: contains(matrix.parts, 'etcd-users')
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       - name: Trust the checkout, which belongs to the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.parts }}

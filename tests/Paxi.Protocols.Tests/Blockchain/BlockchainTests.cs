@@ -9,6 +9,7 @@ namespace Paxi.Protocols.Tests.Blockchain;
 public sealed class BlockchainTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();

@@ -10,6 +10,7 @@ namespace Paxi.Protocols.Tests.Dynamo;
 public sealed class DynamoSwarmTests
 {
     [Fact]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();

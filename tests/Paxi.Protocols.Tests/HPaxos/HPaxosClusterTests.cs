@@ -116,6 +116,7 @@ public sealed class HPaxosClusterTests
 
     /// <summary>More seeds: <c>paxi simulate --algorithm hpaxos</c>.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm()
     {
         var coverage = new Coverage();

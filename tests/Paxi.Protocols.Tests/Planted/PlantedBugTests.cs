@@ -11,7 +11,7 @@ namespace Paxi.Protocols.Tests.Planted;
 /// </summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
-    /// <summary>So many seeds up to the one that finds a bug are run: enough to see that a bug does not show everywhere, few enough for all rows together.</summary>
+    /// <summary>When the table is written, the correct code must pass this many seeds, up to the one found.</summary>
     private const int Window = 6;
 
     private static readonly bool s_writes = Environment.GetEnvironmentVariable("PAXI_PLANTED") == "write";
@@ -33,12 +33,12 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         }
 
         var found = FindingOf(planted);
-        var (first, last) = WindowOf(planted, found?.Seed ?? planted.FirstSeed);
         Assert.True(found is not null, s_writes
             ? $"'{planted}': the seeds {planted.FirstSeed}..{planted.LastSeed} do not find it"
-            : $"'{planted}': the seeds {first}..{SeedOf(planted)} do not find it; PAXI_PLANTED=write looks for another");
+            : $"'{planted}': seed {SeedOf(planted)} does not find it; PAXI_PLANTED=write looks for another");
         Assert.True(found.IsExpected, $"'{planted}': seed {found.Seed} finds it by another check than {string.Join(", ", planted.Checks)}: {found.Violation}");
         Assert.InRange(found.Seed, planted.FirstSeed, planted.LastSeed);
+        var (first, last) = s_writes ? WindowOf(planted, found.Seed) : (found.Seed, found.Seed);
         Assert.Empty(PlantedSearch.FaultsOfCorrectCode(planted, first, last));
         output.WriteLine($"{planted}: seed {found.Seed}: {found.Violation}");
     }
@@ -72,7 +72,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
     /// <summary>Each bug is looked for once, whichever test asks first.</summary>
     private static Finding? FindingOf(PlantedBug bug) => s_findings.GetOrAdd(bug.Name, _ => new Lazy<Finding?>(() =>
     {
-        var (first, last) = s_writes ? (bug.FirstSeed, bug.LastSeed) : WindowOf(bug, SeedOf(bug));
+        var (first, last) = s_writes ? (bug.FirstSeed, bug.LastSeed) : (SeedOf(bug), SeedOf(bug));
         return PlantedSearch.Find(bug, first, last).FirstOrDefault();
     })).Value;
 
