@@ -32,10 +32,22 @@ public sealed class ProjectTests
         Assert.DoesNotContain(dependencies, name => name.Contains(unwanted, StringComparison.OrdinalIgnoreCase));
     }
 
+    [Theory]
+    [InlineData("Paxi.Core", "Akka")]
+    [InlineData("Paxi.Remoting", "Akka.Remote")]
+    [InlineData("Paxi.Actors", "Akka.Cluster")]
+    public void A_library_accepts_the_Akka_version_of_the_releases_but_not_the_next_minor(string project, string akka)
+    {
+        var framework = Assert.Single(Assets(project)["project"]!["frameworks"]!.AsObject()).Value!;
+        Assert.Equal("[1.5.73, 1.6.0)", (string?)framework["dependencies"]![akka]!["version"]);
+    }
+
+    private static JsonNode Assets(string project) =>
+        JsonNode.Parse(File.ReadAllText(Path.Combine(SourceProject.Folder(project), "obj", "project.assets.json")))!;
+
     private static List<string> Dependencies(string project)
     {
-        var assets = File.ReadAllText(Path.Combine(SourceProject.Folder(project), "obj", "project.assets.json"));
-        var libraries = JsonNode.Parse(assets)!["libraries"]!.AsObject();
+        var libraries = Assets(project)["libraries"]!.AsObject();
         return [.. libraries.Select(static library => library.Key.Split('/')[0]).Order(StringComparer.Ordinal)];
     }
 }
