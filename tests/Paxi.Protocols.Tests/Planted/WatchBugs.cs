@@ -50,11 +50,14 @@ internal static class WatchBugs
         return !reader.Bool();
     }
 
-    /// <summary>Tells the learner at each heartbeat that the tables have been compared.</summary>
+    /// <summary>Tells the gateway with each message that the learner has caught up.</summary>
     private sealed class Unguarded(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
     {
-        protected override void OnReceive(object message) =>
-            Pass(message is TableQuery ? new TableQuery(HasCompared: true) : message);
+        protected override void OnReceive(object message)
+        {
+            Replica.StoreMonitor!.Feed.Progress = FeedProgress.CaughtUp;
+            Pass(message);
+        }
     }
 
     /// <summary>Gives the learner a feed of its own, and copies that into the gateway's.</summary>
