@@ -4,15 +4,24 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Acceptor;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Keeps the promises and votes of each object. Both take effect in memory immediately, so that later messages are
-/// checked against them, and are durable before they are answered. The journal answers in order, so the replies are
-/// sent in order. Decided proposals go to the learner.
+/// The Paxos acceptor of every object. Its state is one <see cref="AcceptorRow"/> for each object,
+/// and the methods below follow the life of a slot:
+/// <code>
+/// Prepare                 raises the object's ballot, and is answered with its votes (phase 1b)
+/// Accepts                 stores a vote, unless the ballot is higher (phase 2b)
+/// DecidedUpTo, Decided    raise the last decided slot, and pass the decided proposals to the learner
+/// Checkpointed            deletes the votes that a durable state covers
+/// </code>
+/// Promises and votes take effect in memory immediately, so that later messages are checked against them, and are
+/// durable before they are answered. The journal answers in order, so the replies are sent in order.
+/// <see cref="AcceptorTable"/> checks the invariants.
 /// </summary>
-internal sealed partial class AcceptorActor : RoleActor
+internal sealed class AcceptorActor : RoleActor
 {
     /// <summary>A chunk of votes ends before the vote that would exceed this size, unless that is its first.</summary>
     public const int ChunkBytes = 512 * 1024;
@@ -35,17 +44,13 @@ internal sealed partial class AcceptorActor : RoleActor
     /// </summary>
     private const long MinVoteRoom = 64 << 20;
 
-    /// <summary>The most objects that the owners are asked to settle at a time.</summary>
-    private const int MaxUnsettled = 64;
-
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
     private readonly ReplicaId _self;
     private readonly AcceptorTable _table = new();
-    private readonly Queue<TrackedObject> _tracked = new();
+    private readonly UndecidedVotes _undecided;
+    private readonly TableReader _reader;
     private readonly AnnouncementCheck _announcements;
-    private readonly Random _random;
-    private readonly ulong _start;
     private readonly bool _isObserved;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private long _unwritten;
@@ -58,8 +63,8 @@ internal sealed partial class AcceptorActor : RoleActor
     {
         (_context, _options, _self) = (context, options, context.Self);
         _announcements = new AnnouncementCheck(context);
-        _random = context.Random(WPaxosRoles.Acceptor);
-        _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
+        _undecided = new UndecidedVotes(context, options, _table, this, Context.System.Scheduler);
+        _reader = new TableReader(context, _table);
         _isObserved = context.Observer.Watches;
         context.CountTowardsQuota(() => _table.UndecidedRowBytes);
     }
@@ -100,7 +105,7 @@ internal sealed partial class AcceptorActor : RoleActor
             }
 
             _table.Put(ref row, place, proposal);
-            TrackUndecided(ref row, place.Object);
+            _undecided.Track(ref row, place.Object);
         }
 
         if (leftOver.Count > 0)
@@ -112,7 +117,7 @@ internal sealed partial class AcceptorActor : RoleActor
     protected override void OnReceive(object message)
     {
         OnMessage(message);
-        _announcements.Take(message);
+        _announcements.Observe(message);
         AskCheckpointIfDue();
     }
 
@@ -130,7 +135,7 @@ internal sealed partial class AcceptorActor : RoleActor
                 OnDecidedHere(decided.Places);
                 break;
             case DecidedUpTo upTo when IsMember(upTo.From):
-                Advance(upTo.From, upTo.Places);
+                OnDecidedUpTo(upTo.From, upTo.Places);
                 break;
             case Decided decided when IsMember(decided.From):
                 OnDecided(decided);
@@ -155,29 +160,78 @@ internal sealed partial class AcceptorActor : RoleActor
                 keys.PassOn(Sender);
                 break;
             case OrphansQuery query:
-                Sender.Tell(FindOrphans(query.Index));
+                Sender.Tell(_reader.FindOrphans(query.Index));
                 break;
             case Checkpointed checkpointed:
                 OnCheckpointed(checkpointed.Places);
                 break;
-            case HoldingsRequest request:
-                OnHoldingsRequest(request);
+            case HoldingsRequest { Index: >= 0, After: >= 0 } request:
+                _context.Links.Send(request.From, _reader.ReadHoldings(request, ChunkBytes));
                 break;
             case Adopt adopt:
                 OnAdopt(adopt);
                 break;
             case Announced:
                 break;
-            case Tick:
-                CheckDeadlines();
+            case UndecidedVotes.CheckDue:
+                _undecided.ReportOverdue(Self);
                 break;
-            case DecidedUpTo or Decided or Confirm:
+            case DecidedUpTo or Decided or Confirm or HoldingsRequest:
                 _refused++;
                 break;
             default:
                 Unhandled(message);
                 break;
         }
+    }
+
+    // Phase 1.
+
+    private void OnPrepare(Prepare prepare)
+    {
+        if (!IsMember(prepare.From)
+            || !Validation.IsPlace(new Place(prepare.Object, prepare.Ballot, prepare.FirstSlot), prepare.From))
+        {
+            _refused++;
+            return;
+        }
+
+        ref var row = ref _table.Row(prepare.Object);
+        if (prepare.Ballot < row.Ballot)
+        {
+            Reject(prepare, row.Ballot);
+        }
+        else if (prepare.Ballot == row.Ballot && row.IsPromised)
+        {
+            // This is a retry or a request for the next chunk. The promise may still be on its way to the disk, and the
+            // answer must not overtake it.
+            Persist([], prepare);
+        }
+        else
+        {
+            RaiseBallot(ref row, prepare.Object, prepare.Ballot, isPromise: true);
+            Persist([WPaxosJournal.Promised(prepare.Object, prepare.Ballot)], prepare);
+        }
+    }
+
+    private void SendPromise(Prepare prepare)
+    {
+        var row = _table.Find(prepare.Object);
+        if (prepare.Ballot < row.Ballot)
+        {
+            Reject(prepare, row.Ballot);
+            return;
+        }
+
+        var (votes, isLast) = row.ReadVotes(prepare.FirstSlot - 1, ChunkBytes, atLeastOne: true);
+        _context.Links.Send(prepare.From, new Promise(
+            _self, prepare.Object, prepare.Ballot, prepare.FirstSlot, isLast, row.Truncated, row.Decided, votes));
+    }
+
+    private void Reject(Prepare prepare, Ballot promised)
+    {
+        _rejected++;
+        _context.Links.Send(prepare.From, new Reject(_self, prepare.Object, prepare.Ballot, promised));
     }
 
     // Phase 2.
@@ -212,7 +266,7 @@ internal sealed partial class AcceptorActor : RoleActor
         Persist(writes, answers ? new Voted(accepts, refused ?? []) : this);
         if (accepts.Decided.Count > 0)
         {
-            Advance(accepts.From, accepts.Decided);
+            OnDecidedUpTo(accepts.From, accepts.Decided);
         }
     }
 
@@ -234,8 +288,8 @@ internal sealed partial class AcceptorActor : RoleActor
     {
         var place = proposal.Place;
         var hasVoted = row.TryGetVote(place.Slot, out var vote);
-        var isVoteAgain = hasVoted && vote.Ballot == place.Ballot;
-        if (isVoteAgain && !vote.Proposal.HasContentOf(proposal))
+        var isRepeated = hasVoted && vote.Ballot == place.Ballot;
+        if (isRepeated && !vote.Proposal.HasContentOf(proposal))
         {
             _log.Error(
                 "Refused a vote: {0} sent two different proposals for slot {1} of object {2} in ballot {3}", from,
@@ -249,7 +303,7 @@ internal sealed partial class AcceptorActor : RoleActor
             return false;
         }
 
-        if (isVoteAgain && row.IsPromised)
+        if (isRepeated && row.IsPromised)
         {
             // This is a retransmission. The vote may still be on its way to the disk, so the answer goes through the
             // journal too.
@@ -259,14 +313,14 @@ internal sealed partial class AcceptorActor : RoleActor
         if (place.Ballot > row.Ballot || !row.IsPromised)
         {
             writes.Add(WPaxosJournal.Promised(place.Object, place.Ballot));
-            Raise(ref row, place.Object, place.Ballot, isPromise: true);
+            RaiseBallot(ref row, place.Object, place.Ballot, isPromise: true);
         }
 
         if (place.Slot > row.Truncated)
         {
             writes.Add(WPaxosJournal.Vote(proposal));
             _table.Put(ref row, place, _table.Rename(proposal));
-            TrackUndecided(ref row, place.Object);
+            _undecided.Track(ref row, place.Object);
         }
 
         // Otherwise the slot was decided long ago, unknown to the proposer, so this proposal is either the decided one
@@ -304,19 +358,19 @@ internal sealed partial class AcceptorActor : RoleActor
         return false;
     }
 
-    private void Raise(ref AcceptorRow row, ObjectKey key, Ballot ballot, bool isPromise)
+    private void RaiseBallot(ref AcceptorRow row, ObjectKey key, Ballot ballot, bool isPromise)
     {
-        var isNews = ballot > row.Ballot;
+        var isHigher = ballot > row.Ballot;
         if (isPromise)
         {
             row.Promise(ballot);
         }
-        else if (isNews)
+        else if (isHigher)
         {
             row.See(ballot);
         }
 
-        if (isNews && ballot.Owner != _self)
+        if (isHigher && ballot.Owner != _self)
         {
             _context.Role(WPaxosRoles.Owners).Tell(new BallotSeen(key, ballot), Self);
         }
@@ -349,6 +403,183 @@ internal sealed partial class AcceptorActor : RoleActor
         _context.Links.Send(confirm.From, new Confirmed(_self, confirm.Start, confirm.Round, refused ?? []));
     }
 
+    // Decisions and checkpoints.
+
+    /// <summary>
+    /// Handles an announcement from the ballots' owners that every slot up to these places is decided. An owner makes
+    /// only one proposal for a slot, so a vote in the same ballot is for the decided proposal. A vote in another ballot
+    /// may be for one that lost.
+    /// </summary>
+    private void OnDecidedUpTo(ReplicaId from, IReadOnlyList<Place> places)
+    {
+        var learned = new List<Proposal>();
+        List<Place>? missing = null;
+        foreach (var place in places)
+        {
+            if (!Validation.IsPlace(place, from))
+            {
+                _refused++;
+                continue;
+            }
+
+            ref var row = ref _table.Row(place.Object);
+            RaiseBallot(ref row, place.Object, place.Ballot, isPromise: false);
+            DecideByVotes(ref row, place, learned);
+            if (row.Decided < place.Slot)
+            {
+                (missing ??= []).Add(place);
+            }
+        }
+
+        TellLearner(learned);
+        if (missing is not null)
+        {
+            _context.Role(WPaxosRoles.Learner).Tell(new Missing(from, missing, IsWaitedFor: false), Self);
+        }
+    }
+
+    private void DecideByVotes(ref AcceptorRow row, Place place, List<Proposal> learned)
+    {
+        while (row.Decided < place.Slot && row.TryGetVote(row.Decided + 1, out var vote) && vote.Ballot == place.Ballot)
+        {
+            _table.Decide(ref row, place with { Slot = row.Decided + 1 });
+            learned.Add(vote.Proposal);
+        }
+    }
+
+    private void OnDecidedHere(IReadOnlyList<Place> places)
+    {
+        foreach (var place in places)
+        {
+            _table.Decide(ref _table.Row(place.Object), place);
+        }
+    }
+
+    /// <summary>
+    /// The next slot of a log advances its watermark, even if the local vote differs or is missing. Later slots wait at
+    /// the learner.
+    /// </summary>
+    private void OnDecided(Decided decided)
+    {
+        var learned = new List<Proposal>(decided.Proposals.Count);
+        foreach (var proposal in decided.Proposals)
+        {
+            if (!Validation.IsProposal(proposal, decided.From))
+            {
+                _refused++;
+                continue;
+            }
+
+            RecordDecided(proposal.Place);
+            learned.Add(_table.Rename(proposal));
+        }
+
+        TellLearner(learned);
+    }
+
+    private void TellLearner(List<Proposal> decided)
+    {
+        if (decided.Count > 0)
+        {
+            _context.Role(WPaxosRoles.Learner).Tell(new ExecuteDecided(decided, IsOwn: false), Self);
+        }
+    }
+
+    private void RecordDecided(Place place)
+    {
+        ref var row = ref _table.Row(place.Object);
+        RaiseBallot(ref row, place.Object, place.Ballot, isPromise: false);
+        if (place.Slot == row.Decided + 1)
+        {
+            _table.Decide(ref row, place);
+        }
+    }
+
+    private void OnCheckpointed(IReadOnlyList<Place> places)
+    {
+        var writes = new List<JournalWrite>();
+        foreach (var place in places)
+        {
+            _table.Truncate(ref _table.Row(place.Object), place.Object, place.Slot, writes);
+        }
+
+        if (writes.Count > 0)
+        {
+            Persist(writes, this);
+        }
+    }
+
+    /// <summary>
+    /// The learner counts only what it has executed since its start. The votes held here may be older, and would
+    /// accumulate over restarts with little work in between. The request is rate-limited, because no checkpoint covers
+    /// what the learner has not executed yet.
+    /// </summary>
+    private void AskCheckpointIfDue()
+    {
+        if ((_table.SettledBytes >= _options.SnapshotEveryBytes || _table.Settled >= _options.SnapshotEverySlots)
+            && Now >= _askAgain)
+        {
+            _askAgain = Now + _options.ElectionTimeout;
+            _context.Role(WPaxosRoles.Learner).Tell(CheckpointWanted.Instance, Self);
+        }
+    }
+
+    // Joining the voters, with the promises and votes of the old ones.
+
+    private void OnAdopt(Adopt adopt)
+    {
+        var writes = new List<JournalWrite>();
+        var uncovered = new List<Place>();
+        foreach (var holding in adopt.Objects)
+        {
+            AdoptPromise(holding.Object, holding.Ballot, writes);
+            foreach (var proposal in holding.Votes)
+            {
+                AdoptVote(proposal, writes);
+            }
+
+            if (_table.Find(holding.Object).Truncated < holding.Truncated)
+            {
+                uncovered.Add(new Place(holding.Object, holding.Ballot, holding.Truncated));
+            }
+        }
+
+        // Wait for the journal even without writes, because existing state may still be on its way to the disk.
+        Persist(writes, new Adopted(adopt.Token, uncovered));
+    }
+
+    /// <summary>Makes the promise durable, even if an equally high ballot had only been seen.</summary>
+    private void AdoptPromise(ObjectKey key, Ballot ballot, List<JournalWrite> writes)
+    {
+        ref var row = ref _table.Row(key);
+        ballot = ballot > row.Ballot ? ballot : row.Ballot;
+        if (ballot > row.Ballot || (!row.IsPromised && !ballot.IsZero))
+        {
+            writes.Add(WPaxosJournal.Promised(key, ballot));
+            RaiseBallot(ref row, key, ballot, isPromise: true);
+        }
+    }
+
+    /// <summary>
+    /// Adopts a vote, unless there is one of at least the same ballot or a state that covers the slot.
+    /// </summary>
+    private void AdoptVote(Proposal proposal, List<JournalWrite> writes)
+    {
+        var place = proposal.Place;
+        AdoptPromise(place.Object, place.Ballot, writes);
+        ref var row = ref _table.Row(place.Object);
+        if (place.Slot <= row.Truncated || (row.TryGetVote(place.Slot, out var vote) && vote.Ballot >= place.Ballot))
+        {
+            return;
+        }
+
+        writes.Add(WPaxosJournal.Vote(proposal));
+        _table.Put(ref row, place, proposal);
+        _undecided.Track(ref row, place.Object);
+    }
+
+    // The journal.
+
     private void Persist(IReadOnlyList<JournalWrite> writes, object token)
     {
         _unwritten++;
@@ -370,7 +601,7 @@ internal sealed partial class AcceptorActor : RoleActor
                     _context.Observer.Promised(_self, _context.Observer.LogOf(prepare.Object), prepare.Ballot);
                 }
 
-                Promise(prepare);
+                SendPromise(prepare);
                 break;
             case Adopted adopted:
                 _context.Role(WPaxosRoles.Sync).Tell(adopted, Self);
@@ -403,7 +634,7 @@ internal sealed partial class AcceptorActor : RoleActor
         ("objects", _table.Objects),
         ("votes", _table.Votes),
         ("vote_bytes", _table.Bytes),
-        ("watched", _tracked.Count),
+        ("watched", _undecided.Count),
         ("unwritten", _unwritten),
         ("rejected", _rejected),
         ("refused", _refused),
@@ -411,8 +642,4 @@ internal sealed partial class AcceptorActor : RoleActor
 
     /// <summary>A round on its way to the disk.</summary>
     private sealed record Voted(Accepts Accepts, IReadOnlyList<Refused> Refused);
-
-    /// <summary>If the object is still in this state at the deadline, its proposer has abandoned it.</summary>
-    private readonly record struct TrackedObject(
-        ObjectKey Object, long Decided, Ballot Ballot, TimeSpan Since, TimeSpan Until);
 }

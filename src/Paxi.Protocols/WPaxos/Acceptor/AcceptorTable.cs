@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -86,6 +87,12 @@ internal sealed class AcceptorTable
     /// </summary>
     public void Put(ref AcceptorRow row, Place place, Proposal proposal)
     {
+        if (place.Slot <= row.Truncated || place.Ballot > row.Ballot)
+        {
+            throw new InvariantException("a vote is above the checkpoint, and its ballot is promised first",
+                $"{place} meets the checkpoint at slot {row.Truncated} and the ballot {row.Ballot}");
+        }
+
         row.Votes ??= new ObjectVotes { Object = place.Object };
         if (row.Votes.Count == 0)
         {
@@ -94,6 +101,12 @@ internal sealed class AcceptorTable
         }
 
         var old = row.Votes.Put(new Vote(place.Slot, place.Ballot, proposal));
+        if (old is { } replaced && replaced.Ballot > place.Ballot)
+        {
+            throw new InvariantException("a vote is replaced only by one of at least its ballot",
+                $"{place} would replace a vote of {replaced.Ballot}");
+        }
+
         var (more, bytes) = (old is null ? 1 : 0, proposal.Size - (old?.Proposal.Size ?? 0));
         (Votes, Bytes) = (Votes + more, Bytes + bytes);
         if (place.Slot <= row.Decided)
@@ -220,13 +233,13 @@ internal struct AcceptorRow
 
     public void Promise(Ballot ballot)
     {
-        _ballot = ballot.Packed;
+        Raise(ballot);
         _decided |= 1;
     }
 
     public void See(Ballot ballot)
     {
-        _ballot = ballot.Packed;
+        Raise(ballot);
         _decided &= ~1UL;
     }
 
@@ -249,6 +262,16 @@ internal struct AcceptorRow
         var isThere = index >= 0 && Votes![index].Slot == slot;
         vote = isThere ? Votes![index] : default;
         return isThere;
+    }
+
+    private void Raise(Ballot ballot)
+    {
+        if (ballot < Ballot)
+        {
+            throw new InvariantException("a promise never decreases", $"it would fall from {Ballot} to {ballot}");
+        }
+
+        _ballot = ballot.Packed;
     }
 }
 

@@ -12,8 +12,8 @@ internal sealed class AnnouncementCheck(ReplicaContext context)
 {
     private readonly Owner[] _owners = new Owner[context.Members.Length];
 
-    /// <summary>Takes every message of the acceptor, in the order of arrival.</summary>
-    public void Take(object message)
+    /// <summary>Call this for every message of the acceptor, in the order of arrival.</summary>
+    public void Observe(object message)
     {
         switch (message)
         {

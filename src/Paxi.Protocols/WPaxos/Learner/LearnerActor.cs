@@ -8,14 +8,22 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Learner;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// Executes decided slots, in order for each object and independently of other objects, and answers reads. It exchanges
-/// the states of objects with other replicas. Only decided slots are executed, so one number per object tracks both.
+/// Executes the decided slots of every object, in order for each object and independently of the others, and answers
+/// reads. Only decided slots are executed, so one number for each object tracks both. A decided proposal is
+/// <code>
+/// executed     if it is in the next slot of its object
+/// queued       if slots before it are missing, until they arrive or a peer's state of the object replaces them
+/// ignored      if its slot is already executed
+/// </code>
+/// <see cref="LearnerTable"/> checks that an object never goes back to an earlier slot.
 /// </summary>
-internal sealed partial class LearnerActor : RoleActor
+internal sealed class LearnerActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
@@ -30,15 +38,19 @@ internal sealed partial class LearnerActor : RoleActor
     private readonly RecoveredVotes _recovered;
     private readonly Ties _ties;
     private readonly Checkpointer _checkpointer;
-    private readonly ResultExpiry _expiry;
+    private readonly ObjectResults _retained;
+    private readonly SlotExecutor _executor;
+    private readonly StateReader _reader;
     private readonly Queue<ObjectKey> _toDrain = new();
-    private readonly List<Place> _passed = [];
+
+    /// <summary>The places reached by queued proposals and fetched states, unknown to the acceptor.</summary>
+    private readonly List<Place> _caughtUpTo = [];
     private readonly bool _isObserved;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private ResultBlocks? _results;
     private Place _answered;
     private int _expectedResults;
-    private bool _isAtWork;
+    private bool _isHandlingMessage;
     private bool _hasCaughtUp;
     private long _commands;
     private long _restored;
@@ -50,12 +62,14 @@ internal sealed partial class LearnerActor : RoleActor
         _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         _fetch = new StateFetch(context, options.RetransmitInterval);
-        _expiry = new ResultExpiry(options.ResultRetention, static () => Now, ExpireResults);
         _comparer = new TableComparer(context, options, _table, _fetch, Context.System.Scheduler);
         _recent = new RecentObjects(context, _table);
         _recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
         _checkpointer = new Checkpointer(context, options, _table, _states, _ties, Self);
+        _retained = new ObjectResults(context, options, _states, _checkpointer, this, Context.System.Scheduler);
+        _executor = new SlotExecutor(_states, Complete);
+        _reader = new StateReader(context, _table, _states, _ties, _executor, _retained);
         _isObserved = context.Observer.Watches;
 
         // All voters begin an epoch together. If they had to catch up again, none of them would serve watches.
@@ -64,8 +78,6 @@ internal sealed partial class LearnerActor : RoleActor
     }
 
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
-
-    private SlotExecutor Executor => field ??= new SlotExecutor(_states, Complete);
 
     protected override void PreStart()
     {
@@ -83,9 +95,9 @@ internal sealed partial class LearnerActor : RoleActor
 
             _table.Advance(place, isDirty: false);
             ObserveRestored(place);
-            _expiry.Note(place.Object, _states.ResultBytes(place.Object));
+            _retained.Note(place.Object);
             _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, Now);
-            LimitResults();
+            _retained.Limit();
         }
 
         if (!_hasCaughtUp)
@@ -93,14 +105,14 @@ internal sealed partial class LearnerActor : RoleActor
             _recovered.Load();
         }
 
-        Timers.StartSingleTimer(ExpiryTick.Instance, ExpiryTick.Instance, _options.ResultRetention);
+        _retained.Start();
     }
 
     protected override void OnReceive(object message)
     {
-        _isAtWork = true;
+        _isHandlingMessage = true;
         OnMessage(message);
-        _isAtWork = false;
+        _isHandlingMessage = false;
     }
 
     private void OnMessage(object message)
@@ -145,13 +157,13 @@ internal sealed partial class LearnerActor : RoleActor
                 _ties.OnQuery(query, Sender);
                 break;
             case StatesQuery query:
-                OnStatesQuery(query);
+                _reader.OnStatesQuery(query, Sender, Self);
                 break;
             case Ties.CheckDue:
                 _ties.CheckDeadlines();
                 break;
-            case ExpiryTick:
-                OnExpiryTick();
+            case ObjectResults.ExpiryDue:
+                _retained.OnExpiryDue();
                 break;
             case Tick:
                 OnTick();
@@ -168,7 +180,7 @@ internal sealed partial class LearnerActor : RoleActor
         {
             case StateRequest request:
                 // The request may come from a replica that is not a member yet.
-                OnStateRequest(request);
+                _reader.OnStateRequest(request);
                 break;
             case ObjectState state when IsMember(state.From):
                 OnState(state);
@@ -197,7 +209,7 @@ internal sealed partial class LearnerActor : RoleActor
     protected override void PostStop()
     {
         // If handling a message failed, the state may be partially updated.
-        if (_context.EndsEpoch && !_isAtWork)
+        if (_context.EndsEpoch && !_isHandlingMessage)
         {
             _checkpointer.WriteAtEnd();
         }
@@ -217,13 +229,13 @@ internal sealed partial class LearnerActor : RoleActor
 
         for (var index = 0; index < execute.Proposals.Count; index++)
         {
-            Take(execute.Proposals[index], execute.IsOwn);
+            ExecuteOrQueue(execute.Proposals[index], execute.IsOwn);
         }
 
         Finish();
     }
 
-    private void Take(Proposal proposal, bool isOwn)
+    private void ExecuteOrQueue(Proposal proposal, bool isOwn)
     {
         var distance = proposal.Place.Slot - _table.Executed(proposal.Place.Object);
         if (distance == 1)
@@ -233,7 +245,7 @@ internal sealed partial class LearnerActor : RoleActor
         }
         else if (distance > 1)
         {
-            Wait(proposal, isOwn);
+            Queue(proposal, isOwn);
         }
     }
 
@@ -261,7 +273,7 @@ internal sealed partial class LearnerActor : RoleActor
         else
         {
             var key = proposal.Place.Object;
-            _ties.Set(key, Executor.Execute(proposal, _ties.Of(key), isOwn ? _results : null));
+            _ties.Set(key, _executor.Execute(proposal, _ties.Of(key), isOwn ? _results : null));
         }
     }
 
@@ -282,7 +294,7 @@ internal sealed partial class LearnerActor : RoleActor
         var now = Now;
         _checkpointer.OnExecuted(place, bytes);
         _changes.After(place.Object);
-        _expiry.Note(place.Object, _states.ResultBytes(place.Object));
+        _retained.Note(place.Object);
         _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         _recent.Add(place, now);
         _fetch.Reached(place.Object, place.Slot);
@@ -296,7 +308,7 @@ internal sealed partial class LearnerActor : RoleActor
     // What cannot be executed yet.
 
     /// <summary>Queues the proposal, and requests the slots before it unless they arrive in time.</summary>
-    private void Wait(Proposal proposal, bool isOwn)
+    private void Queue(Proposal proposal, bool isOwn)
     {
         var place = proposal.Place;
         var hasRoom = _waiting.TryAdd(place, proposal, isOwn);
@@ -313,7 +325,7 @@ internal sealed partial class LearnerActor : RoleActor
                 if (first.Slot > _table.Executed(key))
                 {
                     Execute(first.Proposal, first.IsOwn);
-                    _passed.Add(first.Proposal.Place);
+                    _caughtUpTo.Add(first.Proposal.Place);
                 }
 
                 _waiting.Remove(key);
@@ -334,15 +346,142 @@ internal sealed partial class LearnerActor : RoleActor
             }
         }
 
-        if (_passed.Count > 0)
+        if (_caughtUpTo.Count > 0)
         {
-            _context.Role(WPaxosRoles.Acceptor).Tell(new DecidedHere([.. _passed]), Self);
-            _passed.Clear();
+            _context.Role(WPaxosRoles.Acceptor).Tell(new DecidedHere([.. _caughtUpTo]), Self);
+            _caughtUpTo.Clear();
         }
 
         _ties.AnswerQueries();
-        LimitResults();
+        _retained.Limit();
         _checkpointer.WriteIfDue();
+    }
+
+    // Fetching missing state.
+
+    private void OnTableQuery(TableQuery query)
+    {
+        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(Now))
+        {
+            _changes.HasCaughtUp = _hasCaughtUp = true;
+        }
+
+        Sender.Tell(new TableKnown(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped), Self);
+    }
+
+    private void OnMissing(Missing missing)
+    {
+        foreach (var place in missing.Places)
+        {
+            if (place.Slot > _table.Executed(place.Object))
+            {
+                var delay = missing.IsWaitedFor ? TimeSpan.Zero : _options.RetransmitInterval;
+                Want(place.Object, place.Slot, missing.Peer, delay);
+            }
+        }
+
+        if (missing.IsWaitedFor)
+        {
+            AskNow();
+        }
+    }
+
+    private void OnCover(Cover cover)
+    {
+        foreach (var place in cover.Places.Where(place => _table.Executed(place.Object) < place.Slot))
+        {
+            Want(place.Object, place.Slot, cover.Peer, TimeSpan.Zero);
+        }
+
+        AskNow();
+        _checkpointer.OnCover(cover);
+    }
+
+    private void Want(ObjectKey key, long slot, ReplicaId peer, TimeSpan after)
+    {
+        _fetch.Want(key, slot, peer, Now + after);
+        TickIfBusy();
+    }
+
+    private void TickIfBusy()
+    {
+        if ((_fetch.Count > 0 || _comparer.IsRunning) && !Timers.IsTimerActive(Tick.Instance))
+        {
+            Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval / 2);
+        }
+    }
+
+    private void AskNow() => _fetch.Ask(Now, _table);
+
+    private void OnTick()
+    {
+        AskNow();
+        _comparer.CheckTimeout();
+        _comparer.Continue();
+        if (_fetch.Count == 0 && !_comparer.IsRunning)
+        {
+            Timers.Cancel(Tick.Instance);
+        }
+    }
+
+    /// <summary>An object's state replaces whatever slots of it are missing here.</summary>
+    private void OnState(ObjectState state)
+    {
+        var place = state.Place;
+        if (place.Slot is < 1 or > Validation.LargestSlot
+            || (place.Slot > _table.Executed(place.Object) && !TryRestore(state)))
+        {
+            return;
+        }
+
+        _fetch.Answered(place.Object, state.From, Now, _table);
+        _comparer.Continue();
+        if (_fetch.ShouldRequestMore)
+        {
+            AskNow();
+        }
+    }
+
+    /// <summary>Returns false if the bytes are not a valid state.</summary>
+    private bool TryRestore(ObjectState state)
+    {
+        var place = state.Place;
+        _changes.Before(place.Object);
+        try
+        {
+            ReadTied(place.Object, state.State);
+        }
+        catch (WireFormatException damage)
+        {
+            _refused++;
+            _log.Error("Refused the state of object {0} from {1}: {2}", place.Object, state.From, damage.Message);
+            return false;
+        }
+
+        _restored++;
+        Advance(place, place.Object.Length + state.State.Length);
+        ObserveRestored(place);
+        _caughtUpTo.Add(place);
+        Drain();
+        Finish();
+        return true;
+    }
+
+    private void ObserveRestored(Place place)
+    {
+        if (_isObserved)
+        {
+            _context.Observer.Restored(_self, _context.Observer.LogOf(place.Object), place.Slot);
+        }
+    }
+
+    /// <summary>Restores an object's state and its tie from another replica or a checkpoint.</summary>
+    /// <exception cref="WireFormatException">The bytes are not the state of an object. Nothing was changed.</exception>
+    private void ReadTied(ObjectKey key, ReadOnlyMemory<byte> tied)
+    {
+        var (tie, state) = WPaxosWire.ReadTie(tied);
+        _states.ReadObject(key, state);
+        _ties.Set(key, tie);
     }
 
     // Reads.
@@ -378,8 +517,8 @@ internal sealed partial class LearnerActor : RoleActor
         {
             if (_table.Executed(place.Object) < place.Slot - 1)
             {
-                throw new InvalidOperationException($"a read of {place.Object} before slot {place.Slot} is confirmed, "
-                    + $"but the last executed slot is {_table.Executed(place.Object)}");
+                throw new InvariantException("a read sees every slot that was decided before it",
+                    $"one at {place} is confirmed, and the last executed slot is {_table.Executed(place.Object)}");
             }
         }
 

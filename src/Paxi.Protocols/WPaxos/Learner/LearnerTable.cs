@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -43,6 +44,12 @@ internal sealed class LearnerTable
     {
         var number = _rows.GetOrAdd(place.Object, out var isKnown);
         ref var row = ref _rows[number];
+        if (place.Slot < row.Slot)
+        {
+            throw new InvariantException("an executed slot is never undone",
+                $"object {place.Object} would go back from slot {row.Slot} to {place.Slot}");
+        }
+
         var name = StableHash.Of(place.Object);
         if (!isKnown)
         {

@@ -1,0 +1,66 @@
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Acceptor;
+
+/// <summary>Reads the acceptor's table in bounded parts when the voters change.</summary>
+internal sealed class TableReader(ReplicaContext context, AcceptorTable table)
+{
+    private const int MaxHoldings = 1024;
+
+    /// <summary>Identifies this start of the acceptor, because the indexes of the rows change with each.</summary>
+    private readonly ulong _start = unchecked((ulong)context.Random($"{WPaxosRoles.Acceptor}-start").NextInt64());
+
+    /// <summary>The objects from this index on whose owner is no longer a voter.</summary>
+    public OrphansKnown FindOrphans(int index)
+    {
+        const int MaxRows = 8 * MaxHoldings;
+        var objects = new List<ObjectKey>();
+        var end = Math.Min(table.Objects, index + MaxRows);
+        for (; index < end && objects.Count < MaxHoldings; index++)
+        {
+            var key = table.KeyAt(index);
+            if (table.Find(key).Ballot is { IsZero: false } ballot && context.Quorums.IndexOf(ballot.Owner) < 0)
+            {
+                objects.Add(key);
+            }
+        }
+
+        return new OrphansKnown(objects, index < table.Objects ? index : null);
+    }
+
+    /// <summary>The next promises and votes for a joining voter, about as many as fit into the bytes.</summary>
+    public Holdings ReadHoldings(HoldingsRequest request, int bytes)
+    {
+        var objects = new List<Holding>();
+        var (index, after, room) = (request.Index, request.After, bytes);
+        while (index < table.Objects && objects.Count < MaxHoldings)
+        {
+            var key = table.KeyAt((int)index);
+            var (row, isFirst) = (table.Find(key), objects.Count == 0);
+            var holding = new Holding(key, row.Ballot, row.Truncated, []);
+            var (votes, isLast) = row.ReadVotes(after, room - holding.Size, atLeastOne: isFirst);
+            holding = holding with { Votes = votes };
+            room -= holding.Size;
+
+            // At least part of the first object is sent, whatever its size.
+            if (!isFirst && (room < 0 || (votes.Count == 0 && !isLast)))
+            {
+                break;
+            }
+
+            objects.Add(holding);
+            after = isLast ? 0 : votes[^1].Place.Slot;
+            if (!isLast)
+            {
+                break;
+            }
+
+            index++;
+        }
+
+        // An index past the end belongs to an earlier start, which the requester detects from the start ID.
+        return new Holdings(context.Self, request.Round, _start, request.Index, request.After,
+            index, after, index >= table.Objects, objects);
+    }
+}

@@ -1,0 +1,91 @@
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Acceptor;
+
+/// <summary>
+/// Finds the votes whose outcome is never announced, as after the failure of their proposer, and asks the router to
+/// have them decided.
+/// </summary>
+internal sealed class UndecidedVotes(
+    ReplicaContext context, WPaxosOptions options, AcceptorTable table, IWithTimers role, ITimeProvider clock)
+{
+    /// <summary>The most objects that the owners are asked to settle at a time.</summary>
+    private const int MaxUnsettled = 64;
+
+    /// <summary>Has one entry for each object whose votes are <see cref="ObjectVotes.IsTracked"/>.</summary>
+    private readonly Queue<TrackedObject> _tracked = new();
+    private readonly Random _random = context.Random(WPaxosRoles.Acceptor);
+
+    public int Count => _tracked.Count;
+
+    private TimeSpan Now => clock.MonotonicClock;
+
+    /// <summary>Call this after storing a vote in the row.</summary>
+    public void Track(ref AcceptorRow row, ObjectKey key)
+    {
+        if (row.Votes is { IsTracked: false } votes)
+        {
+            votes.IsTracked = true;
+            _tracked.Enqueue(new TrackedObject(key, row.Decided, row.Ballot, Now, NextDeadline()));
+            if (!role.Timers.IsTimerActive(CheckDue.Instance))
+            {
+                role.Timers.StartPeriodicTimer(CheckDue.Instance, CheckDue.Instance, options.ElectionTimeout);
+            }
+        }
+    }
+
+    /// <summary>The deadline is randomized, so that one replica takes the object over before the others try.</summary>
+    private TimeSpan NextDeadline() =>
+        Now + (4 * options.ElectionTimeout) + (4 * options.ElectionTimeout * _random.NextDouble());
+
+    /// <summary>Call this for each <see cref="CheckDue"/>.</summary>
+    public void ReportOverdue(IActorRef sender)
+    {
+        var unsettled = new List<ObjectKey>();
+        for (var left = _tracked.Count;
+            left > 0 && unsettled.Count < MaxUnsettled && _tracked.TryPeek(out var tracked) && tracked.Until <= Now;
+            left--)
+        {
+            _tracked.Dequeue();
+            ref var row = ref table.Row(tracked.Object);
+            if (row.Last > row.Decided)
+            {
+                var isUnchanged = row.Decided == tracked.Decided && row.Ballot == tracked.Ballot;
+                var since = isUnchanged ? tracked.Since : Now;
+                if (isUnchanged && !context.Saturation.MayBeQueued(since, Now))
+                {
+                    unsettled.Add(tracked.Object);
+                }
+
+                _tracked.Enqueue(new TrackedObject(tracked.Object, row.Decided, row.Ballot, since, NextDeadline()));
+            }
+            else if (row.Votes is { } votes)
+            {
+                votes.IsTracked = false;
+                row.Votes = votes.Count == 0 ? null : votes;
+            }
+        }
+
+        if (unsettled.Count > 0)
+        {
+            context.Role(WPaxosRoles.Owners).Tell(new Unsettled(unsettled), sender);
+        }
+
+        if (_tracked.Count == 0)
+        {
+            role.Timers.Cancel(CheckDue.Instance);
+        }
+    }
+
+    internal sealed record CheckDue : INoSerializationVerificationNeeded
+    {
+        public static readonly CheckDue Instance = new();
+    }
+
+    /// <summary>If the object is still in this state at the deadline, its proposer has abandoned it.</summary>
+    private readonly record struct TrackedObject(
+        ObjectKey Object, long Decided, Ballot Ballot, TimeSpan Since, TimeSpan Until);
+}

@@ -1,0 +1,76 @@
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Learner;
+
+/// <summary>Expires the results that the objects keep for the retries of their clients.</summary>
+internal sealed class ObjectResults
+{
+    private readonly ReplicaContext _context;
+    private readonly TimeSpan _retention;
+    private readonly ObjectStates _states;
+    private readonly Checkpointer _checkpointer;
+    private readonly IWithTimers _role;
+    private readonly ITimeProvider _clock;
+    private readonly ResultExpiry _expiry;
+
+    public ObjectResults(ReplicaContext context, WPaxosOptions options, ObjectStates states, Checkpointer checkpointer,
+        IWithTimers role, ITimeProvider clock)
+    {
+        (_context, _retention, _states) = (context, options.ResultRetention, states);
+        (_checkpointer, _role, _clock) = (checkpointer, role, clock);
+        _expiry = new ResultExpiry(_retention, () => clock.MonotonicClock, Expire);
+    }
+
+    public void Start() => _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, _retention);
+
+    /// <summary>Call this after each change of the object's state.</summary>
+    public void Note(ObjectKey key) => _expiry.Note(key, _states.ResultBytes(key));
+
+    public void OnExpiryDue()
+    {
+        RunExpiry();
+        _checkpointer.RewriteIfDue(_clock.MonotonicClock);
+        var pause = _expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_retention);
+        _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, pause);
+    }
+
+    /// <summary>
+    /// Expires results early if they take too much memory. Do not call this while a slot is executed, because the
+    /// objects of a transaction then have borrowed states.
+    /// </summary>
+    public void Limit()
+    {
+        if (_expiry.IsFull)
+        {
+            RunExpiry();
+        }
+    }
+
+    public void ExpireAll(ObjectKey key) => Expire(key, new ResultMark { CoversAll = true });
+
+    private void RunExpiry()
+    {
+        if (_expiry.Run() is > 0 and var bytes)
+        {
+            _context.Observer.ResultsExpired(_context.Self, bytes);
+        }
+    }
+
+    private int Expire(ObjectKey key, ResultMark mark)
+    {
+        _states.ExpireResults(key, mark);
+        if (mark.DroppedBytes > 0)
+        {
+            _checkpointer.OnResultsExpired(key, _clock.MonotonicClock);
+        }
+
+        return 0;
+    }
+
+    internal sealed record ExpiryDue : INoSerializationVerificationNeeded
+    {
+        public static readonly ExpiryDue Instance = new();
+    }
+}

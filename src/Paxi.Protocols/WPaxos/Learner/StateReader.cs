@@ -1,0 +1,76 @@
+using Akka.Actor;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.WPaxos.Learner;
+
+/// <summary>Serializes the states of objects for peers that lack them, and for transactions.</summary>
+internal sealed class StateReader(
+    ReplicaContext context, LearnerTable table, ObjectStates states, Ties ties, SlotExecutor executor,
+    ObjectResults results)
+{
+    /// <summary>An answer to a request for states ends with the one that takes it past this.</summary>
+    private const int MaxAnswerBytes = 4 << 20;
+
+    /// <summary>Sends states that a peer lacks. If they do not fit into one answer, the peer asks again.</summary>
+    public void OnStateRequest(StateRequest request)
+    {
+        var bytes = 0;
+        var count = Math.Min(request.Places.Count, StateFetch.MaxPerRequest);
+        for (var index = 0; index < count && bytes < MaxAnswerBytes; index++)
+        {
+            var place = table.Find(request.Places[index].Object);
+            if (place.Slot > request.Places[index].Slot)
+            {
+                var state = StateToSend(place.Object);
+                bytes += state.Length;
+                context.Links.Send(request.From, new ObjectState(context.Self, place, state));
+            }
+        }
+    }
+
+    private ReadOnlyMemory<byte> StateToSend(ObjectKey key)
+    {
+        var writer = new WireWriter();
+        WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
+        if (writer.Length > WPaxosWire.LargestPart)
+        {
+            // The proposer of the transaction checked the size with its own state, in which results may have expired.
+            results.ExpireAll(key);
+            writer.Clear();
+            WPaxosWire.WriteTied(key, states, ties.Of(key), writer);
+        }
+
+        return writer.WrittenMemory;
+    }
+
+    /// <summary>A trial run executes the command, and then restores the objects' states.</summary>
+    public void OnStatesQuery(StatesQuery query, IActorRef router, IActorRef learner)
+    {
+        foreach (var place in query.Places.Where(place => table.Executed(place.Object) > place.Slot))
+        {
+            // Another replica decided that slot. Its state arrived without the owner here being told.
+            router.Tell(new BallotSeen(place.Object, table.Find(place.Object).Ballot), learner);
+        }
+
+        if (query.Places.Any(place => table.Executed(place.Object) != place.Slot))
+        {
+            return;
+        }
+
+        ObjectKey[] objects = [.. query.Places.Select(static place => place.Object)];
+        var room = query.MostBytes;
+        ReadOnlyMemory<byte>[] before =
+            [.. objects.Select(executor.StateOf).TakeWhile(state => (room -= state.Length) >= 0)];
+        ReadOnlyMemory<byte>[]? after = null;
+        if (room >= 0 && query.Tried is { } command)
+        {
+            states.Try(objects, command);
+            after = Array.ConvertAll(objects, executor.StateOf);
+            executor.Replace(objects, before);
+        }
+
+        router.Tell(new StatesKnown(query.Number, room >= 0 ? before : null, after), learner);
+    }
+}
