@@ -18,10 +18,16 @@ internal sealed class KeyEntries
     private long _scans;
     private long _complete;
 
+    /// <summary>The last scan that had begun at the start of the current watch.</summary>
+    private long _watchedAfter = long.MaxValue;
+
     public IEnumerable<StoreEntry> Present => _rows.Values.Select(static row => row.Entry).OfType<StoreEntry>();
 
     /// <summary>Returns the number of a scan that is about to be sent.</summary>
     public long BeginScan() => ++_scans;
+
+    /// <summary>Call this with the first batch of each watch.</summary>
+    public void BeginWatch() => _watchedAfter = _scans;
 
     public void Apply(KeyChange change)
     {
@@ -70,7 +76,10 @@ internal sealed class KeyEntries
             return [];
         }
 
-        foreach (var entry in entries.Values.Where(entry => entry.ModRevision > 0 || _complete == 0))
+        // After a complete scan during the watch, every new key is reported. An unknown one was deleted before.
+        var addsKeys = _complete <= _watchedAfter;
+        foreach (var entry in entries.Values.Where(entry =>
+            (entry.ModRevision > 0 || _complete == 0) && (addsKeys || _rows.ContainsKey(entry.Key))))
         {
             Add(entry);
         }

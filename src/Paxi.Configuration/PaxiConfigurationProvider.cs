@@ -169,19 +169,25 @@ internal sealed class PaxiConfigurationProvider(PaxiConfigurationSource source) 
             var batches = client.WatchBatchesAsync(KeyRange.Prefix(_prefix), new WatchOptions(), disposed);
             await foreach (var batch in batches.ConfigureAwait(false))
             {
+                lock (_gate)
+                {
+                    if (isFirst)
+                    {
+                        _keys.BeginWatch();
+                    }
+
+                    foreach (var change in batch.Changes)
+                    {
+                        _keys.Apply(change);
+                    }
+                }
+
                 if (isFirst || batch.HasGap)
                 {
                     gaps.Writer.TryWrite(true);
                 }
 
                 isFirst = false;
-                lock (_gate)
-                {
-                    foreach (var change in batch.Changes)
-                    {
-                        _keys.Apply(change);
-                    }
-                }
 
                 Announce(Publish());
                 progressed();

@@ -113,6 +113,15 @@ public sealed class ConfigurationTests(ReplicaFixture replica) : IClassFixture<R
             [("created", 2L), ("newer", 4L), ("restored", 2L)],
             keys.Present.Select(static entry => (entry.Key, entry.ModRevision)).Order());
 
+        // A complete scan forgets the deletes, and from then on the watch reports every new key.
+        keys.BeginWatch();
+        keys.MergeComplete(keys.BeginScan(), Scanned());
+        keys.MergeLocal(keys.BeginScan(), Scanned(("deleted", 2)));
+        Assert.Empty(keys.Present);
+        keys.BeginWatch();
+        keys.MergeLocal(keys.BeginScan(), Scanned(("between watches", 2)));
+        Assert.Single(keys.Present);
+
         static StoreEntry Entry(string key, long revision) => new(key, default, 2, revision, 1, 0);
 
         static Dictionary<string, StoreEntry> Scanned(params (string Key, long Revision)[] entries) =>

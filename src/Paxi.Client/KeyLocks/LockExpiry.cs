@@ -29,7 +29,9 @@ internal static class LockExpiry
     public static bool IsOne(StoreCommand command) =>
         command is Conditional { When: [_, _], Then: [Put put], Else: [] }
         && put.Key.EndsWith(LockWrites.StateSuffix, StringComparison.Ordinal)
-        && LockRecord.Parse(put.Value) is { IsHeld: false } record && record.Value.Span.SequenceEqual(Mark);
+        && LockRecord.Parse(put.Value) is { } record && HasWritten(record);
+
+    public static bool HasWritten(LockRecord record) => !record.IsHeld && record.Value.Span.SequenceEqual(Mark);
 
     /// <summary>The same for a valid encoded command. It decodes only one that ends as an expiry does.</summary>
     public static bool IsOne(ReadOnlySpan<byte> body) =>

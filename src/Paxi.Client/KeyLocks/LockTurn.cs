@@ -53,9 +53,12 @@ internal sealed class LockTurn(LockView view, long id, bool waits)
 
     private Conditional? Withdrawal => _own is null ? null : view.Keys.RemoveClaim(Encoding.ASCII.GetBytes(_own));
 
-    /// <summary>Whether the wall clocks suggest that the claimant has had its time since the release.</summary>
-    private bool SeemsLapsed =>
-        view.Record is not { IsHeld: false } released || released.SeemsOlder(ClaimTimeout, view.Clock.WallTime);
+    /// <summary>
+    /// Whether the wall clocks suggest that the claimant has had its time since the release. An expired record has the
+    /// time of its last renewal.
+    /// </summary>
+    private bool SeemsLapsed => view.Record is not { IsHeld: false } released || released.SeemsOlder(
+        ClaimTimeout + (LockExpiry.HasWritten(released) ? released.TimeToLive : TimeSpan.Zero), view.Clock.WallTime);
 
     private long? DeferringSince =>
         _deferring is var (record, since) && (record?.IsSameWrite(view.Record) ?? view.Record is null) ? since : null;

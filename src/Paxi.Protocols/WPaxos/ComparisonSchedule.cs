@@ -10,6 +10,9 @@ namespace Paxi.Protocols.WPaxos;
 /// </summary>
 internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions options)
 {
+    /// <summary>The election timeouts that a replica allows for its connections to other zones after a start.</summary>
+    private const int ConnectTimeouts = 4;
+
     /// <summary>The last resort, for tables that are never seen to be equal.</summary>
     private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
 
@@ -21,6 +24,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     ];
 
     private (Peer Peer, TimeSpan Since, bool HadCaughtUp)? _running;
+    private TimeSpan? _connectedBy;
 
     /// <summary>The number of comparisons since the start.</summary>
     public long Count { get; private set; }
@@ -95,7 +99,11 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// <summary>Starts the next comparison if one is due.</summary>
     public void Continue(TimeSpan now)
     {
-        HasCompared |= _peers.Length == 0 || (Array.Exists(_peers, static peer => peer.IsCompared)
+        // Replicas that have restarted together may hear each other first, and have all missed the same writes.
+        _connectedBy ??= now + (ConnectTimeouts * options.ElectionTimeout);
+        var isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
+        HasCompared |= _peers.Length == 0 || (
+            Array.Exists(_peers, peer => peer.IsCompared && (isConnected || peer.HasCaughtUp))
             && !Array.Exists(_peers, static peer => peer.IsAwaited));
         if (_running is { Peer: { IsReachable: false } lost })
         {

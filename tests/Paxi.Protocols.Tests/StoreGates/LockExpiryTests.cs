@@ -153,6 +153,18 @@ public sealed class LockExpiryTests
         }
     }
 
+    [Fact]
+    public void After_an_expiry_a_try_leaves_the_lock_to_the_waiter_for_a_while()
+    {
+        using var store = new StoreCluster("wpaxos", TwoZones);
+        Assert.NotNull(Try(store));
+        store.Do<ConditionalResult>(Keys.Claim("0000000000000000000 0000000000000001"));
+        AwaitRelease(store);
+        Assert.Null(Try(store));
+        store.Advance(2.5);
+        Assert.NotNull(Try(store));
+    }
+
     private static LockTenure? Try(StoreCluster store) => Acquire(store, LockWait.ForTheDead, within: 0.1);
 
     /// <summary>As a new process, which has not seen the lock before.</summary>

@@ -126,6 +126,22 @@ public sealed class RepairTests
         Assert.Empty(watcher.Heard);
     }
 
+    /// <summary>The replicas of the zone hear each other first, and have all missed the write.</summary>
+    [Fact]
+    public void After_a_restart_of_a_zone_a_new_watch_waits_for_the_connections_to_the_others()
+    {
+        using var store = new StoreCluster("wpaxos", new ClusterOptions { Zones = 2 });
+        Put(store, "old");
+        store.SetCut(static replica => replica.Zone == 2, true);
+        Put(store, "new");
+        Assert.All(["2.1", "2.2", "2.3"], replica => store.Cluster.Node(replica).Restart());
+        var watcher = new KeyListener(store, KeyRange.All, replicas: ["2.1"]);
+        store.SetCut(static replica => replica.Zone == 2, false);
+        store.Advance(3);
+        Assert.True(watcher.HasBegun);
+        Assert.Empty(watcher.Heard);
+    }
+
     [Theory]
     [InlineData("a voter is down")]
     [InlineData("a zone is down")]

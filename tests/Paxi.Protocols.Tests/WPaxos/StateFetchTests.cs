@@ -29,6 +29,19 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
         Assert.Equal("0", Status("wanted"));
     }
 
+    /// <summary>The commands that name no object are in the log of the object with the empty name.</summary>
+    [Fact]
+    public void A_comparison_fetches_the_object_with_the_empty_name()
+    {
+        Tell(new CompareTables(Second));
+        Assert.Single(Sent<TableRequest>(Second));
+        var digests = new ulong[WPaxosWire.Buckets];
+        digests[7] = 1;
+        Receive(new TableDigests(Second, digests));
+        Receive(new TableEntries(Second, 7, IsLast: true, [At("", 1), At("x", 1)]));
+        Assert.Equal("2", Status("wanted"));
+    }
+
     /// <summary>A request has 64 objects. One of which nobody sends the state keeps no other one waiting.</summary>
     [Fact]
     public void An_object_without_an_answer_does_not_hold_up_the_others()

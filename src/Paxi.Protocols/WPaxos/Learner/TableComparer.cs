@@ -102,7 +102,7 @@ internal sealed class TableComparer(
         // A repeated request may be answered twice.
         if (_comparison is not { } comparison || entries.From != comparison.Peer
             || !comparison.Asked.TryGetValue(entries.Bucket, out var after)
-            || (entries.Places is [var first, ..] && first.Object <= after))
+            || (after.Length > 0 && entries.Places is [var first, ..] && first.Object <= after))
         {
             return;
         }
