@@ -7,7 +7,8 @@ namespace Paxi.TestKit.StoreRuns;
 /// Where each key has its own log: each event of a watch is a state that the key has really had, later than the start
 /// of the watch and than the previous event. A gap is reported exactly when revisions are left out.
 /// </summary>
-internal sealed class KeyWatchCheck(KeyHistory history) : Check
+/// <param name="history">Null where it cannot be observed, as on real processes.</param>
+internal sealed class KeyWatchCheck(KeyHistory? history) : Check
 {
     public const string Title = "watches of a key";
     public const string Manual = "docs/concepts/per-object-store.md, Watches";
@@ -48,7 +49,11 @@ internal sealed class KeyWatchCheck(KeyHistory history) : Check
 
     public void Received(int watcher, KeyChange change)
     {
-        CompareWithHistory(watcher, change);
+        if (history is not null)
+        {
+            CompareWith(history, watcher, change);
+        }
+
         var last = LastOf(watcher, change.Key);
         if (last > 0 && change.Revision <= last)
         {
@@ -68,10 +73,10 @@ internal sealed class KeyWatchCheck(KeyHistory history) : Check
         }
     }
 
-    private void CompareWithHistory(int watcher, KeyChange change)
+    private void CompareWith(KeyHistory known, int watcher, KeyChange change)
     {
         var (key, value) = (change.Key, change.Entry?.Text);
-        var index = history.Find(key, change.Revision, value, from: _reached.GetValueOrDefault((watcher, key)) + 1);
+        var index = known.Find(key, change.Revision, value, from: _reached.GetValueOrDefault((watcher, key)) + 1);
         if (index >= 0)
         {
             _reached[(watcher, key)] = index;

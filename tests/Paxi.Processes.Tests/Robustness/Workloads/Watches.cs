@@ -21,7 +21,7 @@ internal sealed class Watches : Workload
     {
         _events = Attach(new WatchEventCheck(round.Cluster.Topology.HasTotalOrder));
         _idle = Attach(new IdleKeyCheck());
-        _gaps = round.Cluster.Topology.HasTotalOrder ? null : Attach(new KeyWatchCheck());
+        _gaps = round.Cluster.Topology.HasTotalOrder ? null : Attach(new KeyWatchCheck(history: null));
     }
 
     /// <summary>Without a total order, a zone that is cut off as a whole keeps its watchers.</summary>
