@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.NetworkInformation;
+using Akka.Actor;
 using Akka.Configuration;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
@@ -68,6 +69,17 @@ public static class MemberChanges
         ? "changes of the members are switched off here; set paxi.epochs.changes = local or on to allow them"
         : "membership changes are accepted only from this replica's own machine; run the command there, "
             + "or set paxi.epochs.changes = on";
+
+    /// <summary>
+    /// Whether a replica accepts this request. A joining node asks from its own machine, so additions are accepted from
+    /// anywhere unless changes are off.
+    /// </summary>
+    /// <param name="own">The address of the replica.</param>
+    internal static bool Permits(this MemberChangeAccess access, ChangeMembers change, IActorRef sender, Address own) =>
+        access == MemberChangeAccess.On
+        || (access == MemberChangeAccess.Local && change.Remove.Count == 0)
+        || (!sender.IsNobody() && sender is not DeadLetterActorRef
+            && access.Allows(sender.Path.Address.Host, own.Host));
 
     /// <summary>Names are compared and never looked up: that would wait for a network, and let whoever answers for it
     /// decide.</summary>

@@ -1,18 +1,16 @@
 namespace Paxi.Actors.Replicas;
 
 /// <summary>Counts the failures of a replica's roles within a sliding window.</summary>
-internal sealed class RecentFailures
+internal sealed class RecentFailures(TimeSpan window)
 {
-    public const int WindowMinutes = 10;
-
-    /// <summary>The pause before each restart bounds the length.</summary>
+    /// <summary>Oldest first. The pause before each restart bounds the length.</summary>
     private readonly Queue<TimeSpan> _times = [];
 
-    /// <returns>The number of failures in the window, including this one.</returns>
+    /// <returns>The number of failures in the window that ends now, including this one.</returns>
     public int Add(TimeSpan now)
     {
         _times.Enqueue(now);
-        while (now - _times.Peek() > TimeSpan.FromMinutes(WindowMinutes))
+        while (now - _times.Peek() > window)
         {
             _times.Dequeue();
         }

@@ -8,15 +8,37 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
-using Paxi.Actors.StoreGates;
 
 namespace Paxi.Actors.Replicas;
 
 /// <summary>
-/// A node's replica, at <c>/user/replica</c>: starts the journal, the gateway and the protocol's roles, and stops them all together.
-/// A role that fails may have broken its state, so one failure restarts all of them from the journal;
-/// a journal that fails stops them for good, because a replica that cannot write must not answer. An injected crash does the same and starts them after its time.
+/// A node's replica, at <c>/user/replica</c>. It starts the journal, the epochs, the gateway and the protocol's roles,
+/// and stops them together. A role that fails may have an inconsistent state, so one failure restarts all of them from
+/// the journal. A journal that fails stops them permanently, because a replica that cannot write must not answer.
 /// </summary>
+/// <remarks>
+/// The replica is in one of these phases:
+/// <code>
+/// Phase           Waits for                                  Next phase
+/// OpeningJournal  a commit, after all earlier writes         RecordingMove if the address has changed; else as below
+/// RecordingMove   enough voters to store the move            Running or AwaitingVote, as Startup.Decide says
+/// AwaitingVote    an epoch in which it may act               Running; ChangingEpoch if earlier roles still stop
+/// Running         a new epoch, or the denial of its vote     ChangingEpoch, or AwaitingVote
+/// ChangingEpoch   the old roles to stop, and their writes    Running; AwaitingVote if its vote is denied
+/// Stopping        all children to stop                       Stopped
+/// Stopped         the pause before a restart, if any         OpeningJournal
+/// Failed          the time to retry, if any                  OpeningJournal
+///
+/// Event, in any phase                                        Next phase
+/// a role fails                                               Stopping, with a restart after 500 ms
+/// roles fail more than 8 times within 10 minutes             Failed, with a retry after 30 s
+/// the journal fails, or the state machine is outdated        Failed, without a retry
+/// the replica has diverged                                   Stopping, without a restart
+/// a crash is injected                                        Stopping, with a restart after the crash's duration
+/// </code>
+/// Only its retry ends the phase Failed. The first five phases, except Running, are reported as
+/// <see cref="ReplicaState.Starting"/>.
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "The tracked journal only wraps the store of the host.")]
 public sealed class ReplicaActor : UntypedActor, IWithTimers
 {
@@ -26,62 +48,63 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// </summary>
     public const int MaxRestarts = 8;
 
-    private static readonly TimeSpan RestartPause = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(30);
+    private const string NotRunning = "the replica is not running";
 
-    private readonly RecentFailures _failures = new();
-    private readonly RepairFlag _underRepair = new();
-    private readonly LinkSaturation _saturation = new();
-    private readonly HashedLogs _hashedLogs = new();
-    private readonly TrackedJournal _tracked;
-    private readonly DiskWatch _disk;
+    private static readonly TimeSpan s_restartWindow = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan s_restartPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_retryInterval = TimeSpan.FromSeconds(30);
+
     private readonly ReplicaStart _start;
     private readonly IActorRef _links;
-    private readonly SeededRandom _random;
-    private readonly MemberChangeAccess _changes;
-    private readonly StopState _stop;
-    private readonly List<IActorRef> _children = [];
-    private readonly List<IActorRef> _roles = [];
+    private readonly TrackedJournal _tracked;
+    private readonly DiskWatch _disk;
+    private readonly ContextFactory _contexts;
+    private readonly MemberChangeAccess _changeAccess;
+    private readonly StopState _orderlyStop;
+    private readonly RecentFailures _failures = new(s_restartWindow);
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private ReplicaState _state = ReplicaState.Starting;
-    private DivergenceGuard? _guard;
 
-    /// <summary>Continues a start that waits until the other voters have recorded a move.</summary>
-    private Action? _afterMove;
-    private IActorRef? _journal;
-    private IActorRef? _epochs;
-    private ReplicaContext? _context;
+    /// <summary>The children that have not terminated, in the order of their start. Empty in OpeningJournal.</summary>
+    private readonly List<IActorRef> _children = [];
+
+    /// <summary>Those children that belong to one epoch: all but the journal and the epochs.</summary>
+    private readonly List<IActorRef> _roles = [];
+
+    /// <summary>Changed only by <see cref="Enter"/>.</summary>
+    private Phase _phase = new OpeningJournal("");
+
+    /// <summary>The newest durable epoch, or that of the configuration. Running roles belong to it.</summary>
     private Epoch _epoch;
-    private EpochChanged? _next;
-    private TimeSpan? _startAfter;
-    private string _reason = "";
-    private bool _isWaiting;
-    private ulong _starts;
+
+    /// <summary>Set once, at the start. Null if the journal could not be read then.</summary>
+    private DivergenceGuard? _guard;
 
     public ReplicaActor(ReplicaStart start, IActorRef links)
     {
-        _start = start;
-        _links = links;
+        (_start, _links, _epoch) = (start, links, start.FirstEpoch);
         _tracked = new TrackedJournal(start.Store);
         _disk = new DiskWatch(start.Self, start.Settings.GetTimeSpan("election-timeout"), _log);
-        _epoch = start.FirstEpoch;
-        _random = new SeededRandom(start.Seed);
-        _changes = MemberChanges.Read(start.Settings);
-        _stop = new StopState(Self, start.Protocol);
+        _contexts = new ContextFactory(start, links, _tracked, _disk, Context.System.Scheduler);
+        _changeAccess = MemberChanges.Read(start.Settings);
+        _orderlyStop = new StopState(Self, start.Protocol);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    private ReplicaContext? RunningRoles => _state == ReplicaState.Running ? _context : null;
+    private static Address OwnAddress => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
 
-    public static Props Props(ReplicaStart start, IActorRef links) => Akka.Actor.Props.Create(() => new ReplicaActor(start, links));
+    /// <summary>Null unless the roles run.</summary>
+    private ReplicaContext? RunningRoles => (_phase as Running)?.Roles;
+
+    public static Props Props(ReplicaStart start, IActorRef links) =>
+        Akka.Actor.Props.Create(() => new ReplicaActor(start, links));
 
     protected override void PreStart()
     {
         try
         {
-            var address = _start.Address ?? ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.HostPort();
-            _tracked.Start(_random.Fork("run").NextUInt64(), address, mayHaveMoved: _start.Joins);
+            var nonce = _contexts.Random.Fork("run").NextUInt64();
+            _tracked.Start(nonce, _start.Address ?? OwnAddress.HostPort(), mayHaveMoved: _start.Joins);
         }
         catch (JournalException damage)
         {
@@ -90,147 +113,23 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
 
         var self = Self;
-        _guard = new DivergenceGuard(_start.Self, _tracked, _hashedLogs, found => self.Tell(found))
+        _guard = new DivergenceGuard(_start.Self, _tracked, _contexts.HashedLogs, found => self.Tell(found))
         {
             CanStore = _disk.CanStore,
             StartedAt = Context.System.Scheduler.MonotonicClock,
             MaxSilence = EpochOptions.Create(_start.Settings).MaxSilence,
         };
-        AwaitStore();
+        OpenJournal();
     }
 
-    protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(-1, Timeout.Infinite, failure =>
-    {
-        if (failure.GetBaseException() is OutdatedMachineException outdated)
-        {
-            Self.Tell(new Outdated(outdated.Message));
-            return Directive.Stop;
-        }
-
-        _log.Error(failure, "a role of replica {0} failed", _start.Self);
-        Self.Tell(new RoleFailed(CauseOf(failure)));
-        return Directive.Stop;
-    }, loggingEnabled: false);
+    protected override SupervisorStrategy SupervisorStrategy() =>
+        new OneForOneStrategy(-1, Timeout.Infinite, OnChildFailed, loggingEnabled: false);
 
     protected override void OnReceive(object message)
     {
-        switch (message)
+        if (!TryHandleEvent(message) && !TryHandleRequest(message))
         {
-            case StoreReady ready when _state == ReplicaState.Starting:
-                StartAll(ready);
-                break;
-            case EpochChanged changed:
-                Change(changed);
-                break;
-            case VoteDenied denied:
-                LinksActor.SetFormerCluster(Context.System, denied.FormerCluster);
-                Deny(denied.Reason);
-                break;
-            case Persisted { Token: EpochChanged } when _next is not null:
-                StartRoles();
-                break;
-            case GuardEvent found:
-                OnGuardEvent(found);
-                break;
-            case Persisted { Token: GuardEvent or DiskProbe }:
-                break;
-            case EpochRequest when !_isWaiting:
-                Sender.Tell(EpochView.Of(_epoch));
-                break;
-            case EpochRequest:
-                break;
-            case ChangeMembers change when !MayChange(change):
-                Sender.Tell(new ChangeEnded(EpochView.Of(_epoch), _changes.Refusal()));
-                break;
-            case ChangeMembers change when _epochs is not null && !_isWaiting && _start.Protocol.ChangesMembers:
-                _epochs.Forward(change);
-                break;
-            case ChangeMembers:
-                Sender.Tell(new ChangeEnded(EpochView.Of(_epoch), _epochs is null || _isWaiting ? "the replica is not running" : $"{_start.Protocol.Name} cannot change its members"));
-                break;
-            case OwnerQuery query when _state == ReplicaState.Running:
-                Context.Child(KernelRoles.Gateway).Forward(query);
-                break;
-            case OwnerQuery:
-                Sender.Tell(new OwnerAnswer(null, Ballot.Zero));
-                break;
-            case ChangeQuota change when _state == ReplicaState.Running:
-                Context.Child(KernelRoles.Gateway).Forward(change);
-                break;
-            case ChangeQuota:
-                Sender.Tell(new QuotaChanged("the replica is not running"));
-                break;
-            case TransferLeadership when !_start.Protocol.TransfersLeadership:
-                Sender.Tell(new TransferResult(TransferOutcome.NotSupported, null));
-                break;
-            case TransferLeadership when _state == ReplicaState.Running:
-                _context!.Role(_start.Protocol.ProposerRole).Forward(message);
-                break;
-            case TransferLeadership:
-                Sender.Tell(new TransferResult(TransferOutcome.NotLeader, null));
-                break;
-            case HandOver:
-                _stop.OnHandOver(Sender, RunningRoles, isChangingEpoch: _next is not null);
-                break;
-            case HandedOver:
-                _stop.OnHandedOver();
-                break;
-            case GatewayActor.RedirectClients:
-                _stop.RedirectClients(RunningRoles);
-                break;
-            case KeysQuery keys:
-                ListKeys(keys);
-                break;
-            case CheckpointRequest when _state == ReplicaState.Running && _start.Protocol.CheckpointRole is { } role:
-                _context!.Role(role).Forward(message);
-                break;
-            case CheckpointRequest:
-                Sender.Tell(message);
-                break;
-            case RoleFailed failed when _state == ReplicaState.Running || _next is not null || _isWaiting:
-                Restart(failed.Reason);
-                break;
-            case Outdated outdated:
-                Fail(outdated.Reason);
-                break;
-            case JournalFailed failed:
-                Fail(failed.Fault.Message);
-                break;
-            case InjectFault { Fault: CrashFault crash } inject:
-                Crash(crash);
-                Sender.Tell(new FaultInjected(inject.Fault));
-                break;
-            case InjectFault inject:
-                _links.Tell(inject);
-                Sender.Tell(new FaultInjected(inject.Fault));
-                break;
-            case Terminated terminated:
-                Gone(terminated.ActorRef);
-                break;
-            case StartAgain when _state == ReplicaState.Stopped:
-                AwaitStore();
-                break;
-            case RetryDue when _children.Count == 0:
-                Timers.Cancel(RetryDue.Instance);
-                AwaitStore();
-                break;
-            case DiskProbe:
-                ProbeDisk();
-                break;
-            case StatusRequest:
-                StartDiskProbes();
-                var (state, reason) = (_state == ReplicaState.Running || _afterMove is not null)
-                    && _guard!.Objection is { } objection
-                    ? (ReplicaState.Starting, objection)
-                    : (_state, _reason);
-                var health = state == ReplicaState.Running ? new HealthRules(_start.Protocol, _context!, _disk) : null;
-                Context.ActorOf(StatusCollector
-                    .Props(_start.Self, state, reason, [_links, .. _children], Sender, health)
-                    .WithDispatcher(Dispatchers.Roles));
-                break;
-            default:
-                Unhandled(message);
-                break;
+            Unhandled(message);
         }
     }
 
@@ -238,56 +137,532 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private static string CauseOf(Exception failure) =>
         failure is JournalException || failure.InnerException is not { } inner ? failure.Message : CauseOf(inner);
 
-    /// <summary>The probes serve the health checks, so they start with the first request for the status.</summary>
-    private void StartDiskProbes()
+    /// <summary>Handles the messages that can change the phase.</summary>
+    private bool TryHandleEvent(object message)
     {
-        if (!_tracked.IsVolatile && !Timers.IsTimerActive(DiskProbe.Instance))
+        switch (message)
         {
-            Timers.StartPeriodicTimer(DiskProbe.Instance, DiskProbe.Instance, DiskWatch.ProbeInterval);
+            case JournalOpened opened when _phase is OpeningJournal:
+                OnJournalOpened(opened);
+                break;
+            case GuardEvent found:
+                OnGuardEvent(found);
+                break;
+            case EpochChanged changed:
+                OnEpochChanged(changed);
+                break;
+            case Persisted persisted when _phase is ChangingEpoch changing
+                && ReferenceEquals(persisted.Token, changing.Change):
+                StartRoles(changing.Journal, changing.Epochs, changing.Previous);
+                break;
+            case Persisted:
+                break;
+            case VoteDenied denied:
+                OnVoteDenied(denied);
+                break;
+            case RoleFailed failed when _phase is WithJournal:
+                Restart(failed.Reason);
+                break;
+            case MachineOutdated outdated:
+                Fail(outdated.Reason);
+                break;
+            case JournalFailed failed:
+                Fail(failed.Fault.Message);
+                break;
+            case InjectFault { Fault: CrashFault crash }:
+                Stop(new Stopping("crashed by a fault injection", crash.For > TimeSpan.Zero ? crash.For : null));
+                Sender.Tell(new FaultInjected(crash));
+                break;
+            case Terminated terminated:
+                OnTerminated(terminated.ActorRef);
+                break;
+            case RestartDue when _children.Count == 0:
+                OpenJournal();
+                break;
+            default:
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Leaving a phase cancels its timer.</summary>
+    private void Enter(Phase next)
+    {
+        Timers.Cancel(RestartDue.Instance);
+        _phase = next;
+        switch (next)
+        {
+            case Stopped { RestartAfter: { } pause }:
+                Timers.StartSingleTimer(RestartDue.Instance, RestartDue.Instance, pause);
+                break;
+            case Failed { Retries: true }:
+                // Periodic, because a retry is skipped while a child has not stopped.
+                Timers.StartPeriodicTimer(RestartDue.Instance, RestartDue.Instance, s_retryInterval);
+                break;
         }
     }
 
-    /// <summary>An idle replica would otherwise stay healthy on a hung disk. A running commit needs no probe.</summary>
-    private void ProbeDisk()
+    // Starting.
+
+    /// <summary>Commits the record of this run. Commits are ordered, so earlier roles' writes precede it.</summary>
+    private void OpenJournal()
     {
-        if (_state == ReplicaState.Running && _disk.Timer?.Age == TimeSpan.Zero)
-        {
-            _tracked.ForceNextSync();
-            _journal!.Tell(new Persist([], DiskProbe.Instance));
-        }
+        Enter(new OpeningJournal(_phase.Reason));
+        var self = Self;
+        _tracked.Commit([], fault => self.Tell(new JournalOpened(fault)));
     }
+
+    private void OnJournalOpened(JournalOpened opened)
+    {
+        if (opened.Fault is { } fault)
+        {
+            Fail(fault.Message);
+            return;
+        }
+
+        StartupFacts facts;
+        try
+        {
+            facts = ReadStartupFacts();
+            _tracked.Identify(facts.JournalId);
+        }
+        catch (JournalException damage)
+        {
+            Fail(damage.Message);
+            return;
+        }
+
+        var (startup, identity) = (Startup.Decide(facts), facts.Stored?.Identity);
+        _epoch = startup.Epoch;
+        if (_epoch.Number == _start.FirstEpoch.Number && !_epoch.Voters.SequenceEqual(_start.FirstEpoch.Voters))
+        {
+            _log.Warning(
+                "The configuration and the journal of {0} list different voters. The journal takes precedence: {1}",
+                _start.Self, _epoch);
+        }
+
+        if (_tracked.StopReason is { } divergence)
+        {
+            StartLinksWithoutRoles(identity, _epoch);
+            StopAsDiverged(divergence);
+            return;
+        }
+
+        _disk.Timer = new SyncTimer(Context.System.Scheduler);
+        var journal = StartChild(JournalActor.Props(_tracked, Self, _disk.Timer), KernelRoles.Journal);
+        if (_tracked.MovedFrom is not { } address)
+        {
+            StartEpochs(journal, startup, identity);
+            return;
+        }
+
+        Enter(new RecordingMove(journal, startup, identity,
+            $"has moved from {address}, and waits until enough voters can record that. If this lasts, start the "
+            + "voters that are down, or return to the original. Keep this data directory until the replica serves"));
+        _log.Warning("Replica {0} {1}.", _start.Self, _phase.Reason);
+        StartLinksWithoutRoles(identity, _start.FirstEpoch.Number > _epoch.Number ? _start.FirstEpoch : _epoch);
+    }
+
+    private StartupFacts ReadStartupFacts() => new(_start.Self, _start.FirstEpoch, _start.Quorums.Members)
+    {
+        Joins = _start.Joins,
+        IsVolatile = _start.Store.IsVolatile,
+        Stored = EpochJournal.Find(_start.Store),
+        JournalId = EpochJournal.FindId(_start.Store),
+    };
 
     private void OnGuardEvent(GuardEvent found)
     {
         switch (found)
         {
+            case GuardEvent.MoveAnnounced when _phase is RecordingMove move:
+                Enter(move with
+                {
+                    Reason = "is announcing its move to the other voters. "
+                        + "From now on, only this data directory is valid",
+                });
+                _log.Warning("Replica {0} {1}.", _start.Self, _phase.Reason);
+                break;
+            case GuardEvent.MoveRecorded when _phase is RecordingMove move:
+                StartEpochs(move.Journal, move.Startup, move.Identity);
+                break;
+            case GuardEvent.CommitWanted when _phase is WithJournal phase:
+                phase.Journal.Tell(new Persist([], found));
+                break;
             case GuardEvent.Disputed(var peer, var reason):
                 _log.Warning("Replica {0} ignores {1}: {2}.", _start.Self, peer, reason);
                 _start.Observer.Disputes(_start.Self, peer, reason);
                 break;
-            case GuardEvent.Diverged diverged:
-                _tracked.Stop(diverged.Reason);
-                StopForGood(diverged.Reason);
-                break;
-            case GuardEvent.CommitWanted when _children.Contains(_journal!):
-                _journal.Tell(new Persist([], found));
-                break;
-            case GuardEvent.MoveAnnounced when _afterMove is not null:
-                _reason = "is announcing its move to the other voters. From now on, only this data directory is valid";
-                _log.Warning("Replica {0} {1}.", _start.Self, _reason);
-                break;
-            case GuardEvent.MoveRecorded when _afterMove is { } goOn:
-                (_afterMove, _isWaiting) = (null, false);
-                goOn();
+            case GuardEvent.Diverged(var reason):
+                _tracked.Stop(reason);
+                StopAsDiverged(reason);
                 break;
         }
     }
 
-    /// <summary>Not as a failure: a supervisor would restart the process, which hides its metrics.</summary>
-    private void StopForGood(string reason)
+    /// <summary>Starts the epochs actor, and the roles too if the replica has nothing to wait for.</summary>
+    /// <param name="identity">That of the stored epoch, if there is one.</param>
+    private void StartEpochs(IActorRef journal, Startup startup, DeploymentIdentity? identity)
+    {
+        if (startup.Wait != StartupWait.None)
+        {
+            StartLinksWithoutRoles(identity, _epoch);
+        }
+
+        var (context, links) = _contexts.CreateForEpochs(startup, journal);
+        var options = EpochOptions.Create(_start.Settings, _start.Protocol.LeavesOutAfter(_start.Settings));
+        var epochs = StartChild(EpochsActor.Props(context, options, _start.Rules), KernelRoles.Epochs);
+        context.Add(KernelRoles.Epochs, epochs);
+        links.Attach(context);
+        _links.Tell(new LinksActor.AttachEpochs(epochs));
+        if (startup.Wait == StartupWait.None)
+        {
+            StartRoles(journal, epochs, previous: null);
+            return;
+        }
+
+        Enter(new AwaitingVote(journal, epochs, Previous: null, startup.Wait == StartupWait.ClusterIds
+            ? "is asking the other replicas in its configuration for their cluster ID"
+            : "waits to learn whether it has voted before; a majority of the voters must be reachable"));
+    }
+
+    /// <summary>Lets the replica exchange stamps and epochs with peers that have the same configuration.</summary>
+    private void StartLinksWithoutRoles(DeploymentIdentity? identity, Epoch epoch)
+    {
+        var configured = new Epoch(1, _start.Quorums.Members);
+        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), epoch.Members)
+        {
+            Cluster = identity?.Id ?? 0,
+            Guard = _guard,
+            Voters = epoch.Members,
+            Identity = identity,
+        });
+    }
+
+    /// <param name="previous">The context of the epoch that has just ended; null for any other start.</param>
+    private void StartRoles(IActorRef journal, IActorRef epochs, ReplicaContext? previous)
+    {
+        var (context, links) = _contexts.CreateForRoles(_epoch, journal, previous);
+        Enter(new Running(journal, epochs, context));
+        _start.Position.Follow(context.StoreMonitor);
+        _start.Observer.Began(_start.Self, _epoch, context.Quorums);
+        _links.Tell(new LinksActor.StartRoles(
+            _contexts.Starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members)
+        {
+            Cluster = _epoch.Identity?.Id ?? 0,
+            Guard = _guard,
+            Voters = _epoch.Members,
+            Identity = _epoch.Identity,
+        });
+        context.Add(KernelRoles.Journal, journal);
+        context.Add(KernelRoles.Epochs, epochs);
+        var gateway = StartRole(
+            context, GatewayActor.Props(context, _start.Protocol, _start.Transport), KernelRoles.Gateway);
+        if (context.MachineMonitor is { } monitor)
+        {
+            monitor.ForgetFull();
+            monitor.Role = StartRole(context, MachineActor.Props(context), KernelRoles.Machine);
+        }
+
+        var ofProtocol = context with { Journal = new ProtocolJournal(context.Journal) };
+        foreach (var role in _start.Protocol.Roles)
+        {
+            StartRole(context, role.Props(ofProtocol), role.Name);
+        }
+
+        links.Attach(context);
+        foreach (var role in _roles.Where(role => role != gateway))
+        {
+            role.Tell(RolesStarted.Instance);
+        }
+
+        _orderlyStop.OnRolesStarted(context);
+        _links.Tell(new LinksActor.AttachRoles(context));
+    }
+
+    private IActorRef StartRole(ReplicaContext context, Props props, string name)
+    {
+        var role = StartChild(props, name);
+        context.Add(name, role);
+        _roles.Add(role);
+        return role;
+    }
+
+    private IActorRef StartChild(Props props, string name)
+    {
+        var child = Context.ActorOf(props.WithDispatcher(Dispatchers.Roles), name);
+        Context.Watch(child);
+        _children.Add(child);
+        return child;
+    }
+
+    // Changing the epoch.
+
+    /// <summary>
+    /// The roles stop, their writes become durable, and they start again from the journal with the new quorums. So
+    /// everything that one start of the roles sends and believes belongs to one epoch, and phase 1 is repeated.
+    /// </summary>
+    private void OnEpochChanged(EpochChanged changed)
+    {
+        // In ChangingEpoch, this is all that is needed: the next roles start in the newest epoch.
+        _epoch = changed.Epoch;
+        switch (_phase)
+        {
+            case AwaitingVote { Previous: { } previous } waiting when _roles.Count > 0:
+                Enter(new ChangingEpoch(waiting.Journal, waiting.Epochs, previous, changed, waiting.Reason));
+                break;
+            case AwaitingVote waiting:
+                StartRoles(waiting.Journal, waiting.Epochs, previous: null);
+                break;
+            case Running running:
+                Enter(new ChangingEpoch(
+                    running.Journal, running.Epochs, running.Roles, changed, $"epoch {_epoch.Number} begins"));
+                _links.Tell(LinksActor.PauseRoles.Instance);
+                running.Roles.EndEpoch();
+
+                // The gateway stops by itself when the links have told it that no request follows.
+                _roles.FindAll(static role => role.Path.Name != KernelRoles.Gateway).ForEach(Context.Stop);
+                break;
+        }
+    }
+
+    private void OnVoteDenied(VoteDenied denied)
+    {
+        LinksActor.SetFormerCluster(Context.System, denied.FormerCluster);
+        switch (_phase)
+        {
+            case Running running:
+                _links.Tell(LinksActor.DetachRoles.Instance);
+                _roles.ForEach(Context.Stop);
+                Enter(new AwaitingVote(running.Journal, running.Epochs, running.Roles, denied.Reason));
+                break;
+            case ChangingEpoch changing:
+                Enter(new AwaitingVote(changing.Journal, changing.Epochs, changing.Previous, denied.Reason));
+                break;
+            case AwaitingVote waiting:
+                Enter(waiting with { Reason = denied.Reason });
+                break;
+        }
+    }
+
+    private void OnTerminated(IActorRef child)
+    {
+        _children.Remove(child);
+        _roles.Remove(child);
+        if (_phase is ChangingEpoch changing && _roles.Count == 0)
+        {
+            // The journal answers in order, so its answer means that all writes of the old roles are durable.
+            changing.Journal.Tell(new Persist([], changing.Change));
+        }
+
+        CompleteStopIfDone();
+    }
+
+    // Stopping.
+
+    private Directive OnChildFailed(Exception failure)
+    {
+        if (failure.GetBaseException() is OutdatedMachineException outdated)
+        {
+            Self.Tell(new MachineOutdated(outdated.Message));
+        }
+        else
+        {
+            _log.Error(failure, "a role of replica {0} failed", _start.Self);
+            Self.Tell(new RoleFailed(CauseOf(failure)));
+        }
+
+        return Directive.Stop;
+    }
+
+    private void Restart(string reason)
+    {
+        var failures = _failures.Add(Context.System.Scheduler.MonotonicClock);
+        if (failures <= MaxRestarts)
+        {
+            Stop(new Stopping(reason, s_restartPause));
+            return;
+        }
+
+        Fail(
+            $"its roles failed {failures} times within {s_restartWindow.TotalMinutes:0} minutes, and it tries again "
+            + $"in {s_retryInterval.TotalSeconds:0} s; the last error was: {reason}",
+            retries: true);
+    }
+
+    /// <summary>This is not a failure, because a service manager would then restart the process in a loop.</summary>
+    private void StopAsDiverged(string reason)
     {
         _log.Error("{0}", reason);
-        Stop(ReplicaState.Stopping, reason, null);
+        Stop(new Stopping(reason, RestartAfter: null));
+    }
+
+    private void Fail(string reason, bool retries = false)
+    {
+        _log.Error("Replica {0} has stopped serving: {1}", _start.Self, reason);
+        if (_phase is Failed { Retries: true })
+        {
+            // A journal that fails while the roles are stopping must not be used again.
+            Enter(new Failed(reason, retries));
+        }
+
+        Stop(new Failed(reason, retries));
+    }
+
+    /// <param name="next">Stopping or Failed.</param>
+    private void Stop(Phase next)
+    {
+        if (_phase is Failed)
+        {
+            return;
+        }
+
+        Enter(next);
+        _disk.Timer = null;
+        _links.Tell(LinksActor.DetachRoles.Instance);
+        _children.ForEach(Context.Stop);
+        CompleteStopIfDone();
+    }
+
+    private void CompleteStopIfDone()
+    {
+        if (_phase is not Stopping stopping || _children.Count > 0)
+        {
+            return;
+        }
+
+        if (_tracked.StopReason is not null)
+        {
+            // Stores the reason. If this write is lost, the peers stop the replica again after its next start.
+            _tracked.Commit([], static _ => { });
+        }
+
+        Enter(new Stopped(stopping.Reason, stopping.RestartAfter));
+    }
+
+    // Requests.
+
+    /// <summary>Handles the messages that never change the phase.</summary>
+    private bool TryHandleRequest(object message)
+    {
+        var (roles, protocol) = (RunningRoles, _start.Protocol);
+        switch (message)
+        {
+            case StatusRequest:
+                ReportStatus();
+                break;
+            case DiskProbe:
+                ProbeDisk();
+                break;
+            case EpochRequest when _phase is RecordingMove or AwaitingVote:
+                // Its epoch may not be the cluster's.
+                break;
+            case EpochRequest:
+                Sender.Tell(EpochView.Of(_epoch));
+                break;
+            case ChangeMembers change:
+                OnChangeMembers(change);
+                break;
+            case OwnerQuery:
+                ForwardOrAnswer(message, KernelRoles.Gateway, new OwnerAnswer(null, Ballot.Zero));
+                break;
+            case ChangeQuota:
+                ForwardOrAnswer(message, KernelRoles.Gateway, new QuotaChanged(NotRunning));
+                break;
+            case TransferLeadership when !protocol.TransfersLeadership:
+                Sender.Tell(new TransferResult(TransferOutcome.NotSupported, null));
+                break;
+            case TransferLeadership:
+                ForwardOrAnswer(message, protocol.ProposerRole, new TransferResult(TransferOutcome.NotLeader, null));
+                break;
+            case CheckpointRequest:
+                ForwardOrAnswer(message, protocol.CheckpointRole, message);
+                break;
+            case KeysQuery keys:
+                ListKeys(keys);
+                break;
+            case HandOver:
+                _orderlyStop.OnHandOver(Sender, roles, isChangingEpoch: _phase is ChangingEpoch);
+                break;
+            case HandedOver:
+                _orderlyStop.OnHandedOver();
+                break;
+            case GatewayActor.RedirectClients:
+                _orderlyStop.RedirectClients(roles);
+                break;
+            case InjectFault inject:
+                _links.Tell(inject);
+                Sender.Tell(new FaultInjected(inject.Fault));
+                break;
+            default:
+                return false;
+        }
+
+        return true;
+    }
+
+    /// <param name="role">Null if the protocol has no role for this request.</param>
+    /// <param name="answer">The answer if no such role is running.</param>
+    private void ForwardOrAnswer(object request, string? role, object answer)
+    {
+        if (role is not null && RunningRoles is { } roles)
+        {
+            roles.Role(role).Forward(request);
+        }
+        else
+        {
+            Sender.Tell(answer);
+        }
+    }
+
+    private void ReportStatus()
+    {
+        // The probes serve the health checks, so they start with the first request for the status.
+        if (!_tracked.IsVolatile && !Timers.IsTimerActive(DiskProbe.Instance))
+        {
+            Timers.StartPeriodicTimer(DiskProbe.Instance, DiskProbe.Instance, DiskWatch.ProbeInterval);
+        }
+
+        var objection = _phase is Running or RecordingMove ? _guard?.Objection : null;
+        var (state, reason) = objection is null ? (_phase.State, _phase.Reason) : (ReplicaState.Starting, objection);
+        var health = objection is null && RunningRoles is { } roles
+            ? new HealthRules(_start.Protocol, roles, _disk)
+            : null;
+        Context.ActorOf(StatusCollector.Props(_start.Self, state, reason, [_links, .. _children], Sender, health)
+            .WithDispatcher(Dispatchers.Roles));
+    }
+
+    /// <summary>An idle replica would otherwise stay healthy on a hung disk. A running commit needs no probe.</summary>
+    private void ProbeDisk()
+    {
+        if (_phase is Running running && _disk.Timer?.Age == TimeSpan.Zero)
+        {
+            _tracked.ForceNextSync();
+            running.Journal.Tell(new Persist([], DiskProbe.Instance));
+        }
+    }
+
+    private void OnChangeMembers(ChangeMembers change)
+    {
+        if (!_changeAccess.Permits(change, Sender, OwnAddress))
+        {
+            Refuse(_changeAccess.Refusal());
+        }
+        else if (_phase is not WithEpochs phase || phase is AwaitingVote)
+        {
+            Refuse(NotRunning);
+        }
+        else if (!_start.Protocol.ChangesMembers)
+        {
+            Refuse($"{_start.Protocol.Name} cannot change its members");
+        }
+        else
+        {
+            phase.Epochs.Forward(change);
+        }
+
+        void Refuse(string reason) => Sender.Tell(new ChangeEnded(EpochView.Of(_epoch), reason));
     }
 
     private void ListKeys(KeysQuery query)
@@ -297,403 +672,77 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             query.Refuse($"{_start.Protocol.Name} lists no keys");
         }
-        else if (_state != ReplicaState.Running)
+        else if (RunningRoles is not { } roles)
         {
-            query.Refuse("the replica is not running");
+            query.Refuse(NotRunning);
         }
         else
         {
-            query.AlsoAsk(_context!.Role(role));
+            query.AlsoAsk(roles.Role(role));
         }
 
         query.PassOn(Sender);
     }
 
-    /// <summary>
-    /// A commit that stores the run: when it is done, so is everything that earlier roles had handed over.
-    /// </summary>
-    private void AwaitStore()
-    {
-        _state = ReplicaState.Starting;
-        var self = Self;
-        _tracked.Commit([], fault => self.Tell(new StoreReady(fault)));
-    }
+    // The phases.
 
-    private void StartAll(StoreReady ready)
-    {
-        if (ready.Fault is not null)
-        {
-            Fail(ready.Fault.Message);
-            return;
-        }
+    /// <param name="State">How the phase is reported.</param>
+    /// <param name="Reason">Why the roles do not run; empty if they do, and at the first start.</param>
+    private abstract record Phase(ReplicaState State, string Reason);
 
-        Epoch? known;
-        bool acts;
-        try
-        {
-            known = EpochJournal.Find(_start.Store);
-            var id = EpochJournal.FindId(_start.Store);
-            acts = known is not null && (!known.Members.Contains(_start.Self) || known.Seats(_start.Self, id));
-            _tracked.Identify(id);
-        }
-        catch (JournalException damage)
-        {
-            Fail(damage.Message);
-            return;
-        }
+    /// <summary>A phase in which the journal actor runs.</summary>
+    private abstract record WithJournal(IActorRef Journal, ReplicaState State, string Reason) : Phase(State, Reason);
 
-        _epoch = known ?? _start.FirstEpoch;
-        if (_epoch.Number == _start.FirstEpoch.Number && !_epoch.Voters.SequenceEqual(_start.FirstEpoch.Voters))
-        {
-            _log.Warning(
-                "The configuration and the journal of {0} list different voters. The journal takes precedence: {1}",
-                _start.Self, _epoch);
-        }
+    /// <summary>A phase in which the epochs actor runs too. It outlives the roles of each epoch.</summary>
+    private abstract record WithEpochs(IActorRef Journal, IActorRef Epochs, ReplicaState State, string Reason)
+        : WithJournal(Journal, State, Reason);
 
-        if (_tracked.StopReason is { } stopReason)
-        {
-            StartLinksWithoutRoles(known, _epoch);
-            StopForGood(stopReason);
-            return;
-        }
+    private sealed record OpeningJournal(string Reason) : Phase(ReplicaState.Starting, Reason);
 
-        _disk.Timer = new SyncTimer(Context.System.Scheduler);
-        _journal = Child(JournalActor.Props(_tracked, Self, _disk.Timer), KernelRoles.Journal);
-        if (_tracked.MovedFrom is not { } address)
-        {
-            StartInEpoch(known, acts);
-            return;
-        }
+    /// <summary>The journal was last used at another address. PendingMove.cs describes the protocol.</summary>
+    /// <param name="Startup">How the start continues after the move.</param>
+    /// <param name="Identity">That of the stored epoch, if there is one.</param>
+    private sealed record RecordingMove(IActorRef Journal, Startup Startup, DeploymentIdentity? Identity, string Reason)
+        : WithJournal(Journal, ReplicaState.Starting, Reason);
 
-        (_isWaiting, _afterMove) = (true, () => StartInEpoch(known, acts));
-        _reason = $"has moved from {address}, and waits until enough voters can record that. If this lasts, start "
-            + "the voters that are down, or return to the original. Keep this data directory until the replica serves";
-        _log.Warning("Replica {0} {1}.", _start.Self, _reason);
-        StartLinksWithoutRoles(known, _start.FirstEpoch.Number > _epoch.Number ? _start.FirstEpoch : _epoch);
-    }
+    /// <param name="Previous">The context of the roles that were stopped for this phase; null if none ran.</param>
+    private sealed record AwaitingVote(IActorRef Journal, IActorRef Epochs, ReplicaContext? Previous, string Reason)
+        : WithEpochs(Journal, Epochs, ReplicaState.Starting, Reason);
 
-    private void StartInEpoch(Epoch? known, bool acts)
-    {
-        // Others that the configuration lists may have founded a deployment meanwhile, or be those that this one belongs to.
-        var holdsBack = acts && _epoch.Identity is not null
-            && _start.Quorums.Members.Except(_epoch.Members).Concat(ForeignPeers.NeverJoined(_epoch))
-                .Any(other => other != _start.Self);
-        if (acts && !holdsBack)
-        {
-            StartEpochs(null);
-            StartRoles();
-            return;
-        }
+    private sealed record Running(IActorRef Journal, IActorRef Epochs, ReplicaContext Roles)
+        : WithEpochs(Journal, Epochs, ReplicaState.Running, "");
 
-        // Replicas that are new compare what their configurations say, too.
-        (_isWaiting, _reason) = (true, acts ? "is asking the other replicas in its configuration for their cluster ID"
-            : "waits to learn whether it has voted before; a majority of the voters must be reachable");
-        StartLinksWithoutRoles(known, _epoch);
-        StartEpochs(acts ? null : new FirstStart(Founds: known is null && !_start.Joins && _start.FirstEpoch.Voters.Contains(_start.Self), Asks: _start.Joins || _start.Store.IsVolatile), holdsBack);
-    }
+    /// <param name="Previous">The context of the old roles, which holds what they keep for the new ones.</param>
+    /// <param name="Change">Also the token of the commit that ends this phase.</param>
+    private sealed record ChangingEpoch(
+        IActorRef Journal, IActorRef Epochs, ReplicaContext Previous, EpochChanged Change, string Reason)
+        : WithEpochs(Journal, Epochs, ReplicaState.Starting, Reason);
 
-    private void StartLinksWithoutRoles(Epoch? known, Epoch epoch)
-    {
-        var configured = new Epoch(1, _start.Quorums.Members);
-        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), epoch.Members)
-        {
-            Cluster = known?.Identity?.Id ?? 0,
-            Guard = _guard,
-            Voters = epoch.Members,
-            Identity = known?.Identity,
-        });
-    }
+    /// <param name="RestartAfter">Null if the replica stays stopped.</param>
+    private sealed record Stopping(string Reason, TimeSpan? RestartAfter) : Phase(ReplicaState.Stopping, Reason);
 
-    /// <summary>A node that joins asks from its own machine, so additions are taken from everywhere that the switch is not off.</summary>
-    private bool MayChange(ChangeMembers change)
-    {
-        if (_changes != MemberChangeAccess.Off && change.Remove.Count == 0)
-        {
-            return true;
-        }
+    private sealed record Stopped(string Reason, TimeSpan? RestartAfter) : Phase(ReplicaState.Stopped, Reason);
 
-        var own = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
-        return _changes == MemberChangeAccess.On || (!Sender.IsNobody() && Sender is not DeadLetterActorRef && _changes.Allows(Sender.Path.Address.Host, own.Host));
-    }
+    /// <summary>The children may still be stopping.</summary>
+    private sealed record Failed(string Reason, bool Retries) : Phase(ReplicaState.Failed, Reason);
 
-    /// <summary>No vote: the roles go, if there are any, and start when an epoch gives one.</summary>
-    private void Deny(string reason)
-    {
-        if (_state is ReplicaState.Running)
-        {
-            _links.Tell(LinksActor.DetachRoles.Instance);
-            _roles.ForEach(Context.Stop);
-        }
+    // Messages to itself.
 
-        if (_state is ReplicaState.Running or ReplicaState.Starting)
-        {
-            (_state, _isWaiting, _next, _reason) = (ReplicaState.Starting, true, null, reason);
-        }
-    }
-
-    /// <summary>The epochs outlive the roles of one epoch.</summary>
-    private void StartEpochs(FirstStart? first, bool holdsBack = false)
-    {
-        var links = new ReplicaLinks(_start.Self, _links, _start.Registry, 0);
-        var context = MakeContext(_random.Fork($"epochs-{_starts + 1}"), links) with
-        {
-            FirstStart = first,
-            Configured = _start.Quorums.Members,
-            HoldsBack = holdsBack,
-            // The old vote may have been taken away already, when a crash came before the new one.
-            AsksForVote = first is not null ? first.Asks && _epoch.Voters.Contains(_start.Self)
-                : _start.Joins && !_epoch.Members.Contains(_start.Self) && _start.FirstEpoch.Voters.Contains(_start.Self),
-            ChangesMembers = _start.Protocol.ChangesMembers,
-        };
-        _epochs = Child(EpochsActor.Props(context, EpochOptions.Create(_start.Settings, _start.Protocol.LeavesOutAfter(_start.Settings)), _start.Rules), KernelRoles.Epochs);
-        context.Add(KernelRoles.Epochs, _epochs);
-        links.Attach(context);
-        _links.Tell(new LinksActor.AttachEpochs(_epochs));
-    }
-
-    private void StartRoles()
-    {
-        var isNext = _next is not null;
-        (_reason, _next) = ("", null);
-        _starts++;
-        _start.Usage.RolesStart();
-        _hashedLogs.RolesStart();
-        var links = new ReplicaLinks(_start.Self, _links, _start.Registry, _starts);
-        var context = MakeContext(_random.Fork($"start-{_starts}"), links, isNext);
-        context = _start.OwnMachine is { } own
-            ? context.WatchedBy((isNext ? _context?.MachineMonitor : null) ?? NewWatch(own))
-            : context.WatchedBy((isNext ? _context?.StoreMonitor : null) ?? new StoreMonitor());
-        context = _start.Protocol.Promises is { HasKeyLocks: true, HasKeyLogs: false }
-            ? context.FollowingLocks(Context.System.Scheduler)
-            : context;
-        _context = context = isNext && _context is { } last ? last.WithKept(context) : context;
-        _start.Position.Follow(context.StoreMonitor);
-        _start.Observer.Began(_start.Self, _epoch, context.Quorums);
-        _links.Tell(new LinksActor.StartRoles(
-            _starts, _epoch.Number, _start.Agreed.FingerprintIn(_epoch), context.Members)
-        {
-            Cluster = _epoch.Identity?.Id ?? 0,
-            Guard = _guard,
-            Voters = _epoch.Members,
-            Identity = _epoch.Identity,
-        });
-        context.Add(KernelRoles.Journal, _journal!);
-        context.Add(KernelRoles.Epochs, _epochs!);
-        var gateway = Child(GatewayActor.Props(context, _start.Protocol, _start.Transport), KernelRoles.Gateway);
-        context.Add(KernelRoles.Gateway, gateway);
-        _roles.Add(gateway);
-        if (context.MachineMonitor is { } watch)
-        {
-            watch.ForgetFull();
-            _roles.Add(watch.Role = Child(MachineActor.Props(context), KernelRoles.Machine));
-            context.Add(KernelRoles.Machine, watch.Role);
-        }
-
-        var ofProtocol = context with { Journal = new ProtocolJournal(context.Journal) };
-        foreach (var role in _start.Protocol.Roles)
-        {
-            var actor = Child(role.Props(ofProtocol), role.Name);
-            context.Add(role.Name, actor);
-            _roles.Add(actor);
-        }
-
-        links.Attach(context);
-        foreach (var role in _roles)
-        {
-            if (role != gateway)
-            {
-                role.Tell(RolesStarted.Instance);
-            }
-        }
-
-        _stop.OnRolesStarted(context);
-        _links.Tell(new LinksActor.AttachRoles(context));
-        _state = ReplicaState.Running;
-    }
-
-    private MachineMonitor NewWatch(IStateMachine own)
-    {
-        var (interval, clock) =
-            (_start.Settings.GetTimeSpan("state-machine.compare-interval"), Context.System.Scheduler);
-        return new MachineMonitor(
-            own, interval, _random.Fork($"machine-{_starts}").NextUInt64(), () => clock.MonotonicClock);
-    }
-
-    private ReplicaContext MakeContext(SeededRandom random, ILinks links, bool isNext = false) => new()
-    {
-        Self = _start.Self,
-        Epoch = _epoch,
-        IsNextEpoch = isNext,
-        OldQuorums = _epoch.IsJoint ? _start.Rules(_epoch.Before) : null!,
-        Quorums = _epoch is { IsJoint: false, Lineup: null } && _epoch.Voters.SequenceEqual(_start.Quorums.Members) ? _start.Quorums : _epoch.Quorums(_start.Rules),
-        Links = links,
-        Saturation = _saturation,
-        Store = _start.Store,
-        Journal = _journal!,
-        SyncTimer = _disk.Timer,
-        Disk = _disk,
-        Settings = _start.Settings,
-        StateMachine = () => _start.Usage.Attach(_start.StateMachine()),
-        StateMachineOf = _start.StateMachineOf is { } ofLog ? log => _start.Usage.Attach(ofLog(log)) : null!,
-        Usage = _start.Usage,
-        Supported = _start.Supported,
-        Position = _start.Position,
-        DefaultQuota = _start.OwnMachine is null ? StoreQuota.DefaultOf(_start.Settings, _start.MemoryBytes) : null,
-        Random = random.Fork,
-        Observer = _start.Observer,
-        UnderRepair = _underRepair,
-        HashedLogs = _hashedLogs,
-        JournalIdentified = _tracked.Identify,
-    };
-
-    /// <summary>
-    /// Another epoch: the roles stop, what they had handed to the journal is made durable, and they start again from it with the new quorums. So all that a start of the roles
-    /// sends and believes belongs to one epoch, and phase 1 is done again.
-    /// </summary>
-    private void Change(EpochChanged changed)
-    {
-        _epoch = changed.Epoch;
-        if (_isWaiting)
-        {
-            _isWaiting = false;
-            if (_roles.Count == 0)
-            {
-                StartRoles();
-            }
-            else
-            {
-                _next = changed;
-            }
-
-            return;
-        }
-
-        if (_state != ReplicaState.Running)
-        {
-            return;
-        }
-
-        (_state, _next, _reason) = (ReplicaState.Starting, changed, $"epoch {changed.Epoch.Number} begins");
-        _links.Tell(LinksActor.PauseRoles.Instance);
-        _context!.EndEpoch();
-        foreach (var role in _roles)
-        {
-            // The gateway stops when the links have told it that no request follows.
-            if (role.Path.Name != KernelRoles.Gateway)
-            {
-                Context.Stop(role);
-            }
-        }
-    }
-
-    private IActorRef Child(Props props, string name)
-    {
-        var child = Context.ActorOf(props.WithDispatcher(Dispatchers.Roles), name);
-        Context.Watch(child);
-        _children.Add(child);
-        return child;
-    }
-
-    private void Restart(string reason)
-    {
-        var failures = _failures.Add(Context.System.Scheduler.MonotonicClock);
-        if (failures > MaxRestarts)
-        {
-            Fail($"its roles failed {failures} times within {RecentFailures.WindowMinutes} minutes, and it tries again "
-                + $"in {RetryInterval.TotalSeconds:0} s; the last error was: {reason}");
-            Timers.StartPeriodicTimer(RetryDue.Instance, RetryDue.Instance, RetryInterval);
-            return;
-        }
-
-        Stop(ReplicaState.Stopping, reason, RestartPause);
-    }
-
-    private void Crash(CrashFault crash) =>
-        Stop(ReplicaState.Stopping, "crashed by a fault injection", crash.For > TimeSpan.Zero ? crash.For : null);
-
-    private void Fail(string reason)
-    {
-        // A journal that fails while the roles are stopping must not be used again.
-        Timers.Cancel(RetryDue.Instance);
-        _log.Error("Replica {0} has stopped serving: {1}", _start.Self, reason);
-        Stop(ReplicaState.Failed, reason, null);
-    }
-
-    private void Stop(ReplicaState state, string reason, TimeSpan? startAfter)
-    {
-        if (_state == ReplicaState.Failed)
-        {
-            return;
-        }
-
-        (_state, _reason, _startAfter, _next, _isWaiting) = (state, reason, startAfter, null, false);
-        (_afterMove, _disk.Timer) = (null, null);
-        _links.Tell(LinksActor.DetachRoles.Instance);
-        foreach (var child in _children)
-        {
-            Context.Stop(child);
-        }
-
-        if (_children.Count == 0)
-        {
-            Stopped();
-        }
-    }
-
-    private void Gone(IActorRef child)
-    {
-        _children.Remove(child);
-        _roles.Remove(child);
-        if (_next is not null && _state == ReplicaState.Starting && _roles.Count == 0)
-        {
-            _journal!.Tell(new Persist([], _next));
-        }
-
-        if (_children.Count == 0 && _state == ReplicaState.Stopping)
-        {
-            Stopped();
-        }
-    }
-
-    private void Stopped()
-    {
-        if (_state == ReplicaState.Failed)
-        {
-            return;
-        }
-
-        _state = ReplicaState.Stopped;
-        if (_tracked.StopReason is not null)
-        {
-            // If this write is lost, the peers stop the replica again after its next start.
-            _tracked.Commit([], static _ => { });
-        }
-
-        if (_startAfter is { } pause)
-        {
-            Timers.StartSingleTimer(StartAgain.Instance, StartAgain.Instance, pause);
-        }
-    }
-
-    private sealed record StoreReady(JournalException? Fault) : INoSerializationVerificationNeeded;
-
-    /// <summary>Roles that start again would meet the same.</summary>
-    private sealed record Outdated(string Reason) : INoSerializationVerificationNeeded;
+    private sealed record JournalOpened(JournalException? Fault) : INoSerializationVerificationNeeded;
 
     private sealed record RoleFailed(string Reason) : INoSerializationVerificationNeeded;
+
+    /// <summary>The state machine is too old for the log, so restarted roles would fail in the same way.</summary>
+    private sealed record MachineOutdated(string Reason) : INoSerializationVerificationNeeded;
+
+    /// <summary>The timer of Stopped and Failed.</summary>
+    private sealed record RestartDue : INoSerializationVerificationNeeded
+    {
+        public static readonly RestartDue Instance = new();
+    }
 
     private sealed record DiskProbe : INoSerializationVerificationNeeded
     {
         public static readonly DiskProbe Instance = new();
-    }
-
-    private sealed record RetryDue : INoSerializationVerificationNeeded
-    {
-        public static readonly RetryDue Instance = new();
-    }
-
-    private sealed record StartAgain : INoSerializationVerificationNeeded
-    {
-        public static readonly StartAgain Instance = new();
     }
 }

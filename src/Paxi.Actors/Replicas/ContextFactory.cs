@@ -1,0 +1,102 @@
+using Akka.Actor;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Links;
+using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Stamps;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.StoreGates;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>Creates the contexts of a replica's children, and holds what all starts of the roles share.</summary>
+/// <param name="linksActor">The replica's <see cref="LinksActor"/>.</param>
+internal sealed class ContextFactory(
+    ReplicaStart start, IActorRef linksActor, TrackedJournal tracked, DiskWatch disk, IScheduler scheduler)
+{
+    private readonly RepairFlag _underRepair = new();
+    private readonly LinkSaturation _saturation = new();
+
+    /// <summary>The root of the replica's random streams.</summary>
+    public SeededRandom Random { get; } = new(start.Seed);
+
+    public HashedLogs HashedLogs { get; } = new();
+
+    /// <summary>How often the roles have started. The links drop what the roles of an earlier start send.</summary>
+    public ulong Starts { get; private set; }
+
+    /// <summary>The context of the epochs actor. The caller attaches it to the links when that actor exists.</summary>
+    public (ReplicaContext Context, ReplicaLinks Links) CreateForEpochs(Startup startup, IActorRef journal)
+    {
+        var links = new ReplicaLinks(start.Self, linksActor, start.Registry, 0);
+        var context = Create(startup.Epoch, journal, links, Random.Fork($"epochs-{Starts + 1}")) with
+        {
+            FirstStart = startup.FirstStart,
+            Configured = start.Quorums.Members,
+            HoldsBack = startup.Wait == StartupWait.ClusterIds,
+            AsksForVote = startup.AsksForVote,
+            ChangesMembers = start.Protocol.ChangesMembers,
+        };
+        return (context, links);
+    }
+
+    /// <summary>Begins a start of the roles. The caller attaches the context to the links when they exist.</summary>
+    /// <param name="previous">The context of the epoch that has just ended; null for any other start.</param>
+    public (ReplicaContext Context, ReplicaLinks Links) CreateForRoles(
+        Epoch epoch, IActorRef journal, ReplicaContext? previous)
+    {
+        Starts++;
+        start.Usage.RolesStart();
+        HashedLogs.RolesStart();
+        var links = new ReplicaLinks(start.Self, linksActor, start.Registry, Starts);
+        var context = Create(epoch, journal, links, Random.Fork($"start-{Starts}")) with
+        {
+            IsNextEpoch = previous is not null,
+        };
+        context = start.OwnMachine is { } machine
+            ? context.WatchedBy(previous?.MachineMonitor ?? CreateMonitor(machine))
+            : context.WatchedBy(previous?.StoreMonitor ?? new StoreMonitor());
+        context = start.Protocol.Promises is { HasKeyLocks: true, HasKeyLogs: false }
+            ? context.FollowingLocks(scheduler)
+            : context;
+        return (previous?.WithKept(context) ?? context, links);
+    }
+
+    private MachineMonitor CreateMonitor(IStateMachine machine) => new(
+        machine, start.Settings.GetTimeSpan("state-machine.compare-interval"),
+        Random.Fork($"machine-{Starts}").NextUInt64(), () => scheduler.MonotonicClock);
+
+    private ReplicaContext Create(Epoch epoch, IActorRef journal, ILinks links, SeededRandom random)
+    {
+        var context = new ReplicaContext
+        {
+            Self = start.Self,
+            Epoch = epoch,
+            Quorums = epoch is { IsJoint: false, Lineup: null } && epoch.Voters.SequenceEqual(start.Quorums.Members)
+                ? start.Quorums
+                : epoch.Quorums(start.Rules),
+            Links = links,
+            Saturation = _saturation,
+            Store = start.Store,
+            Journal = journal,
+            SyncTimer = disk.Timer,
+            Disk = disk,
+            Settings = start.Settings,
+            StateMachine = () => start.Usage.Attach(start.StateMachine()),
+            Usage = start.Usage,
+            Supported = start.Supported,
+            Position = start.Position,
+            DefaultQuota = start.OwnMachine is null ? StoreQuota.DefaultOf(start.Settings, start.MemoryBytes) : null,
+            Random = random.Fork,
+            Observer = start.Observer,
+            UnderRepair = _underRepair,
+            HashedLogs = HashedLogs,
+            JournalIdentified = tracked.Identify,
+        };
+        context = epoch.IsJoint ? context with { OldQuorums = start.Rules(epoch.Before) } : context;
+        return start.StateMachineOf is { } ofLog
+            ? context with { StateMachineOf = log => start.Usage.Attach(ofLog(log)) }
+            : context;
+    }
+}

@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using Paxi.Actors.Epochs;
+
+namespace Paxi.Actors.Replicas;
+
+/// <summary>What a replica must learn from its peers before its roles may start.</summary>
+internal enum StartupWait
+{
+    /// <summary>The journal holds an epoch in which the replica may act.</summary>
+    None,
+
+    /// <summary>
+    /// The replica may act, but its configuration or its epoch lists replicas that have never joined its cluster. They
+    /// may have bootstrapped another one, so it first asks them for their cluster ID.
+    /// </summary>
+    ClusterIds,
+
+    /// <summary>
+    /// The journal holds no epoch, or one in which the replica votes with another journal. The replica may have made
+    /// promises that it cannot remember, so it must not vote until an epoch admits this journal.
+    /// </summary>
+    Admission,
+}
+
+/// <summary>What the startup decision depends on: the configuration, and what the journal holds.</summary>
+/// <param name="FirstEpoch">See <see cref="ReplicaStart.FirstEpoch"/>.</param>
+/// <param name="Configured">The voters in the configuration.</param>
+internal sealed record StartupFacts(ReplicaId Self, Epoch FirstEpoch, ImmutableArray<ReplicaId> Configured)
+{
+    /// <summary>See <see cref="ReplicaStart.Joins"/>.</summary>
+    public bool Joins { get; init; }
+
+    /// <summary>Whether the journal is in memory, so that every restart of the process loses it.</summary>
+    public bool IsVolatile { get; init; }
+
+    /// <summary>The newest epoch in the journal; null if there is none.</summary>
+    public Epoch? Stored { get; init; }
+
+    /// <summary>0 if the journal has no ID yet.</summary>
+    public ulong JournalId { get; init; }
+}
+
+/// <summary>How a replica starts. EpochMessages.cs explains why an empty journal must not vote.</summary>
+/// <param name="Epoch">The stored epoch, or else that of the configuration.</param>
+/// <param name="FirstStart">Null unless the replica waits for <see cref="StartupWait.Admission"/>.</param>
+/// <param name="AsksForVote">Whether it asks for the vote that it had with another journal.</param>
+internal sealed record Startup(Epoch Epoch, StartupWait Wait, FirstStart? FirstStart, bool AsksForVote)
+{
+    public static Startup Decide(StartupFacts facts)
+    {
+        var (self, epoch) = (facts.Self, facts.Stored ?? facts.FirstEpoch);
+        var isConfiguredVoter = facts.FirstEpoch.Voters.Contains(self);
+        var isMember = epoch.Members.Contains(self);
+        if (facts.Stored is null || (isMember && !epoch.Seats(self, facts.JournalId)))
+        {
+            var first = new FirstStart(
+                Founds: facts.Stored is null && !facts.Joins && isConfiguredVoter,
+                Asks: facts.Joins || facts.IsVolatile);
+            return new Startup(epoch, StartupWait.Admission, first, first.Asks && epoch.Voters.Contains(self));
+        }
+
+        var hasUnknownPeers = epoch.Identity is not null
+            && facts.Configured.Except(epoch.Members).Concat(ForeignPeers.NeverJoined(epoch)).Any(peer => peer != self);
+
+        // A replacement removes the old vote and then adds the new one. A crash between the two must not end it.
+        var resumesReplacement = facts.Joins && !isMember && isConfiguredVoter;
+        return new Startup(
+            epoch, hasUnknownPeers ? StartupWait.ClusterIds : StartupWait.None, FirstStart: null, resumesReplacement);
+    }
+}
