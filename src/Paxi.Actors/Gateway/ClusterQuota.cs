@@ -106,7 +106,7 @@ internal sealed class ClusterQuota
         return new QuotaChanged(error);
     }
 
-    public void Take(QuotaNote note)
+    public void OnNote(QuotaNote note)
     {
         if (HasClusterId)
         {
@@ -121,7 +121,7 @@ internal sealed class ClusterQuota
         }
     }
 
-    public void Take(LockUsageNote note)
+    public void OnNote(LockUsageNote note)
     {
         if (HasClusterId && _context.Epoch.Involves(note.From))
         {

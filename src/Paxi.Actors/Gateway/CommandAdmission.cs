@@ -36,12 +36,12 @@ internal sealed class CommandAdmission(
         {
             if (StoreRequest.IsOne(reader.Body.Span))
             {
-                Sort(batch, RefuseStoreCommand, TakeCustom);
+                Sort(batch, RefuseStoreCommand, AdmitCustom);
                 return;
             }
         }
 
-        TakeCustom(batch);
+        AdmitCustom(batch);
     }
 
     public override void Take(IAdmissionMessage message)
@@ -94,7 +94,7 @@ internal sealed class CommandAdmission(
     }
 
     /// <summary>Handles a block that has no store commands.</summary>
-    private void TakeCustom(IncomingBatch batch)
+    private void AdmitCustom(IncomingBatch batch)
     {
         if (batch.Hops > 0)
         {

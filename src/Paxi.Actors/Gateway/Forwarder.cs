@@ -73,7 +73,7 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
     }
 
     /// <summary>Records that another gateway has answered.</summary>
-    public void Answered() => _unansweredSince = null;
+    public void OnAnswer() => _unansweredSince = null;
 
     private void Send(ReplicaId to, Batch batch, IWireMessage message)
     {

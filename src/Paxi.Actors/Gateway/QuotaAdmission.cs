@@ -66,11 +66,11 @@ internal sealed class QuotaAdmission : AdmissionFilter
     {
         if (message is QuotaNote note)
         {
-            Cluster.Take(note);
+            Cluster.OnNote(note);
         }
         else if (message is LockUsageNote locks)
         {
-            Cluster.Take(locks);
+            Cluster.OnNote(locks);
         }
         else
         {

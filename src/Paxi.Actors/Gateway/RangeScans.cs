@@ -32,8 +32,8 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
     private readonly Dictionary<KeysQuery, RangeQuestion> _questions = [];
     private ulong _lastId = (ulong)context.Random("range scans").NextInt64();
 
-    /// <summary>A client's command, without the mark of its request.</summary>
-    public void Take(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
+    /// <summary>Starts or queues a client's scan. The command no longer has the mark of its request.</summary>
+    public void Start(IncomingBatch batch, long sequence, ReadOnlyMemory<byte> command)
     {
         var caller = new Caller(batch.Origin, batch.Session, sequence);
         replies.Expect(batch.Session, batch.Origin);
@@ -57,7 +57,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
     }
 
-    public void Take(RangeQuestion question)
+    public void OnQuestion(RangeQuestion question)
     {
         if (_questions.Count < MaxQuestions && !_questions.Values.Any(
             open => open.From == question.From && open.Id == question.Id))
@@ -66,8 +66,8 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
     }
 
-    /// <summary>The roles have filled it.</summary>
-    public void Take(KeysQuery query)
+    /// <summary>Handles a query to which the local roles have added their keys.</summary>
+    public void OnKeysListed(KeysQuery query)
     {
         if (_questions.Remove(query, out var question))
         {
@@ -78,11 +78,11 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         }
         else if (_running.Find(page => page.Query == query) is { } page)
         {
-            TakeOwn(page, query);
+            AddOwnAnswer(page, query);
         }
     }
 
-    public void Take(RangeAnswer answer)
+    public void OnAnswer(RangeAnswer answer)
     {
         if (_running.Find(page => page.Id == answer.Id) is { } page && answer.Epoch == context.Epoch.Number
             && !page.HasAnswerOf(answer.From))
@@ -159,7 +159,7 @@ internal sealed class RangeScans(ReplicaContext context, ReplyRouter replies, IW
         return query;
     }
 
-    private void TakeOwn(Page page, KeysQuery query)
+    private void AddOwnAnswer(Page page, KeysQuery query)
     {
         page.Refusal = query.Refusal;
         if (query.Refusal is not null)

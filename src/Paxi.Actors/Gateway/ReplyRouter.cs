@@ -7,7 +7,7 @@ namespace Paxi.Actors.Replicas;
 
 /// <summary>Tracks who waits for the replies of each session, and delivers them.</summary>
 /// <param name="actor">
-/// The gateway's actor context. The gateway acts as the client of the commands that its gate proposes.
+/// The gateway's actor context. The gateway acts as the client of the commands that its admission stage proposes.
 /// </param>
 /// <param name="own">Receives the replies to those commands.</param>
 internal sealed class ReplyRouter(
@@ -40,7 +40,7 @@ internal sealed class ReplyRouter(
     /// <summary>Samples a well-formed block.</summary>
     public void Sample(IncomingBatch batch)
     {
-        if (_sampler is not null && batch.Origin.Client is not null && !_sampler.Take(batch))
+        if (_sampler is not null && batch.Origin.Client is not null && !_sampler.TrySample(batch))
         {
             _sampler = null;
         }
@@ -67,7 +67,7 @@ internal sealed class ReplyRouter(
     /// Delivers a reply from another gateway to the local client. It is never forwarded to a third gateway, because two
     /// gateways that had each forwarded a block of the session to the other would exchange it forever.
     /// </summary>
-    public void Hand(IClientReply reply)
+    public void DeliverLocally(IClientReply reply)
     {
         served.Answer(reply);
         Large.Release(reply);

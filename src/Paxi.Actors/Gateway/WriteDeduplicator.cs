@@ -50,7 +50,7 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
     /// Returns the part of a client's block that passes, and the results for the rest. A retried write gets no result,
     /// because its first attempt will be answered.
     /// </summary>
-    public (Batch Batch, IReadOnlyList<ResultBlock> Answers) Take(Batch block)
+    public (Batch Batch, IReadOnlyList<ResultBlock> Answers) FilterFromClient(Batch block)
     {
         var answers = new ResultBlocks(block.Count);
         var passed = Filter(block, (in BatchReader command) =>
@@ -73,13 +73,13 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
                 return false;
             }
 
-            return session.Take(command.Lowest, command.Sequence);
+            return session.TryAdd(command.Lowest, command.Sequence);
         });
         return (passed, answers.ToBlocks());
     }
 
     /// <summary>Filters blocks that another replica has admitted, which the network may duplicate.</summary>
-    public Batch TakePassedOn(Batch batch) => Filter(batch, (in BatchReader command) =>
+    public Batch FilterPassedOn(Batch batch) => Filter(batch, (in BatchReader command) =>
     {
         if (!_passedOn.TryGetValue(command.Session, out var session))
         {
@@ -91,7 +91,7 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
             _passedOn.Add(command.Session, session = new Session());
         }
 
-        return session.Take(command.Lowest, command.Sequence);
+        return session.TryAdd(command.Lowest, command.Sequence);
     });
 
     /// <summary>Allows retries of commands that the protocol has refused.</summary>
@@ -183,7 +183,7 @@ internal sealed class WriteDeduplicator(ReplicaId self, IStateMachine machine, R
         private readonly SortedSet<long> _taken = [];
         private long _lowest;
 
-        public bool Take(long lowest, long sequence)
+        public bool TryAdd(long lowest, long sequence)
         {
             for (_lowest = Math.Max(_lowest, lowest); _taken.Count > 0 && _taken.Min < _lowest;)
             {

@@ -35,7 +35,7 @@ internal sealed class ClientSampler(ITimeProvider time)
 
     /// <summary>A client's well-formed block has come.</summary>
     /// <returns>False when nobody asks any more.</returns>
-    public bool Take(Batch block)
+    public bool TrySample(Batch block)
     {
         var now = time.HighResMonotonicClock;
         var reader = new BatchReader(block);

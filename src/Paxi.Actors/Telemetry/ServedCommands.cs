@@ -40,7 +40,7 @@ internal sealed class ServedCommands(ReplicaId self)
     }
 
     /// <summary>A well-formed batch has come. Of a command that comes twice, the first time counts.</summary>
-    public void Take(Batch batch, ReadMode mode)
+    public void RecordArrival(Batch batch, ReadMode mode)
     {
         var isMeasured = ReplicaTelemetry.Duration.Enabled;
         if (_count == 0 && !isMeasured)

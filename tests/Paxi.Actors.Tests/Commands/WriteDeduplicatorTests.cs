@@ -19,28 +19,28 @@ public sealed class WriteDeduplicatorTests
     [Fact]
     public void A_session_is_opened_in_the_second_try_with_an_id_of_the_replicas()
     {
-        var (passed, answers) = _copies.Take(Block(7, 1, (1, null)));
+        var (passed, answers) = _copies.FilterFromClient(Block(7, 1, (1, null)));
         Assert.True(passed.IsNoOp);
         var (status, floor) = Assert.Single(Read(answers));
         Assert.Equal(CommandStatus.SessionExpired, status);
-        Assert.Equal(CommandStatus.Done, Assert.Single(Read(_copies.Take(Block(floor + 5, 1, (1, null))).Answers)).Status);
+        Assert.Equal(CommandStatus.Done, Assert.Single(Read(_copies.FilterFromClient(Block(floor + 5, 1, (1, null))).Answers)).Status);
 
         // However long ago that was, it may be asked again.
-        Assert.Equal(CommandStatus.Done, Assert.Single(Read(_copies.Take(Block(floor + 5, 1, (1, null))).Answers)).Status);
+        Assert.Equal(CommandStatus.Done, Assert.Single(Read(_copies.FilterFromClient(Block(floor + 5, 1, (1, null))).Answers)).Status);
     }
 
     [Fact]
     public void The_first_copy_of_a_write_passes_and_reads_always_do()
     {
         var session = Open(_copies);
-        Assert.Equal(2, _copies.Take(Block(session, 2, (2, Write), (3, new Get("k")))).Batch.Count);
-        var (passed, answers) = _copies.Take(Block(session, 2, (2, Write), (3, new Get("k")), (4, Write)));
+        Assert.Equal(2, _copies.FilterFromClient(Block(session, 2, (2, Write), (3, new Get("k")))).Batch.Count);
+        var (passed, answers) = _copies.FilterFromClient(Block(session, 2, (2, Write), (3, new Get("k")), (4, Write)));
         Assert.Equal([3L, 4L], Sequences(passed));
         Assert.Empty(answers);
 
         // The client waits for neither any more: a late copy of 5 has no first one to be told from.
-        Assert.Equal([6L], Sequences(_copies.Take(Block(session, 6, (6, Write))).Batch));
-        Assert.True(_copies.Take(Block(session, 2, (5, Write))).Batch.IsNoOp);
+        Assert.Equal([6L], Sequences(_copies.FilterFromClient(Block(session, 6, (6, Write))).Batch));
+        Assert.True(_copies.FilterFromClient(Block(session, 2, (5, Write))).Batch.IsNoOp);
     }
 
     [Fact]
@@ -48,8 +48,8 @@ public sealed class WriteDeduplicatorTests
     {
         var session = Open(_copies);
         var block = Block(session, 2, (2, Write));
-        _copies.Release(_copies.Take(block).Batch);
-        Assert.Equal([2L], Sequences(_copies.Take(block).Batch));
+        _copies.Release(_copies.FilterFromClient(block).Batch);
+        Assert.Equal([2L], Sequences(_copies.FilterFromClient(block).Batch));
     }
 
     /// <summary>Only another replica can say that it had never let it through: here a start before may have.</summary>
@@ -57,9 +57,9 @@ public sealed class WriteDeduplicatorTests
     public void To_another_replica_and_another_start_the_session_is_unknown()
     {
         var block = Block(Open(_copies), 2, (2, Write));
-        var other = Read(new WriteDeduplicator(B, new KeyValueStore(), new Random(1)).Take(block).Answers);
+        var other = Read(new WriteDeduplicator(B, new KeyValueStore(), new Random(1)).FilterFromClient(block).Answers);
         Assert.Equal([CommandStatus.SessionExpired, CommandStatus.NotRepeated], other.Select(static answer => answer.Status));
-        var later = Read(new WriteDeduplicator(A, new KeyValueStore(), new Random(2)).Take(block).Answers);
+        var later = Read(new WriteDeduplicator(A, new KeyValueStore(), new Random(2)).FilterFromClient(block).Answers);
         Assert.Equal([CommandStatus.SessionExpired], later.Select(static answer => answer.Status));
     }
 
@@ -68,18 +68,18 @@ public sealed class WriteDeduplicatorTests
     {
         var block = Block(Open(_copies), 2, (2, Write), (3, Write));
         var other = new WriteDeduplicator(B, new KeyValueStore(), new Random(1));
-        Assert.Equal(2, other.TakePassedOn(block).Count);
-        Assert.True(other.TakePassedOn(block).IsNoOp);
+        Assert.Equal(2, other.FilterPassedOn(block).Count);
+        Assert.True(other.FilterPassedOn(block).IsNoOp);
 
         // It comes back to the one that had it first, which is to serve it after all.
-        Assert.Equal(2, _copies.Take(block).Batch.Count);
-        Assert.Equal(2, _copies.TakePassedOn(block).Count);
+        Assert.Equal(2, _copies.FilterFromClient(block).Batch.Count);
+        Assert.Equal(2, _copies.FilterPassedOn(block).Count);
     }
 
     private static ulong Open(WriteDeduplicator copies)
     {
-        var session = Read(copies.Take(Block(7, 1, (1, null))).Answers)[0].Floor + 1;
-        copies.Take(Block(session, 1, (1, null)));
+        var session = Read(copies.FilterFromClient(Block(7, 1, (1, null))).Answers)[0].Floor + 1;
+        copies.FilterFromClient(Block(session, 1, (1, null)));
         return session;
     }
 

@@ -58,7 +58,7 @@ public sealed class ClientSamplerTests
     private bool Take(long sequence, long at)
     {
         _clock.MonotonicClock = TimeSpan.FromMilliseconds(at);
-        return _sampler.Take(BatchWriter.Block(Session, 0, [(sequence, new byte[] { 1 })]));
+        return _sampler.TrySample(BatchWriter.Block(Session, 0, [(sequence, new byte[] { 1 })]));
     }
 
     private void Answer(long at, params long[] sequences)

@@ -1,0 +1,306 @@
+using Akka.Actor;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Telemetry;
+
+namespace Paxi.Actors.Gateway;
+
+/// <summary>
+/// The last stage of the gateway. It sends each admitted block to a role of this replica or to another gateway, or
+/// holds it for a bounded time. The session table provides exactly-once execution, so routing a block twice is
+/// harmless. Without a session table, the <see cref="WriteDeduplicator"/> removes duplicates here.
+/// </summary>
+/// <remarks>
+/// The first row that applies decides where a block goes:
+/// <code>
+/// a local read, or a quorum read at a voter         the local reader
+/// this replica is no voter                          the gateway of a voter
+/// this replica leads, or every replica proposes     the local proposer, or the local reader
+/// another replica leads                             the leader's gateway
+/// no leader is known                                held until one is known, and refused after 2 s
+/// </code>
+/// </remarks>
+internal sealed class RequestRouter
+{
+    private readonly ReplicaContext _context;
+    private readonly IProtocol _protocol;
+    private readonly IActorRef _gateway;
+    private readonly ReplyRouter _replies;
+    private readonly ServedCommands _served;
+    private readonly Forwarder _forwarder;
+    private readonly bool _isVoter;
+    private readonly bool _keepsClients;
+
+    /// <summary>
+    /// The blocks that wait for a leader, and their timer. It also holds blocks that the proposer has returned, because
+    /// the proposer can notice the loss of a leader before it reports that.
+    /// </summary>
+    private readonly HeldRequests<IncomingBatch> _held;
+
+    /// <summary>Null if the protocol or its session table tolerates duplicates.</summary>
+    private readonly WriteDeduplicator? _deduplicator;
+
+    /// <summary>The protocol's last report. Its leader is null while none is known.</summary>
+    private (ReplicaId? Leader, Ballot Ballot) _known;
+
+    /// <param name="actor">The gateway's actor context.</param>
+    public RequestRouter(
+        ReplicaContext context, IProtocol protocol, ReplyRouter replies, ServedCommands served, IWithTimers gateway,
+        IActorContext actor)
+    {
+        (_context, _protocol, _replies, _served, _gateway) = (context, protocol, replies, served, actor.Self);
+        _isVoter = context.Quorums.IndexOf(context.Self) >= 0;
+        _keepsClients = protocol.KeepsClients(context.Settings);
+        _forwarder = new Forwarder(context, served, replies, actor.System.Scheduler);
+        _held = new HeldRequests<IncomingBatch>(gateway, actor.System.Scheduler);
+        _deduplicator = protocol.Promises.TakesCopies
+            ? null
+            : new WriteDeduplicator(context.Self, context.OwnStateMachine, context.Random("first copies"));
+    }
+
+    /// <summary>Null while no leader is known.</summary>
+    public ReplicaId? Leader => _known.Leader;
+
+    public Ballot Ballot => _known.Ballot;
+
+    /// <summary>A block that was held counts again when it is released.</summary>
+    public long RoutedCommands { get; private set; }
+
+    public long ForwardedCommands => _forwarder.Commands;
+
+    /// <summary>Commands from other replicas that were discarded without an answer.</summary>
+    public long DroppedCommands { get; private set; }
+
+    public int HeldCommands => _held.Commands;
+
+    /// <summary>The number of answers that refused a block or some of its commands.</summary>
+    public long Refusals { get; private set; }
+
+    /// <summary>
+    /// Whether another replica can serve this one's clients while it stops. The others would send a client back to a
+    /// leader that has not handed over. Without a session table, a write that is resent to another replica has an
+    /// unknown outcome.
+    /// </summary>
+    public bool CanRedirect => _deduplicator is null && (_protocol.ProposesAnywhere || Leader != _context.Self)
+        && (!_isVoter || _context.Members.Length > 1);
+
+    /// <summary>Routes a client's block that has been admitted.</summary>
+    public void Route(IncomingBatch admitted)
+    {
+        if (_replies.Large.WithoutRetries(admitted, isFromPeer: admitted.Hops > 0) is not IncomingBatch batch)
+        {
+            _replies.Expect(admitted.Session, admitted.Origin);
+            return;
+        }
+
+        RoutedCommands += batch.Count;
+        if (batch.Mode == ReadMode.Any || (batch.Mode == ReadMode.Quorum && _isVoter))
+        {
+            ServeLocally(batch);
+        }
+        else if (!_isVoter)
+        {
+            // A non-voter hears from no leader and does not learn decisions, but any voter does.
+            Forward(batch, _forwarder.NextVoter(keepsSessions: _deduplicator is not null));
+        }
+        else if (_protocol.ProposesAnywhere || Leader == _context.Self)
+        {
+            ServeLocally(batch);
+        }
+        else if (Leader is { } leader)
+        {
+            Forward(batch, leader);
+        }
+        else
+        {
+            Hold(batch);
+        }
+    }
+
+    /// <summary>Proposes well-formed blocks that another replica has admitted and passed on.</summary>
+    public void ProposeForPeer(ForwardBatch forward)
+    {
+        RoutedCommands += forward.Batch.Count;
+        for (var reader = new BatchReader(forward.Batch); forward.From != _context.Self && reader.NextBlock();)
+        {
+            _replies.Expect(reader.Session, Origin.Of(forward.From));
+        }
+
+        var rest = _replies.Large.WithoutRetries(forward.Batch, isFromPeer: true);
+        if (!rest.IsNoOp)
+        {
+            Propose(_deduplicator?.FilterPassedOn(rest) ?? rest, forward.From, forward.Hops);
+        }
+    }
+
+    /// <summary>Forwards blocks that the local proposer wants another replica to propose.</summary>
+    public void PassOn(PassOn passed)
+    {
+        // Two replicas may each believe that the other is the proposer. The clients then retry.
+        if (!_forwarder.TrySend(passed))
+        {
+            Drop(passed.Batch);
+        }
+    }
+
+    public void Drop(Batch batch) => DroppedCommands += batch.Count;
+
+    /// <summary>Records the leader. The caller then calls <see cref="ReleaseHeld"/>.</summary>
+    public void SetLeader(ReplicaId? leader, Ballot ballot)
+    {
+        _known = (leader, ballot);
+        _replies.Large.Clear();
+    }
+
+    /// <summary>Routes the held blocks again, if a leader is known.</summary>
+    public void ReleaseHeld()
+    {
+        if (Leader is null)
+        {
+            return;
+        }
+
+        foreach (var batch in _held.TakeAll())
+        {
+            Route(batch);
+        }
+    }
+
+    /// <summary>Refuses the held blocks that have waited too long.</summary>
+    public void RefuseExpired()
+    {
+        foreach (var batch in _held.TakeExpired())
+        {
+            Refuse(batch, RefusalReason.NoLeader, null);
+        }
+    }
+
+    /// <summary>Handles a block that the local proposer or reader has returned.</summary>
+    /// <param name="leader">The leader that this role knows.</param>
+    public void OnRefusedByRole(Batch batch, RefusalReason reason, ReplicaId? leader)
+    {
+        if (batch is not IncomingBatch incoming)
+        {
+            // The protocol created this batch itself, so no client waits for it.
+            return;
+        }
+
+        _deduplicator?.Release(incoming);
+        _replies.Large.Release(incoming.Session, incoming.Request);
+        if (reason == RefusalReason.Overloaded && incoming.Mode == ReadMode.Quorum && Leader is null
+            && _protocol.Promises.OneLog)
+        {
+            // Without a leader this replica learns nothing. A client would stay with it if it seemed overloaded.
+            Refuse(incoming, RefusalReason.NoLeader, null);
+        }
+        else if (reason != RefusalReason.NoLeader)
+        {
+            Refuse(incoming, reason, leader);
+        }
+        else if (leader is { } other && other != _context.Self)
+        {
+            Forward(incoming, other);
+        }
+        else
+        {
+            Hold(incoming);
+        }
+    }
+
+    /// <summary>Delivers another gateway's reply to a block that was forwarded to it.</summary>
+    public void OnForwardedReply(IClientReply reply)
+    {
+        _forwarder.OnAnswer();
+
+        // If every replica serves requests, the client should stay with this nearby one, whichever replica answered.
+        _replies.DeliverLocally(
+            reply is ClientReplies replies && _keepsClients ? replies with { Leader = _context.Self } : reply);
+    }
+
+    /// <summary>Refuses a request in a way that makes clients of every release try another replica.</summary>
+    public void Redirect(ClientRequests requests, IActorRef client) => _replies.Send(
+        Origin.Of(client),
+        new ClientRefusal(requests.Session, requests.Request, RefusalReason.NoLeader, _keepsClients ? null : Leader));
+
+    /// <summary>Refuses a whole block.</summary>
+    public void Refuse(IncomingBatch batch, RefusalReason reason, ReplicaId? leader)
+    {
+        Refusals++;
+        if (reason != RefusalReason.Unsupported)
+        {
+            // Unsupported blocks may be malformed.
+            _served.Refuse(batch, reason);
+        }
+
+        _replies.Send(batch.Origin, new ClientRefusal(batch.Session, batch.Request, reason, leader));
+    }
+
+    /// <summary>Answers those commands of a block that an admission filter has refused.</summary>
+    public void RefuseCommands(IncomingBatch batch, ResultBlock refusals)
+    {
+        Refusals++;
+        var next = _keepsClients ? _context.Self : Leader ?? _context.Self;
+        _replies.Send(
+            batch.Origin, new ClientReplies(batch.Session, next, 0, Ballot, 0, refusals.Count, refusals.Results));
+    }
+
+    private void ServeLocally(IncomingBatch batch)
+    {
+        _replies.Expect(batch.Session, batch.Origin);
+        if (batch.Mode == ReadMode.Log)
+        {
+            var asked = batch.Origin.Client is null ? batch.Origin.Gateway : _context.Self;
+            Propose(Deduplicate(batch), asked, batch.Hops);
+        }
+        else
+        {
+            _context.Role(_protocol.ReaderRole).Tell(new ReadRequests(batch.Mode, batch), _gateway);
+        }
+    }
+
+    /// <summary>Sends the deduplicator's own answers, and returns the commands that remain to be proposed.</summary>
+    private Batch Deduplicate(IncomingBatch batch)
+    {
+        if (_deduplicator is null)
+        {
+            return batch;
+        }
+
+        var (passed, answers) = _deduplicator.FilterFromClient(batch);
+        foreach (var block in answers)
+        {
+            _replies.Send(
+                batch.Origin,
+                new ClientReplies(block.Session, _context.Self, 0, Ballot, 0, block.Count, block.Results));
+        }
+
+        return passed;
+    }
+
+    /// <param name="asked">The replica that the client contacted.</param>
+    private void Propose(Batch batch, ReplicaId asked, byte hops)
+    {
+        if (!batch.IsNoOp)
+        {
+            _replies.Large.Add(batch, to: null);
+            _context.Role(_protocol.ProposerRole).Tell(new Propose(batch) { Asked = asked, Hops = hops }, _gateway);
+        }
+    }
+
+    private void Forward(IncomingBatch batch, ReplicaId to)
+    {
+        if (!_forwarder.TrySend(batch, to))
+        {
+            Refuse(batch, RefusalReason.NoLeader, to);
+        }
+    }
+
+    private void Hold(IncomingBatch batch)
+    {
+        if (!_held.TryHold(batch, batch))
+        {
+            Refuse(batch, RefusalReason.Overloaded, null);
+        }
+    }
+}
