@@ -8,6 +8,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
+using Paxi.Shared;
 
 namespace Paxi.Actors.Replicas;
 
@@ -33,7 +34,7 @@ namespace Paxi.Actors.Replicas;
 /// a role fails                                               Stopping, with a restart after 500 ms
 /// roles fail more than 8 times within 10 minutes             Failed, with a retry after 30 s
 /// the journal fails, or the state machine is outdated        Failed, without a retry
-/// the replica has diverged                                   Stopping, without a restart
+/// a role violates an invariant, or the replica has diverged  Stopping, without a restart
 /// a crash is injected                                        Stopping, with a restart after the crash's duration
 /// </code>
 /// Only its retry ends the phase Failed. The first five phases, except Running, are reported as
@@ -162,6 +163,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 break;
             case RoleFailed failed when _phase is WithJournal:
                 Restart(failed.Reason);
+                break;
+            case InvariantViolated violated:
+                OnInvariantViolated(violated);
                 break;
             case MachineOutdated outdated:
                 Fail(outdated.Reason);
@@ -467,6 +471,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         {
             Self.Tell(new MachineOutdated(outdated.Message));
         }
+        else if (InvariantException.FindIn(failure) is { } violation)
+        {
+            // While a supervisor decides, the sender is the child that has failed.
+            Self.Tell(new InvariantViolated(Sender.Path.Name, violation));
+        }
         else
         {
             _log.Error(failure, "a role of replica {0} failed", _start.Self);
@@ -489,6 +498,29 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             $"its roles failed {failures} times within {s_restartWindow.TotalMinutes:0} minutes, and it tries again "
             + $"in {s_retryInterval.TotalSeconds:0} s; the last error was: {reason}",
             retries: true);
+    }
+
+    /// <summary>
+    /// The roles do not restart: the journal may hold the wrong state, and they would vote with it or fail again. As
+    /// after a divergence, the process keeps running. Nothing is stored, so an operator can start the replica again.
+    /// </summary>
+    private void OnInvariantViolated(InvariantViolated violated)
+    {
+        if (_phase is Stopping { IsAfterViolation: true })
+        {
+            return;
+        }
+
+        var reason = $"Replica {_start.Self} has stopped because of an error in its role '{violated.Role}'. "
+            + $"{violated.Cause.Message} Save a copy of the data directory, and restart the process. "
+            + "If the error returns, replace the replica.";
+        _log.Error(violated.Cause, "{0}", reason);
+        if (_phase is Failed { Retries: true })
+        {
+            Enter(new Failed(reason, Retries: false));
+        }
+
+        Stop(new Stopping(reason, RestartAfter: null, IsAfterViolation: true));
     }
 
     /// <summary>This is not a failure, because a service manager would then restart the process in a loop.</summary>
@@ -719,7 +751,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         : WithEpochs(Journal, Epochs, ReplicaState.Starting, Reason);
 
     /// <param name="RestartAfter">Null if the replica stays stopped.</param>
-    private sealed record Stopping(string Reason, TimeSpan? RestartAfter) : Phase(ReplicaState.Stopping, Reason);
+    /// <param name="IsAfterViolation">A violated invariant was reported. Further ones are likely its effects.</param>
+    private sealed record Stopping(string Reason, TimeSpan? RestartAfter, bool IsAfterViolation = false)
+        : Phase(ReplicaState.Stopping, Reason);
 
     private sealed record Stopped(string Reason, TimeSpan? RestartAfter) : Phase(ReplicaState.Stopped, Reason);
 
@@ -731,6 +765,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private sealed record JournalOpened(JournalException? Fault) : INoSerializationVerificationNeeded;
 
     private sealed record RoleFailed(string Reason) : INoSerializationVerificationNeeded;
+
+    private sealed record InvariantViolated(string Role, Exception Cause) : INoSerializationVerificationNeeded;
 
     /// <summary>The state machine is too old for the log, so restarted roles would fail in the same way.</summary>
     private sealed record MachineOutdated(string Reason) : INoSerializationVerificationNeeded;

@@ -9,6 +9,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Shared;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.StoreRuns;
@@ -105,9 +106,11 @@ public sealed class SimulatedCluster : IDisposable
             Bootstrap();
         }
 
-        World.IsExpected = failure => Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
-            && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy
-                || RecordCorruptor.Explains(node.Disk, failure)));
+        // No injected fault excuses a violated invariant.
+        World.IsExpected = failure => InvariantException.FindIn(failure.Cause) is null
+            && Nodes.Any(node => node.Starts > 0 && node.System.Name == failure.System
+                && ((node.IsUp && node.Disk.HasFault) || node.Id == OnCopy
+                    || RecordCorruptor.Explains(node.Disk, failure)));
     }
 
     public IProtocol Protocol { get; }
