@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.TestKit.Simulation;
 using Xunit;
@@ -52,6 +53,31 @@ public sealed class RestartLimitTests : IDisposable
         }
 
         Assert.Equal("v"u8.ToArray(), _cluster.AddClient([s_replica]).Execute(new Get("k")).Value?.ToArray());
+    }
+
+    [Fact]
+    public void A_crash_without_an_end_cancels_a_pending_restart()
+    {
+        Crash(TimeSpan.FromSeconds(1));
+        Crash(TimeSpan.Zero);
+        Run(3);
+        Assert.Equal(ReplicaState.Stopped, State);
+    }
+
+    [Fact]
+    public void A_stopped_replica_refuses_a_membership_change()
+    {
+        Crash(TimeSpan.Zero);
+        var outcomes = _cluster.ChangeMembers(s_replica, [new ReplicaId(1, 2)], []);
+        Run(1);
+        Assert.Contains("the replica is not running", Assert.Single(outcomes).ToString(), StringComparison.Ordinal);
+    }
+
+    private void Crash(TimeSpan duration)
+    {
+        var replica = _cluster.Node(s_replica).System.ActorSystem.ActorSelection("/user/replica");
+        replica.Tell(new InjectFault(new CrashFault(duration)));
+        Run(0.1);
     }
 
     private void FailRole()
