@@ -18,6 +18,7 @@ public sealed class LineLengthTests
     [InlineData("Paxi.Simulation")]
     [InlineData("Paxi.Actors", "Divergence/")]
     [InlineData("Paxi.Actors", "Gateway/")]
+    [InlineData("Paxi.Actors", "OwnMachines/")]
     [InlineData("Paxi.Actors", "Roles/")]
     [InlineData("Paxi.Actors", "Sessions/")]
     [InlineData("Paxi.Actors", "Stamps/")]

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Akka.Actor;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Stamps;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Links;

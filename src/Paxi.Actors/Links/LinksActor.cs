@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Stamps;

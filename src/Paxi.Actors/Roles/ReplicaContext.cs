@@ -13,6 +13,7 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
+using Paxi.Actors.Versioning;
 
 namespace Paxi.Actors.Replicas;
 
@@ -268,8 +269,8 @@ public sealed record ReplicaContext
     internal ReplicaContext WatchedBy(MachineMonitor monitor) => this with
     {
         MachineMonitor = monitor,
-        StateMachine = () => monitor.Wrap(StateMachine()),
-        StateMachineOf = log => monitor.Wrap(StateMachineOf(log)),
+        StateMachine = () => VersionedMachine.WrapIfVersioned(StateMachine(), monitor),
+        StateMachineOf = log => VersionedMachine.WrapIfVersioned(StateMachineOf(log), monitor),
         ReplicatedState = (machine, limits) => new ReplicatedState(machine, limits, monitor),
         ObjectStates = (machine, limits) => new ReplicatedObjects(machine, limits, monitor),
     };

@@ -5,6 +5,7 @@ using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Versioning;
 
 namespace Paxi.Actors.StateMachines;
 

@@ -7,6 +7,7 @@ using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;

@@ -2,6 +2,7 @@ using System.Buffers;
 using Paxi.Actors.Commands;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StateMachines;

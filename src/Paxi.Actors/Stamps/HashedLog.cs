@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 
 namespace Paxi.Actors.Stamps;
 
-/// <summary>What the learner of one log shares with the <see cref="DivergenceGuard"/>. Thread-safe.</summary>
+/// <summary>What the learner of one log shares with the divergence guard. Thread-safe.</summary>
 internal sealed class HashedLog(string name)
 {
     private volatile ReplicaId[] _voters = [];

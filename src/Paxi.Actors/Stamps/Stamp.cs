@@ -2,24 +2,6 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Stamps;
 
-// How replicas detect an old or duplicated journal, and a log that has diverged.
-//
-// A stamp is a part of an envelope. It has the lineage of the sender's journal, the last position of the receiver's
-// journal that the sender knows, and the hashes of the sender's logs. After a start every envelope has one, until the
-// peer has confirmed the new run. So a peer that knows a later state of the journal takes no message from an old copy.
-//
-//   old copy                        witness
-//     | lineage ------------------> |   the position that it knows is not in the lineage: the envelope is dropped
-//     | <----------------- position |
-//     | Admits -------------------> |   only the owner can tell this from a delayed envelope of an earlier run
-//     | <------------------ Rejects |   once at least half of the voters answer and share the witness's history
-//   stops for good
-//
-// A replica stops for good if it is rejected, or if more than half of the voters have another history than its own:
-// their journals are old copies, or their hashes differ. While it has a dispute with a voter and no majority on its
-// side, it serves no clients. Two replicas that have a dispute take no messages from each other. Only voters
-// that still answer count towards a stop, because it is permanent. PendingMove.cs describes a change of the address.
-
 /// <summary>What a <see cref="Stamp"/> says about its sender and its receiver.</summary>
 [Flags]
 internal enum StampFlags : byte
@@ -60,6 +42,10 @@ internal enum HashKind : byte
 
 internal readonly record struct StampedHash(string Log, HashKind Kind, LogHash Hash);
 
+/// <summary>
+/// The part of an envelope in which a replica reports its history: the states of its journal, and the hashes of its
+/// logs. DivergenceGuard.cs describes the protocol.
+/// </summary>
 /// <param name="Cluster">The sender's cluster ID; 0 if it has none.</param>
 /// <param name="Seen">The last position of the receiver's journal that the sender knows.</param>
 internal sealed record Stamp(
@@ -76,7 +62,7 @@ internal sealed record Stamp(
     /// <summary>The sender's <see cref="WireRegistry.AnnouncedTags"/>. Release 0.3.0 ignores them.</summary>
     public IReadOnlyList<TagName> Tags { get; init; } = [];
 
-    /// <summary>The first step of a <see cref="PendingMove"/>.</summary>
+    /// <summary>Whether this is the first step of a move to another address (PendingMove.cs).</summary>
     public bool IsProbe => Has(StampFlags.IsMoving) && Lineage.Journal == 0;
 
     public bool Has(StampFlags flag) => (Flags & flag) != 0;

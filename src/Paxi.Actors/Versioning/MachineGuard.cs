@@ -1,7 +1,8 @@
 using System.Globalization;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.Versioning;
 
 /// <summary>Keeps one state within the version of its replica and within its bound in bytes.</summary>
 /// <param name="bounded">Null if the state machine reports no size.</param>

@@ -1,7 +1,8 @@
 using System.Buffers;
+using Paxi.Actors.OwnMachines;
 using Paxi.Actors.StateMachines;
 
-namespace Paxi.Actors.OwnMachines;
+namespace Paxi.Actors.Versioning;
 
 /// <summary>
 /// Wraps a versioned state machine for the roles, and accepts commands with a <see cref="VersionStamp"/>. A command
@@ -12,9 +13,10 @@ internal class VersionedMachine(IStateMachine machine, MachineMonitor monitor) :
 {
     protected IStateMachine Machine => machine;
 
-    /// <summary>Creates a wrapper with the same optional interfaces as the state machine.</summary>
-    public static IStateMachine Around(IStateMachine machine, MachineMonitor monitor) => machine switch
+    /// <summary>The wrapper has the same optional interfaces as the state machine.</summary>
+    public static IStateMachine WrapIfVersioned(IStateMachine machine, MachineMonitor monitor) => machine switch
     {
+        _ when !monitor.IsVersioned => machine,
         IObjectStateMachine and IPartedStateMachine => new PartedObjects(machine, monitor),
         IObjectStateMachine => new Objects(machine, monitor),
         IPartedStateMachine => new Parted(machine, monitor),

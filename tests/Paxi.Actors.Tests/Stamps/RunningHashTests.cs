@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Stamps;
 using Xunit;
 

@@ -7,6 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Versioning;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
 using Paxi.TestKit.Simulation;
@@ -311,9 +312,11 @@ public sealed class VersionTests
         Assert.Equal(state.Snapshot().ToArray(), nextState.Snapshot().ToArray());
 
         ReplicatedObjects Objects(IStateMachine machine) =>
-            new((IObjectStateMachine)Watch(machine).Wrap(machine), limits, Watch(machine));
+            new((IObjectStateMachine)Wrap(machine), limits, Watch(machine));
 
-        ReplicatedState State(IStateMachine machine) => new(Watch(machine).Wrap(machine), limits, Watch(machine));
+        ReplicatedState State(IStateMachine machine) => new(Wrap(machine), limits, Watch(machine));
+
+        static IStateMachine Wrap(IStateMachine machine) => VersionedMachine.WrapIfVersioned(machine, Watch(machine));
 
         static MachineMonitor Watch(IStateMachine machine) =>
             new(machine, TimeSpan.Zero, 1, static () => TimeSpan.Zero);

@@ -1,10 +1,66 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Stamps;
 
-namespace Paxi.Actors.Stamps;
+namespace Paxi.Actors.Divergence;
+
+// How replicas detect an old copy of a journal, and a log that has diverged.
+//
+// Consensus assumes that a voter remembers its promises and votes [1, section 2]. A journal that was restored from a
+// disk snapshot, or cloned, breaks that assumption: it is intact, but it lacks later writes. Its owner cannot notice
+// that alone, so its peers remember the journal's progress. The protocol below detects accidents; it does not tolerate
+// replicas that lie.
+//
+//   run        one start of a replica on a journal; it gets a number and a random nonce
+//   position   a durable state of a journal: its ID, a run, and the number of commits
+//   lineage    the last 64 runs of a journal, with the number of commits at which each began
+//   witness    a peer that knows a position of the journal that a copy's lineage lacks
+//   stamp      a part of an envelope, with the sender's lineage, the last position of the receiver that the sender
+//              knows, and the hashes of the sender's logs
+//   dispute    two replicas know that their histories conflict; each then drops the other's messages
+//
+// Journals. After a start, a replica stamps every envelope to a peer until that peer has confirmed the new run. Later
+// it stamps one envelope every 100 ms. The receiver records the position, and stores it with its next commit.
+//
+//   Old copy                            Witness
+//     | lineage -------------------------> |  the lineage lacks the known position: it drops the envelope
+//     | <---------------- known position   |
+//     | Admits --------------------------> |  both are now in dispute
+//     | <----------------------- Rejects   |  if at least half of the voters share the witness's history
+//   (stops, and stores the reason)
+//
+// A witness never counts a vote of a restarted old copy. The copy starts a run with a new nonce, so the witness has not
+// confirmed that run, and every envelope of the copy has a stamp. The witness finds that the lineage lacks the position
+// that it knows, and drops the envelope without confirming the run.
+//
+// A correct replica is never taken for an old copy. Stamps report only durable commits, so a crash cannot make the
+// journal lack a position that a peer knows. A delayed envelope of an earlier run does lack one, and looks like an old
+// copy to the receiver. The receiver therefore only drops it and returns the position. Only the journal's owner, which
+// knows its current lineage, can admit that it is an old copy.
+//
+// Logs. Each replica keeps a running hash of the entries that it has executed, and a stamp reports it with its slot.
+// Correct replicas execute the same entries in the same order, so they have equal hashes at equal slots. A difference
+// starts a dispute, but it does not show which of the two replicas is wrong.
+//
+// The verdict (Verdict.cs). A majority decides whose history is the cluster's:
+//
+//   a witness rejects this replica                                        it stops permanently
+//   more than half of the voters are old copies, or have other hashes     it stops permanently
+//   it disputes with a voter, and no majority is known to agree with it   it serves no clients, but still votes
+//   a majority agrees with it                                             it keeps serving
+//
+// The second rule can stop the only replica with current data, if most voters were restored together and have
+// continued. The two histories cannot be merged, and that replica has no quorum. A stop is permanent, so only voters
+// that have answered in the last 3 s count towards it.
+//
+// Detection needs evidence. A quorum without a witness accepts an old copy, and a copy that lacks only the commits
+// since the last stamp has no witness. docs/operations/divergence.md lists all limits. PendingMove.cs describes how a
+// replica that moves to another address makes its peers witnesses against the original.
+//
+// [1] Lamport: Paxos Made Simple. ACM SIGACT News 32(4), 2001.
 
 /// <summary>
-/// Stamps the envelopes of a replica and checks those of its peers; the comment in Stamp.cs has the protocol. Only the
-/// links call it. Its findings go to <paramref name="report"/> and to <see cref="Objection"/>.
+/// Stamps the envelopes of a replica, and checks those of its peers. Only the links call it. Its findings go to
+/// <paramref name="report"/> and to <see cref="Objection"/>.
 /// </summary>
 internal sealed class DivergenceGuard(
     ReplicaId self, TrackedJournal journal, HashedLogs logs, Action<GuardEvent> report)
@@ -12,7 +68,7 @@ internal sealed class DivergenceGuard(
     /// <summary>How often an envelope to a peer gets a stamp, and how often <see cref="ToAsk"/> are asked.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>A peer that has sent so many envelopes and never a stamp runs release 0.2.0 or earlier.</summary>
+    /// <summary>A peer that has sent this many envelopes and never a stamp runs release 0.2.0 or earlier.</summary>
     private const int EnvelopesWithoutStamp = 64;
 
     private const string Repair = "If this replica or the others were started on old copies and their current "
@@ -44,14 +100,14 @@ internal sealed class DivergenceGuard(
     /// <summary>Why the replica serves no clients until more voters are heard; otherwise null. Thread-safe.</summary>
     public string? Objection => _objection;
 
-    /// <summary>Whether the replica has stopped for good, or has an <see cref="Objection"/>.</summary>
+    /// <summary>Whether the replica has stopped permanently, or has an <see cref="Objection"/>.</summary>
     public bool IsDiverged => _isStopped || _objection is not null;
 
-    /// <summary>Whether <see cref="ToAsk"/> has any.</summary>
+    /// <summary>Whether any voter must be asked for a stamp.</summary>
     public bool HasQuestions => !_isStopped && (_hasTroubledVoter || _move is not null);
 
     /// <summary>The peers that must get a stamp even if no message is sent to them.</summary>
-    /// <remarks>A peer without a vote may be gone for good. If it runs, it asks by itself.</remarks>
+    /// <remarks>A non-voter is not asked, because it may have left. If it runs, it asks by itself.</remarks>
     public IEnumerable<ReplicaId> ToAsk => HasQuestions ? _voters.Where(voter => voter != self) : [];
 
     /// <param name="cluster">0 if the replica has no cluster ID.</param>
@@ -155,7 +211,8 @@ internal sealed class DivergenceGuard(
             _move?.OnAnswer(from, stamp, now);
         }
 
-        // All that an old copy knows beyond the current one, it may have heard from an old copy of this replica.
+        // Once the peer's current journal is known, an old copy of it is no witness: it may have learned its position
+        // of this journal from an old copy of this replica.
         if (isCurrent || peer.Lineage is null)
         {
             CheckOwnJournal(from, peer, stamp);
@@ -254,7 +311,7 @@ internal sealed class DivergenceGuard(
         }
     }
 
-    /// <returns>False for an old copy, and for a delayed envelope that cannot be told from one.</returns>
+    /// <returns>False for an old copy, and for a delayed envelope that cannot be distinguished from one.</returns>
     private bool CheckPeerJournal(ReplicaId from, PeerHistory peer, Stamp stamp)
     {
         var position = stamp.Lineage.Position;

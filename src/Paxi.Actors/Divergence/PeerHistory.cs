@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Stamps;
+using Paxi.Actors.Stamps;
+
+namespace Paxi.Actors.Divergence;
 
 /// <summary>What the stamps of one peer, with one journal, have shown since this replica started.</summary>
 internal sealed class PeerHistory(ulong journal)

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using Paxi.Actors.Stamps;
 
-namespace Paxi.Actors.Stamps;
+namespace Paxi.Actors.Divergence;
 
 // A replica that finds another address in its journal may run on a copy whose original still exists. It takes two steps
 // before its roles start:

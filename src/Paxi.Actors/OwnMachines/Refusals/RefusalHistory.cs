@@ -1,29 +1,5 @@
 namespace Paxi.Actors.OwnMachines;
 
-/// <summary>Which commands of a slot the state machine refused.</summary>
-/// <param name="Bits">
-/// One bit for each command of the decided batch, in order. Bits beyond the end count as not set.
-/// </param>
-internal readonly record struct SlotRefusals(long Slot, byte[] Bits)
-{
-    public static bool Has(byte[] bits, int place) =>
-        place >> 3 < bits.Length && (bits[place >> 3] & (1 << (place & 7))) != 0;
-
-    /// <summary>The index of the first command that only one side refused; null if they are equal.</summary>
-    public static int? FirstDifference(byte[] left, byte[] right)
-    {
-        for (var place = 0; place < 8 * Math.Max(left.Length, right.Length); place++)
-        {
-            if (Has(left, place) != Has(right, place))
-            {
-                return place;
-            }
-        }
-
-        return null;
-    }
-}
-
 /// <summary>The commands of a log that a replica has refused recently, since it last restored a snapshot.</summary>
 /// <param name="begin">The slot of that snapshot.</param>
 /// <param name="source">The replica that sent the snapshot; null if it came from the local journal.</param>

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Stamps;
+using Paxi.Actors.Stamps;
+
+namespace Paxi.Actors.Divergence;
 
 /// <summary>Decides, from what the peers' stamps have shown, whose history is the cluster's.</summary>
 internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers, TimeSpan now)

@@ -21,7 +21,7 @@ internal sealed class MachineMonitor(
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(2);
 
     private readonly ConcurrentDictionary<ReplicaId, (int Version, bool Reports, TimeSpan At)> _peers = new();
-    private readonly ConcurrentDictionary<MachineGuard, string> _full = new();
+    private readonly ConcurrentDictionary<object, string> _full = new();
     private readonly TimeSpan _since = clock();
     private readonly Lock _raising = new();
     private int _withdrawals;
@@ -35,10 +35,12 @@ internal sealed class MachineMonitor(
 
     public TimeSpan CompareInterval => compareInterval;
 
+    public bool IsVersioned => inspector is IVersionedStateMachine;
+
     /// <summary>
     /// A versioned state machine refuses the same commands on all replicas, so refusals are not compared.
     /// </summary>
-    public bool ComparesRefusals => inspector is not IVersionedStateMachine;
+    public bool ComparesRefusals => !IsVersioned;
 
     /// <summary>As in <see cref="MachineBeat"/>.</summary>
     public ulong Start => ComparesRefusals
@@ -56,10 +58,6 @@ internal sealed class MachineMonitor(
 
     /// <summary>The <see cref="MachineActor"/> of the present epoch.</summary>
     public IActorRef Role { get; set; } = ActorRefs.Nobody;
-
-    /// <summary>The state machine as the roles get it.</summary>
-    public IStateMachine Wrap(IStateMachine machine) =>
-        inspector is IVersionedStateMachine ? VersionedMachine.Around(machine, this) : machine;
 
     /// <param name="command">Without a stamp.</param>
     /// <param name="fault">The state machine's error message if the bytes are not a valid command.</param>
@@ -121,8 +119,9 @@ internal sealed class MachineMonitor(
     }
 
     /// <summary>Records whether a state without a total order is full.</summary>
+    /// <param name="state">Identifies that state.</param>
     /// <param name="line">Why it refuses commands that grow it; null if it accepts them.</param>
-    public void NoteFull(MachineGuard state, string? line)
+    public void NoteFull(object state, string? line)
     {
         if (line is null)
         {

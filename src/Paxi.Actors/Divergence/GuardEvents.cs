@@ -1,6 +1,6 @@
 using Akka.Actor;
 
-namespace Paxi.Actors.Stamps;
+namespace Paxi.Actors.Divergence;
 
 /// <summary>What the <see cref="DivergenceGuard"/> tells its replica.</summary>
 internal abstract record GuardEvent : INoSerializationVerificationNeeded

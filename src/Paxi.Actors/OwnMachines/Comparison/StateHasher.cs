@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Versioning;
 
 namespace Paxi.Actors.OwnMachines;
 

@@ -1,4 +1,6 @@
-namespace Paxi.Actors.Stamps;
+using Paxi.Actors.Stamps;
+
+namespace Paxi.Actors.Divergence;
 
 /// <summary>Whether one peer has executed the same entries of one log as this replica.</summary>
 internal sealed class LogComparison(RunningHash own)

@@ -1,8 +1,9 @@
+using Paxi.Actors.Divergence;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Stamps;
 using Xunit;
 
-namespace Paxi.Actors.Tests.Stamps;
+namespace Paxi.Actors.Tests.Divergence;
 
 public sealed class DivergenceGuardTests
 {
