@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.Paxos;
 
 namespace Paxi.Protocols.PaxosGroups;
 
@@ -12,6 +13,14 @@ internal sealed class GroupLinks(byte group, ReplicaId self, ImmutableArray<Repl
 {
     private readonly Dictionary<Type, IActorRef?> _routes = [];
     private ReplicaContext? _roles;
+    private volatile IActorRef? _commitListener;
+
+    /// <summary>Gets a copy of each <see cref="Commit"/> that is delivered, also from this replica's leader.</summary>
+    public IActorRef? CommitListener
+    {
+        get => _commitListener;
+        set => _commitListener = value;
+    }
 
     /// <summary>Called once, when all roles of the group exist.</summary>
     public void Attach(ReplicaContext roles) => _roles = roles;
@@ -45,6 +54,11 @@ internal sealed class GroupLinks(byte group, ReplicaId self, ImmutableArray<Repl
     {
         var role = RoleOf(message.GetType());
         role?.Tell(message, ActorRefs.NoSender);
+        if (message is Commit)
+        {
+            CommitListener?.Tell(message, ActorRefs.NoSender);
+        }
+
         return role is not null;
     }
 

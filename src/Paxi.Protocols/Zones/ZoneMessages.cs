@@ -95,6 +95,12 @@ internal sealed record ExpiryDue(int Group) : INoSerializationVerificationNeeded
 /// <summary>Learner → owners: this many bytes of results have expired.</summary>
 internal sealed record ResultsExpired(long Bytes) : INoSerializationVerificationNeeded;
 
+/// <summary><see cref="CatchUpActor"/> → owners: one of the replica's two groups has caught up.</summary>
+internal sealed record GroupCaughtUp : INoSerializationVerificationNeeded
+{
+    public static readonly GroupCaughtUp Instance = new();
+}
+
 /// <summary>Reads that any copy may answer.</summary>
 internal sealed class StaleReads(Batch reads) : Batch(reads.Count, reads.Payload);
 

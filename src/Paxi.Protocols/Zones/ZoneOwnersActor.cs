@@ -21,6 +21,9 @@ internal sealed class ZoneOwnersActor : RoleActor
     /// <summary>A follower sends what its zone owes after so many election timeouts: its leader may not hear the wide group.</summary>
     private const int TimeoutsUntilFollowersHelp = 4;
 
+    /// <summary>Watches wait this many election timeouts for a group that has no working leader.</summary>
+    private const int TimeoutsUntilWatchesBegin = 10;
+
     private readonly ReplicaContext _context;
     private readonly ZoneOptions _options;
     private readonly List<ZoneGroup> _byNumber = [];
@@ -31,6 +34,12 @@ internal sealed class ZoneOwnersActor : RoleActor
     private readonly RoleCounter _refused;
     private readonly Recent<ObjectKey, bool> _toldTooLarge = new();
     private readonly GroupHandovers _handovers = new();
+
+    /// <summary>Tells the gateway when it may serve watches. Null if the replica does not have to catch up.</summary>
+    private readonly ObjectChanges? _watches;
+
+    /// <summary>The wide group and the zone's group, until each has caught up.</summary>
+    private int _groupsBehind = 2;
     private TimeSpan _wakesAt = TimeSpan.MaxValue;
 
     public ZoneOwnersActor(ReplicaContext context, ZoneOptions options)
@@ -40,6 +49,13 @@ internal sealed class ZoneOwnersActor : RoleActor
         _router = new Router(context, options, _views, _groups, Review);
         _errands = new Errands(2 * options.Paxos.RetransmitInterval);
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
+        if (options.Rules.HasCopies)
+        {
+            // The groups report the changes of their own stores, so this one stays empty.
+            var watches = new ObjectChanges(context, new KeyValueStore());
+            watches.HasCaughtUp &= context.IsNextEpoch;
+            _watches = watches.HasCaughtUp ? null : watches;
+        }
     }
 
     private ZoneGroup Own => _groups[_context.Self.Zone];
@@ -148,7 +164,10 @@ internal sealed class ZoneOwnersActor : RoleActor
                 _context.Observer.ResultsExpired(_context.Self, expired.Bytes);
                 break;
             case GroupStarted started:
-                _byNumber[started.Group].Links = started.Links;
+                OnStarted(started);
+                break;
+            case GroupCaughtUp:
+                _watches!.HasCaughtUp = --_groupsBehind == 0;
                 break;
             case RolesStarted:
                 _byNumber.ForEach(group => group.Actor.Tell(message, Self));
@@ -175,6 +194,16 @@ internal sealed class ZoneOwnersActor : RoleActor
             default:
                 Unhandled(message);
                 break;
+        }
+    }
+
+    private void OnStarted(GroupStarted started)
+    {
+        _byNumber[started.Group].Links = started.Links;
+        if (_watches is not null)
+        {
+            var props = CatchUpActor.Props(started, TimeoutsUntilWatchesBegin * _options.Paxos.ElectionTimeout);
+            Context.ActorOf(props.WithDispatcher(Dispatchers.Roles), $"catch-up-{started.Group}");
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class KeyWatchTrials(RunContext run, ProbeClients probes, KeyWat
         }
 
         if (run.Broken.IsEmpty && watches.Serving is { } replica && run.Cluster.Node(replica).IsUp
-            && StayFreshAfterPartition(replica) && run.Cluster.Ledger.StoreOf(replica) is not null)
+            && StayFreshAfterPartition(replica))
         {
             StartAtRestartedReplica(replica);
         }
