@@ -5,6 +5,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Clients;
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.StoreGates;
 

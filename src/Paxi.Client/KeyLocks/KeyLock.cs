@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Store;
 

@@ -1,7 +1,9 @@
 using System.Text;
+using Paxi.Actors;
 using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Store;
+namespace Paxi.Client.KeyLocks;
 
 /// <summary>
 /// The command with which a replica releases the lock of a dead holder. It is an ordinary <see cref="Conditional"/>,

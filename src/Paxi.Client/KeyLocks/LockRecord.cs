@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Revisions;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Store;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Commands;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Store;
 

@@ -1,5 +1,6 @@
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Store;
 

@@ -1,4 +1,7 @@
-namespace Paxi.Actors.Clients;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// The pause of a session after a refusal. It doubles with each pause in a row, up to the retry interval. Times are

@@ -1,7 +1,9 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Telemetry;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>Collects commands of a session into a block, sends it as one request, and records the attempt.</summary>
 internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IRequestSink sink)
@@ -50,7 +52,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
     public long Send(ulong session, long lowest, int target, long timeout, long now)
     {
         var request = NextRequest++;
-        var retryAt = now + timeout + (HasHeldRead ? Store.WatchHold.Longest.Ticks : 0);
+        var retryAt = now + timeout + (HasHeldRead ? Actors.Store.WatchHold.Longest.Ticks : 0);
         List<CommandTrace>? traces = null;
         foreach (var command in _commands)
         {

@@ -8,6 +8,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.Sessions;
 
 namespace Paxi.Actors.Clients;
 

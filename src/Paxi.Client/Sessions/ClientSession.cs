@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StoreGates;
+using Paxi.Client.Sessions;
 
 namespace Paxi.Actors.Clients;
 

@@ -1,4 +1,7 @@
-namespace Paxi.Actors.Clients;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.Sessions;
 
 /// <summary>Accounts for the commands of a session, from their acceptance until they end with one reply.</summary>
 internal sealed class CommandLedger(IRequestSink sink)
@@ -27,7 +30,7 @@ internal sealed class CommandLedger(IRequestSink sink)
     public void Abandon(PendingCommand command, string reason)
     {
         var why = (command.Denial ?? sink.ConnectionError) is { } error ? $"; {error}" : "";
-        why += sink.IsClusterReplaced ? $". {Remoting.ClusterPin.Replaced}" : "";
+        why += sink.IsClusterReplaced ? $". {Actors.Remoting.ClusterPin.Replaced}" : "";
         End(command, command.Copies == 0
             ? Replies.Failed($"{reason} before it was sent{why}")
             : Replies.Unknown($"{reason} before it was answered{why}"));

@@ -1,4 +1,7 @@
-namespace Paxi.Actors.Clients;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// The commands of a session that have no sequence number yet, in the order in which they will be sent. A cancelled

@@ -1,6 +1,8 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// The replicas that are local to a client: its <see cref="ClientSettings.Own"/> ones, or else those in the zone of the

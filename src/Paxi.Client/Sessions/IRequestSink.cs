@@ -1,4 +1,7 @@
-namespace Paxi.Actors.Clients;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.Sessions;
 
 /// <summary>What a session needs from the client actor.</summary>
 internal interface IRequestSink

@@ -1,6 +1,8 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Chooses the replica that a session asks. A session follows the leader if there is one. Otherwise it stays in its

@@ -1,4 +1,7 @@
-namespace Paxi.Actors.Clients;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Decides how long a session waits for a reply, and when it tries the next replica. Times are ticks of the monotonic

@@ -1,10 +1,12 @@
 using System.Text;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.StoreGates;
 
-namespace Paxi.Actors.Clients;
+namespace Paxi.Client.Sessions;
 
 /// <summary>
 /// Handles the first use of a <see cref="StoreCommand"/>. If a gateway refuses it because not every voter has reported

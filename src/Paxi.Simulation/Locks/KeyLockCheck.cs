@@ -1,5 +1,6 @@
 using System.Text;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.StoreRuns;

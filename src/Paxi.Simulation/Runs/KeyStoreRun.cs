@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Simulation.Runs;
 using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.TestKit.Simulation;

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.TestKit.Simulation;

@@ -1,8 +1,9 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.StoreRuns;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>
 /// Checks the watches of single keys after the random faults have ended. Each trial has one known fault, so it can

@@ -1,7 +1,9 @@
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.TestKit.Simulation;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>Where objects have owners, checks that the clients which faults have driven away return home.</summary>
 internal sealed class LocalityProbe(RunContext run)

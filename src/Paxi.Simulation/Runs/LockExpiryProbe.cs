@@ -1,8 +1,10 @@
+using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
 using Paxi.TestKit.StoreRuns;
 
-namespace Paxi.TestKit.Simulation;
+namespace Paxi.Simulation.Runs;
 
 /// <summary>Checks that the replicas release the locks of dead holders, although nobody contends for them.</summary>
 internal sealed class LockExpiryProbe(RunContext run, ProbeClients probes)

@@ -199,7 +199,7 @@ public sealed record RunOptions
         init;
     }
 
-    /// <summary>Plants a bug in how a client reads the replies to its watch of single keys, once it has begun.</summary>
+    /// <summary>Plants a bug in how a client reads the replies to a watch of single keys that has begun.</summary>
     internal Func<Actors.Store.StoreResult, Actors.Store.StoreResult>? MisreadWatch { get; init; }
 
     /// <summary>Planted into the users of <see cref="WorkloadKind.Locks"/>.</summary>

@@ -1,8 +1,10 @@
 using System.Buffers;
 using System.Text;
+using Paxi.Actors;
 using Paxi.Actors.StateMachines;
+using Paxi.TestKit.StoreRuns;
 
-namespace Paxi.TestKit.StoreRuns;
+namespace Paxi.Simulation.StoreModel;
 
 /// <summary>
 /// Every state that some keys have had. It executes the decided commands in a store of its own, so it depends on no

@@ -1,4 +1,5 @@
 using Paxi.Actors.Store;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.StoreRuns;

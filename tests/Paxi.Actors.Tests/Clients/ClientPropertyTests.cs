@@ -21,6 +21,7 @@ public sealed class ClientPropertyTests
     private const int CommandsPerSeed = 200;
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void Every_command_ends_once_and_truthfully()
     {
         var seen = new SortedDictionary<string, int>();

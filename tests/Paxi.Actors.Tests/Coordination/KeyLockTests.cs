@@ -3,6 +3,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Client.KeyLocks;
 using Xunit;
 
 namespace Paxi.Actors.Tests.Coordination;

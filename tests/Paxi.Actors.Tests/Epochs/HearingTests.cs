@@ -86,6 +86,7 @@ public sealed class HearingTests
 
     /// <summary>A third of what is sent gets lost, and everybody is asked more than once.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Lost_messages_do_not_refuse_a_change()
     {
         for (ulong seed = 1; seed <= 40; seed++)

@@ -52,6 +52,7 @@ public sealed class SnapshotDamageTests
 
     /// <summary>Under a checksum that fits again, what comes is refused or is a state of its own, as good as any.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void Forged_ones_are_refused_or_whole()
     {
         var (taken, refused) = (0, 0);

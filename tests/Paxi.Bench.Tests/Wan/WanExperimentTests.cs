@@ -38,6 +38,7 @@ public class WanExperimentTests
     [Theory]
     [InlineData("C")]
     [InlineData("V")]
+    [Trait("Category", "swarm")]
     public void TheLeaderIsWhereItShouldBe(string region)
     {
         var matrix = RegionMatrix.Composite.Take("C", "O", "V");

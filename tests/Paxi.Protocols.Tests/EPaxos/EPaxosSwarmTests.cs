@@ -31,6 +31,7 @@ public sealed class EPaxosSwarmTests
         SimulationRun.Run(new EPaxosProtocol(), Planted.Runs.One with { Seed = (ulong)seed, Faults = FaultChoice.Parse("crash,diskfail") }).Violation));
 
     [Fact]
+    [Trait("Category", "swarm")]
     public void A_replica_that_nobody_hears_stops_taking_instances()
     {
         using var cluster = new SimulatedCluster(new EPaxosProtocol());

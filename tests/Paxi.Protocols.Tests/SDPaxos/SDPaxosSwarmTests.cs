@@ -14,6 +14,7 @@ public sealed class SDPaxosSwarmTests
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(7)]
+    [Trait("Category", "swarm")]
     public void Survives_the_swarm(int nodes)
     {
         var report = SimulationRun.Run(

@@ -6,6 +6,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.KeyLocks;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.StoreRuns;
 using Xunit;

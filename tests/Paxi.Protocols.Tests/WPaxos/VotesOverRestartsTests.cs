@@ -52,6 +52,7 @@ public sealed class VotesOverRestartsTests
 
     /// <summary>A start takes as long as reading the journal does, so that must not grow; times are virtual.</summary>
     [Fact]
+    [Trait("Category", "swarm")]
     public void After_a_hundred_rolling_restarts_as_little_is_read_and_writes_are_as_fast_as_after_the_first_ones()
     {
         using var cluster = new SimulatedCluster(ProtocolList.Find("wpaxos"), new ClusterOptions

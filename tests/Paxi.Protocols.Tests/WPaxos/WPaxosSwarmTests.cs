@@ -33,6 +33,7 @@ public sealed class WPaxosSwarmTests
     [InlineData("wpaxos", "3,1,2")]
     [InlineData("m2paxos", "3,1,2")]
     [InlineData("kpaxos", "3,1,2")]
+    [Trait("Category", "swarm")]
     public void Survives_transactions_in_every_shape(string algorithm, string zones)
     {
         var options = s_small with { ZoneSizes = [.. zones.Split(',').Select(static size => int.Parse(size, null))] };

@@ -47,6 +47,7 @@ public sealed class VersionTests
 
     [Theory]
     [MemberData(nameof(Ordering))]
+    [Trait("Category", "swarm")]
     public void Under_faults_replicas_never_diverge(string algorithm)
     {
         string[] accounts = ["ann", "bob", "cy"];

@@ -4,6 +4,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols;
+using Paxi.Simulation.StoreModel;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.StoreRuns;
 using Xunit;

@@ -20,6 +20,7 @@ public sealed class StoreRunTests
     [InlineData("sdpaxos")]
     [InlineData("raft")]
     [InlineData("blockchain")]
+    [Trait("Category", "swarm")]
     public void Protocols_with_one_log_keep_every_promise_of_the_store_under_the_swarm(string algorithm)
     {
         var coverage = Passed(algorithm, seeds: 4);
@@ -31,6 +32,7 @@ public sealed class StoreRunTests
     [Theory]
     [InlineData("wpaxos")]
     [InlineData("epaxos")]
+    [Trait("Category", "swarm")]
     public void Protocols_without_one_log_are_linearizable_with_conditions_on_single_keys(string algorithm) =>
         Assert.True(Passed(algorithm, seeds: 2)["conditionals done"] > 0);
 
