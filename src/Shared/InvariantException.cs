@@ -9,13 +9,18 @@ namespace Paxi.Shared;
 /// <param name="rule">The invariant, such as "a promise never decreases".</param>
 /// <param name="found">The values that violate it.</param>
 internal sealed class InvariantException(string rule, FormattableString found) : InvalidOperationException(
-    $"Invariant violated: {rule}, but {found.ToString(CultureInfo.InvariantCulture)}. This is a bug in Paxi; "
+    $"{Prefix}{rule}, but {found.ToString(CultureInfo.InvariantCulture)}. This is a bug in Paxi; "
     + "please report it with the replica's log.")
 {
+    public const string Prefix = "Invariant violated: ";
+
     /// <summary>Returns the violation that caused a failure, or null if it has another cause.</summary>
-    /// <remarks>Each assembly that compiles this file has its own copy of the type, so names are compared.</remarks>
-    public static Exception? FindIn(Exception? failure) =>
-        failure is null || failure.GetType().FullName == typeof(InvariantException).FullName
+    /// <remarks>
+    /// The message identifies it, because each assembly has its own copy of this type, and protocols that use only the
+    /// public API have none.
+    /// </remarks>
+    public static Exception? FindIn(Exception? failure) => failure is null
+        || (failure is InvalidOperationException && failure.Message.StartsWith(Prefix, StringComparison.Ordinal))
             ? failure
             : FindIn(failure.InnerException);
 }

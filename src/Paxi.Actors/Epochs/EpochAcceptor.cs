@@ -1,3 +1,5 @@
+using Paxi.Shared;
+
 namespace Paxi.Actors.Epochs;
 
 /// <summary>The acceptor of the Synod protocol, for the slot behind the newest epoch.</summary>
@@ -14,6 +16,7 @@ internal sealed class EpochAcceptor(ReplicaId self, EpochVote vote)
     /// <param name="ballot">One that it does not <see cref="Reject"/>.</param>
     public EpochPromise Promise(Ballot ballot)
     {
+        CheckNotRejected(ballot);
         Vote = Vote with { Promised = ballot };
         return new EpochPromise(self, Vote.Number, ballot, Vote.Ballot, Vote.Epoch);
     }
@@ -21,10 +24,20 @@ internal sealed class EpochAcceptor(ReplicaId self, EpochVote vote)
     /// <param name="accept">With a ballot that it does not <see cref="Reject"/>.</param>
     public EpochAccepted Accept(EpochAccept accept)
     {
+        CheckNotRejected(accept.Ballot);
         Vote = new EpochVote(accept.Epoch.Number, accept.Ballot, accept.Ballot, accept.Epoch);
         return new EpochAccepted(self, Vote.Number, Vote.Ballot);
     }
 
     /// <summary>That epoch is decided, and the slot behind it is open.</summary>
     public void MoveBehind(Epoch epoch) => Vote = new EpochVote(epoch.Number + 1, Ballot.Zero, Ballot.Zero, null);
+
+    private void CheckNotRejected(Ballot ballot)
+    {
+        if (ballot < Vote.Promised)
+        {
+            throw new InvariantException(
+                "a promise never decreases", $"for epoch {Vote.Number} it would fall from {Vote.Promised} to {ballot}");
+        }
+    }
 }

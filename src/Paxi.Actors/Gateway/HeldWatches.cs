@@ -40,18 +40,14 @@ internal sealed class HeldWatches(
     private readonly ITimeProvider _time = actor.System.Scheduler;
     private readonly HeldReadIndex _held = new();
 
-    /// <summary>Both are null while the feed is closed.</summary>
-    private RecentChanges? _recent;
-    private PeerProgress? _peers;
-
-    /// <summary>Null if the protocol has a total order.</summary>
-    private KeyChangePages? _pages;
+    /// <summary>Null while the feed is closed. No read is held then.</summary>
+    private OpenFeed? _feed;
     private long _ticks;
     private long _lastReadAt;
 
     /// <summary>The fields that it adds to the status of the gateway.</summary>
     public IEnumerable<KeyValuePair<string, string>> Status =>
-        _recent is null ? [] : [new("watch_reads", _held.Count.ToString(CultureInfo.InvariantCulture))];
+        _feed is null ? [] : [new("watch_reads", _held.Count.ToString(CultureInfo.InvariantCulture))];
 
     private Random Random => field ??= context.Random("watches");
 
@@ -72,15 +68,19 @@ internal sealed class HeldWatches(
         }
 
         _lastReadAt = _ticks;
-        Open();
-        if (_peers!.IsStale)
+        var feed = _feed ??= Open();
+        if (feed.Peers.IsStale)
         {
             Redirect(batch);
             return null;
         }
 
-        Follow();
-        reads.ForEach(Take);
+        Follow(feed);
+        foreach (var read in reads)
+        {
+            HoldOrAnswer(feed, read);
+        }
+
         return reads.Count == batch.Count ? null : Without(reads, batch);
     }
 
@@ -88,19 +88,19 @@ internal sealed class HeldWatches(
     public void KeepOpen() => _lastReadAt = _ticks;
 
     /// <inheritdoc cref="PeerProgress.TryTake"/>
-    public bool TryTake(ClientReplies answer) => _peers?.TryTake(answer) == true;
+    public bool TryTake(ClientReplies answer) => _feed?.Peers.TryTake(answer) == true;
 
     public void Take(WatchSignal signal)
     {
-        if (_recent is null)
+        if (_feed is not { } feed)
         {
             return;
         }
 
-        Follow();
+        Follow(feed);
         if (signal == WatchSignal.Due)
         {
-            Tick();
+            Tick(feed);
         }
     }
 
@@ -117,7 +117,7 @@ internal sealed class HeldWatches(
     public void Close()
     {
         store.Feed.Close(_self);
-        (_recent, _peers) = (null, null);
+        _feed = null;
     }
 
     private List<HeldRead>? ReadsOf(IncomingBatch batch)
@@ -173,21 +173,22 @@ internal sealed class HeldWatches(
         }
     }
 
-    private void Open()
+    private OpenFeed Open()
     {
-        if (_recent is null)
+        // The time distinguishes feeds even if the generator repeats after a restart.
+        var start = hasOneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
+        var feed = new OpenFeed(
+            new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog),
+            hasOneLog ? null : new KeyChangePages(context.Self, start))
         {
-            // The time distinguishes feeds even if the generator repeats after a restart.
-            var start = hasOneLog ? store.Revision + 1 : Random.NextInt64(1L << 60) + _time.Now.UtcTicks;
-            _recent = new RecentChanges(start);
-            _pages = hasOneLog ? null : new KeyChangePages(context.Self, start);
-            _peers = new PeerProgress(context, (ulong)Random.NextInt64(), hasOneLog);
-            store.Feed.Open(_self, _recent.End);
-            gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
-        }
+            Recent = new RecentChanges(start),
+        };
+        store.Feed.Open(_self, feed.Recent.End);
+        gateway.Timers.StartPeriodicTimer(WatchSignal.Due, WatchSignal.Due, s_tick);
+        return feed;
     }
 
-    private void Take(HeldRead held)
+    private void HoldOrAnswer(OpenFeed feed, HeldRead held)
     {
         var (other, from) = (_held.Find(held.Id), held.Read.FromRevision);
         if (other?.Sequence == held.Sequence)
@@ -196,51 +197,52 @@ internal sealed class HeldWatches(
         }
         else if (other?.Sequence < held.Sequence)
         {
-            Release(other, _recent!.End);
+            Release(feed, other, feed.Recent.End);
         }
 
-        if (from < _recent!.Start || !(_pages?.Continues(held.Read, _recent) ?? held.Read.FromIndex == 0))
+        if (from < feed.Recent.Start || !(feed.Pages?.Continues(held.Read, feed.Recent) ?? held.Read.FromIndex == 0))
         {
-            Answer(held, from);
+            Answer(feed, held, from);
         }
-        else if (_recent.From(from, held.Ranges).FirstOrDefault() is { Key: not null } first)
+        else if (feed.Recent.From(from, held.Ranges).FirstOrDefault() is { Key: not null } first)
         {
-            Answer(held, first.Position);
+            Answer(feed, held, first.Position);
         }
         else if (held.Id.Channel == WatchHold.AtOnce || other?.Sequence > held.Sequence || !_held.TryAdd(held))
         {
-            Answer(held, _recent.End);
+            Answer(feed, held, feed.Recent.End);
         }
     }
 
-    private void Follow()
+    private void Follow(OpenFeed feed)
     {
         var (start, end, keys) = store.Feed.Take();
-        if (start != _recent!.End)
+        if (start != feed.Recent.End)
         {
             // Some changes are missing here, so every read consults the store's history or reports a gap.
             while (_held.Oldest is { } held)
             {
-                Release(held, _recent.End);
+                Release(feed, held, feed.Recent.End);
             }
 
-            _recent = new RecentChanges(start);
+            feed.Recent = new RecentChanges(start);
         }
 
-        _recent.Add(keys, end);
+        feed.Recent.Add(keys, end);
         for (var index = 0; index < keys.Count && _held.Count > 0; index++)
         {
             foreach (var held in _held.WaitingFor(keys[index]))
             {
-                Release(held, keys[index].Position);
+                Release(feed, held, keys[index].Position);
             }
         }
     }
 
-    private void Tick()
+    private void Tick(OpenFeed feed)
     {
         // A stale replica must remember that it is, or it would take back the clients that probe it.
-        if (++_ticks - _lastReadAt > (hasOneLog ? IdleTicks : IdleTicksPerKey) && _held.Count == 0 && !_peers!.IsStale)
+        if (++_ticks - _lastReadAt > (hasOneLog ? IdleTicks : IdleTicksPerKey) && _held.Count == 0
+            && !feed.Peers.IsStale)
         {
             gateway.Timers.Cancel(WatchSignal.Due);
             Close();
@@ -249,38 +251,38 @@ internal sealed class HeldWatches(
 
         if (_ticks % TicksPerPeerRound == 0)
         {
-            _peers!.Ask(store.Revision);
+            feed.Peers.Ask(store.Revision);
         }
 
         while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.Longest - s_tick)
         {
             _held.Remove(held);
-            if (_peers!.IsStale)
+            if (feed.Peers.IsStale)
             {
                 Redirect(held.Batch);
             }
             else
             {
-                Answer(held, _recent!.End);
+                Answer(feed, held, feed.Recent.End);
             }
         }
     }
 
-    private void Release(HeldRead held, long position)
+    private void Release(OpenFeed feed, HeldRead held, long position)
     {
         _held.Remove(held);
-        Answer(held, position);
+        Answer(feed, held, position);
     }
 
     /// <param name="position">
     /// None of its keys has changed before that. The read begins there, so a compaction during the wait does not end
     /// it.
     /// </param>
-    private void Answer(HeldRead held, long position)
+    private void Answer(OpenFeed feed, HeldRead held, long position)
     {
-        if (_pages is not null)
+        if (feed.Pages is not null)
         {
-            replies.Send(held.Batch.Origin, _pages.Answer(held, position, _recent!));
+            replies.Send(held.Batch.Origin, feed.Pages.Answer(held, position, feed.Recent));
             return;
         }
 
@@ -300,4 +302,10 @@ internal sealed class HeldWatches(
     /// <summary>Makes the client retry at its next replica.</summary>
     private void Redirect(IncomingBatch batch) =>
         replies.Send(batch.Origin, new ClientRefusal(batch.Session, batch.Request, RefusalReason.NoLeader, null));
+
+    /// <param name="Pages">Null if the protocol has a total order.</param>
+    private sealed record OpenFeed(PeerProgress Peers, KeyChangePages? Pages)
+    {
+        public required RecentChanges Recent { get; set; }
+    }
 }

@@ -303,7 +303,14 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
             return link.TagConflict is null && _guard?.Accepts(link.Peer, now) != false;
         }
 
-        if (Stamp.TryRead(envelope.Stamp) is not { } stamp || !HasOurTags(stamp, link))
+        if (Stamp.TryRead(envelope.Stamp) is not { } stamp)
+        {
+            _refused++;
+            return false;
+        }
+
+        RecordTags(stamp, link);
+        if (link.TagConflict is not null)
         {
             _refused++;
             return false;
@@ -324,7 +331,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// A peer's messages would be misread if a tag means another message there. The guard never hears such a peer. It
     /// stamps every envelope to a peer that it does not hear, so the peer finds the conflict too.
     /// </summary>
-    private bool HasOurTags(Stamp stamp, PeerLink link)
+    private void RecordTags(Stamp stamp, PeerLink link)
     {
         var conflict = _registry.FindConflict(stamp.Tags);
         if (conflict is not null && link.TagConflict is null)
@@ -336,7 +343,6 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         }
 
         link.TagConflict = conflict;
-        return conflict is null;
     }
 
     /// <summary>Only the receiver can measure that a link is saturated, so it tells the sender.</summary>

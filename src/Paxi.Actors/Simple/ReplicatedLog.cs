@@ -125,7 +125,8 @@ public sealed class ReplicatedLog
     {
         if (slot <= Math.Max(Committed, _committing))
         {
-            throw new InvalidOperationException($"Cannot truncate the log at slot {slot}, which is committed.");
+            throw new InvalidOperationException($"{Shared.InvariantException.Prefix}a committed entry never changes, "
+                + $"but the log would be truncated at slot {slot}, which is committed.");
         }
 
         Drop(slot);

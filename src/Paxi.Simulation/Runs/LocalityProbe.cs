@@ -8,10 +8,18 @@ namespace Paxi.Simulation.Runs;
 /// <summary>Where objects have owners, checks that the clients which faults have driven away return home.</summary>
 internal sealed class LocalityProbe(RunContext run)
 {
+    /// <summary>
+    /// Whether the workload's clients give up before a read can succeed. Over wide-area links, one that is forwarded to
+    /// an owner that is still being chosen takes up to five round trips.
+    /// </summary>
+    private bool ReadsTimeOut =>
+        run.Plan.Conditions.IsFar && run.Workload.Timeout < 10 * FaultPlanGenerator.FarthestDelay;
+
     /// <summary>Each client whose zone is healthy keeps reading until a replica of that zone serves it.</summary>
     public bool ClientsReturn(IEnumerable<(SimulatedClient Client, int Zone)> clients)
     {
-        if (!run.Cluster.Protocol.Promises.Owners || run.ZoneSizes.Length == 1 || run.Workload.Own is not null)
+        if (!run.Cluster.Protocol.Promises.Owners || run.ZoneSizes.Length == 1 || run.Workload.Own is not null
+            || ReadsTimeOut)
         {
             return true;
         }

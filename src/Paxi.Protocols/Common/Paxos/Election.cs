@@ -120,8 +120,8 @@ internal sealed class Election(
                 _logger.Warning("No quorum acknowledged ballot {0} in time. {1} steps down.", _ballot, context.Self);
                 StepDown(lost: false);
                 return true;
-            case RetransmitDue:
-                SendPrepares(_phase1!, minAge: RetransmitTimeout);
+            case RetransmitDue when _phase1 is { } phase1:
+                SendPrepares(phase1, minAge: RetransmitTimeout);
                 return true;
             case TimedOut:
                 OnTimedOut();
