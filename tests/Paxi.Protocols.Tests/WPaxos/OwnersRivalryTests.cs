@@ -85,7 +85,7 @@ public sealed class OwnersRivalryTests() : OwnersSpec(
     {
         var keys = Enumerable.Range(0, 64).Select(static number => Key($"k{number}")).ToList();
         keys.ForEach(key => Tell(new BallotSeen(key, Ballot(3, "3.2"))));
-        Tell(new Unsettled([.. keys]));
+        Tell(new Unsettled([.. keys.Select(static key => (key, default(Actors.Ballot)))]));
 
         var stolen = Sent<Prepare>().Count(static sent => sent.To == Self);
         Assert.InRange(stolen, 1, keys.Count / 4);

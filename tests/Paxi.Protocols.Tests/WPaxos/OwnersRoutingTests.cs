@@ -81,7 +81,7 @@ public sealed class RoutingTests() : OwnersSpec("steal.policy = consecutive, ste
 
         Propose("x=1");
         Assert.Equal(Replica("1.2"), Assert.Single(Told<PassOn>()).To);
-        Tell(new Unsettled([Key("x")]));
+        Tell(new Unsettled([(Key("x"), default)]));
         Advance(1000);
         Assert.Empty(Sent<Prepare>());
 

@@ -142,6 +142,22 @@ public sealed class RepairTests
         Assert.Empty(watcher.Heard);
     }
 
+    /// <summary>With zones of one replica, only the owner has the votes, and its router forgets their ballots.</summary>
+    [Fact]
+    public void A_restarted_owner_decides_again_what_it_could_not_announce()
+    {
+        using var store = new StoreCluster("wpaxos", s_threeZones);
+        string[] keys = [.. Enumerable.Range(0, 12).Select(static number => $"key {number}")];
+        Assert.All(keys, key => store.Client.Execute(new Set(key, "old"u8.ToArray())));
+        store.Advance(0.5);
+        store.SetCut(static replica => replica.Zone == 1, true);
+        Assert.All(keys, key => store.Client.Execute(new Set(key, "new"u8.ToArray())));
+        store.Cluster.Node("1.1").Restart();
+        store.SetCut(static replica => replica.Zone == 1, false);
+        store.Advance(6);
+        Assert.True(store.Cluster.HasConverged());
+    }
+
     [Theory]
     [InlineData("a voter is down")]
     [InlineData("a zone is down")]

@@ -44,7 +44,7 @@ internal sealed class UndecidedVotes(
     /// <summary>Call this for each <see cref="CheckDue"/>.</summary>
     public void ReportOverdue(IActorRef sender)
     {
-        var unsettled = new List<ObjectKey>();
+        var unsettled = new List<(ObjectKey, Ballot)>();
         for (var left = _tracked.Count;
             left > 0 && unsettled.Count < MaxUnsettled && _tracked.TryPeek(out var tracked) && tracked.Until <= Now;
             left--)
@@ -57,7 +57,7 @@ internal sealed class UndecidedVotes(
                 var since = isUnchanged ? tracked.Since : Now;
                 if (isUnchanged && !context.Saturation.MayBeQueued(since, Now))
                 {
-                    unsettled.Add(tracked.Object);
+                    unsettled.Add((tracked.Object, row.Ballot));
                 }
 
                 _tracked.Enqueue(new TrackedObject(tracked.Object, row.Decided, row.Ballot, since, NextDeadline()));

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -35,10 +36,10 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
             return true;
         }
 
-        ObjectKey[] own =
+        (ObjectKey, Ballot)[] own =
         [
             .. _open.Where(place => place.Ballot.Owner == context.Self).Take(MaxPerCheck)
-                .Select(static place => place.Object),
+                .Select(static place => (place.Object, place.Ballot)),
         ];
         if (own.Length > 0 && _progressAt == now)
         {

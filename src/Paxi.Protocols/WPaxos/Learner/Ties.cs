@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -43,13 +44,13 @@ internal sealed class Ties(
 
     public void CheckDeadlines()
     {
-        var unsettled = new List<ObjectKey>();
+        var unsettled = new List<(ObjectKey, Ballot)>();
         foreach (var (key, tie) in _ties)
         {
             if (tie.Deadline <= clock.MonotonicClock && unsettled.Count < MaxUnsettled)
             {
                 tie.Deadline = NextDeadline();
-                unsettled.Add(key);
+                unsettled.Add((key, table.Find(key).Ballot));
             }
         }
 

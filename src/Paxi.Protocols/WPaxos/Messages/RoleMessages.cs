@@ -118,7 +118,11 @@ internal sealed record DecidedHere(IReadOnlyList<Place> Places) : INoSerializati
 /// takes the object over without a proposal of its own, and phase 1 finds the votes and gets them decided. The message
 /// is repeated while nothing changes. Learner → router: the objects have been tied to transactions for a long time.
 /// </summary>
-internal sealed record Unsettled(IReadOnlyList<ObjectKey> Objects) : INoSerializationVerificationNeeded;
+/// <param name="Objects">
+/// Each with the highest ballot that the sender knows, or zero. A restarted router does not know the stored ballots.
+/// </param>
+internal sealed record Unsettled(IReadOnlyList<(ObjectKey Object, Ballot Ballot)> Objects)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Router → acceptor: which objects, from the one at this index on, had an owner that is no voter any more? Answered at

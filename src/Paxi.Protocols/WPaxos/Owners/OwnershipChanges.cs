@@ -211,18 +211,20 @@ internal sealed class OwnershipChanges(
             return;
         }
 
-        foreach (var key in unsettled.Objects)
+        foreach (var (key, reported) in unsettled.Objects)
         {
+            var ballot = Ballot.Max(reported, owners.Table[key].Ballot);
+
             // Every acceptor detects this. If each took the object, they would steal it from each other forever over
             // slow links.
-            if (routes.Settler(key, owners.Table[key].Ballot) is var settler
+            if (routes.Settler(key, ballot) is var settler
                 && (settler == router.Self || router.Random.Next(OthersShare) == 0))
             {
                 owners.TakeOver(key);
             }
             else
             {
-                router.Replica.Links.Send(settler, new Handover(router.Self, key, owners.Table[key].Ballot));
+                router.Replica.Links.Send(settler, new Handover(router.Self, key, ballot));
             }
         }
     }
