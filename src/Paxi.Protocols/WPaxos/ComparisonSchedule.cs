@@ -13,6 +13,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     /// <summary>The election timeouts that a replica allows for its connections to other zones after a start.</summary>
     private const int ConnectTimeouts = 4;
 
+    /// <summary>The further election timeouts that it allows for the recovered votes of its peers.</summary>
+    private const int SettleTimeouts = 16;
+
     /// <summary>The last resort, for tables that are never seen to be equal.</summary>
     private static readonly TimeSpan LongestDifference = TimeSpan.FromSeconds(30);
 
@@ -26,6 +29,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     private (Peer Peer, TimeSpan Since, bool HadCaughtUp)? _running;
     private TimeSpan? _connectedBy;
 
+    /// <summary>Whether every peer has been heard since the start, or has had its time.</summary>
+    private bool _isConnected;
+
     /// <summary>The number of comparisons since the start.</summary>
     public long Count { get; private set; }
 
@@ -36,8 +42,16 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     public bool HasCompared { get; private set; }
 
     /// <summary>Whether a first comparison is outstanding with a peer that has objects, or may yet answer.</summary>
-    public bool IsBehind => !HasCompared && Array.Exists(_peers, peer => peer.IsAwaited
-        && (peer.IsReachable is null ? !context.IsNextEpoch : peer.Table?.Objects > 0));
+    public bool IsBehind => !HasCompared && ((!_isConnected && !context.IsNextEpoch)
+        || Array.Exists(_peers, static peer => peer.IsAwaited && peer.Table?.Objects > 0));
+
+    /// <summary>
+    /// After a restart of all replicas, a write may exist only in another replica's votes, and is in no table until it
+    /// is decided again. A peer that has caught up has waited for those votes already.
+    /// </summary>
+    public bool HavePeersSettled(TimeSpan now) => now > _connectedBy + (SettleTimeouts * options.ElectionTimeout)
+        || Array.Exists(_peers, static peer => peer is { IsCompared: true, HasCaughtUp: true })
+        || !Array.Exists(_peers, static peer => peer is { IsReachable: true, HasSettled: false });
 
     public void Want(ReplicaId id) => Find(id).IsWanted = true;
 
@@ -49,6 +63,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     {
         var peer = Find(result.Announced.From);
         peer.HasCaughtUp = result.Announced.HasCaughtUp || (peer.HasCaughtUp && !result.IsNewStart);
+        peer.HasSettled = result.Announced.HasSettled || (peer.HasSettled == true && !result.IsNewStart);
     }
 
     /// <summary>A difference is usually on its way. Once nothing moves any more, it was lost.</summary>
@@ -101,9 +116,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
     {
         // Replicas that have restarted together may hear each other first, and have all missed the same writes.
         _connectedBy ??= now + (ConnectTimeouts * options.ElectionTimeout);
-        var isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
+        _isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
         HasCompared |= _peers.Length == 0 || (
-            Array.Exists(_peers, peer => peer.IsCompared && (isConnected || peer.HasCaughtUp))
+            Array.Exists(_peers, peer => peer.IsCompared && (_isConnected || peer.HasCaughtUp))
             && !Array.Exists(_peers, static peer => peer.IsAwaited));
         if (_running is { Peer: { IsReachable: false } lost })
         {
@@ -129,6 +144,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         public bool? IsReachable { get; set; }
 
         public bool HasCaughtUp { get; set; }
+
+        /// <summary>Null until it says so, which a replica of an earlier release never does.</summary>
+        public bool? HasSettled { get; set; }
 
         public bool IsWanted { get; set; } = true;
 

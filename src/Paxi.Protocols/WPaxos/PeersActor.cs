@@ -20,7 +20,7 @@ internal sealed class PeersActor : RoleActor
     private readonly Peer?[] _peers;
     private readonly ComparisonSchedule _comparisons;
     private readonly GapRepair _gaps;
-    private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0);
+    private TableKnown _own = new(0, 0, HasCaughtUp: false, Dropped: 0, HasSettled: false);
     private AnnouncedHere? _announced;
     private bool _hearsQuorum = true;
     private bool _isStopping;
@@ -117,8 +117,11 @@ internal sealed class PeersActor : RoleActor
         _comparisons.Continue(Now);
 
         // For the next beat: this one must not wait for a learner that is at work.
-        _context.Role(WPaxosRoles.Learner).Tell(new TableQuery(_comparisons.HasCompared), Self);
+        AskLearner();
     }
+
+    private void AskLearner() => _context.Role(WPaxosRoles.Learner)
+        .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now)), Self);
 
     private void OnTableKnown(TableKnown known)
     {
@@ -146,7 +149,7 @@ internal sealed class PeersActor : RoleActor
 
         if (_comparisons.HasCompared && !hadCompared)
         {
-            _context.Role(WPaxosRoles.Learner).Tell(new TableQuery(HasCompared: true), Self);
+            AskLearner();
         }
     }
 
@@ -170,7 +173,8 @@ internal sealed class PeersActor : RoleActor
             _context.Links.Send(peer.Id, _hearsQuorum && hearsPeer ? beat : new NoQuorum(_context.Self, hearsPeer));
             if (_announced?.ByMember[_context.Quorums.IndexOf(peer.Id)] is { } announced)
             {
-                _context.Links.Send(peer.Id, announced with { HasCaughtUp = _own.HasCaughtUp });
+                _context.Links.Send(
+                    peer.Id, announced with { HasCaughtUp = _own.HasCaughtUp, HasSettled = _own.HasSettled });
             }
         }
     }

@@ -33,7 +33,7 @@ internal sealed class LocalityProbe(RunContext run)
 
         return run.Reach(() => away.Count == 0, () => away.First().Value);
 
-        void Read(SimulatedClient client, int zone) => client.Send(new Get("k0") { Mode = ReadMode.Log }, reply =>
+        void Read(SimulatedClient client, int zone) => client.Send(ReadIn(zone), reply =>
         {
             if (reply is { Outcome: Outcome.Done, Leader: var replica })
             {
@@ -50,6 +50,9 @@ internal sealed class LocalityProbe(RunContext run)
             run.World.ScheduleOnce(ProbeClients.RetryInterval, () => Read(client, zone));
         });
     }
+
+    /// <summary>A key that all zones contend for could take longer than a client waits for a replica at home.</summary>
+    private static Get ReadIn(int zone) => new($"home {zone}") { Mode = ReadMode.Log };
 
     private bool IsHealthy(int zone) => run.Known.Where(replica => replica.Zone == zone)
         .All(replica => !run.Broken.Contains(replica) && run.Cluster.Epochs.Newest.Voters.Contains(replica));

@@ -158,6 +158,25 @@ public sealed class RepairTests
         Assert.True(store.Cluster.HasConverged());
     }
 
+    /// <summary>One survivor has the votes of the write, and the other has nothing to wait for.</summary>
+    [Theory]
+    [InlineData("2.1")]
+    [InlineData("3.1")]
+    public void After_a_restart_without_the_owner_a_new_watch_reports_no_old_write(string watched)
+    {
+        using var store = new StoreCluster("wpaxos", s_threeZones with { Settings = "grid.fz = 1" });
+        Put(store, "old");
+        Put(store, "new");
+        store.Cluster.Node("1.1").Crash();
+        Assert.All(["2.1", "3.1"], replica => store.Cluster.Node(replica).Restart());
+        var watcher = new KeyListener(store, KeyRange.All, replicas: [watched]);
+        var health = store.Cluster.StatusOf(s_last)!.WhyNotReady(needsLeader: false);
+        store.Advance(8);
+        Assert.True(watcher.HasBegun);
+        Assert.Empty(watcher.Heard);
+        Assert.Equal("catching up: tables", health);
+    }
+
     [Theory]
     [InlineData("a voter is down")]
     [InlineData("a zone is down")]

@@ -361,12 +361,13 @@ internal sealed class LearnerActor : RoleActor
 
     private void OnTableQuery(TableQuery query)
     {
-        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(Now))
+        if (query.HasCompared && !_hasCaughtUp && _recovered.TrySettle(Now) && query.HavePeersSettled)
         {
             _changes.HasCaughtUp = _hasCaughtUp = true;
         }
 
-        Sender.Tell(new TableKnown(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped), Self);
+        Sender.Tell(
+            new TableKnown(_table.Objects, _table.Digest, _hasCaughtUp, _fetch.Dropped, _recovered.AreSettled), Self);
     }
 
     private void OnMissing(Missing missing)

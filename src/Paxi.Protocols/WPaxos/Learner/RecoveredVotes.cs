@@ -20,6 +20,8 @@ internal sealed class RecoveredVotes(ReplicaContext context, WPaxosOptions optio
     private readonly List<Place> _open = [];
     private TimeSpan? _progressAt;
 
+    public bool AreSettled => _open.Count == 0;
+
     /// <summary>Call it after the checkpoints are in the table.</summary>
     public void Load() => _open.AddRange(WPaxosJournal.ReadVotes(context.Store).Select(static vote => vote.Place)
         .Where(IsOpen).Reverse().DistinctBy(static place => place.Object));

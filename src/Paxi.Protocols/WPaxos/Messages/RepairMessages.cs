@@ -28,7 +28,9 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="Round">From the same numbers as that of <see cref="Accepts"/>.</param>
 /// <param name="Checksum">The sum of <see cref="Term"/> over all announcements to the receiver in this start.</param>
 /// <param name="HasCaughtUp">Whether the sender has caught up since its start. Only a heartbeat sets it.</param>
-internal sealed record Announced(ReplicaId From, ulong Start, long Round, ulong Checksum, bool HasCaughtUp = false)
+/// <param name="HasSettled">As in <see cref="TableKnown"/>. Only a heartbeat sets it.</param>
+internal sealed record Announced(
+    ReplicaId From, ulong Start, long Round, ulong Checksum, bool HasCaughtUp = false, bool HasSettled = false)
     : IWireMessage
 {
     public int SizeHint => 40;
@@ -70,11 +72,13 @@ internal sealed record AnnouncementsChecked(Announced Announced, bool IsIntact, 
 
 /// <summary>Peers → learner: answer with <see cref="TableKnown"/>.</summary>
 /// <param name="HasCompared">Whether the comparisons that follow a start have ended.</param>
-internal sealed record TableQuery(bool HasCompared) : INoSerializationVerificationNeeded;
+/// <param name="HavePeersSettled">Whether the votes that peers have recovered need no longer be waited for.</param>
+internal sealed record TableQuery(bool HasCompared, bool HavePeersSettled) : INoSerializationVerificationNeeded;
 
 /// <summary>Learner → peers: the content of the next heartbeat (<see cref="Beat"/>), and its progress.</summary>
 /// <param name="Dropped">How many missing states the learner has stopped asking for since its start.</param>
-internal sealed record TableKnown(long Objects, ulong Digest, bool HasCaughtUp, long Dropped)
+/// <param name="HasSettled">Whether it no longer waits for the votes that it found in the journal.</param>
+internal sealed record TableKnown(long Objects, ulong Digest, bool HasCaughtUp, long Dropped, bool HasSettled)
     : INoSerializationVerificationNeeded;
 
 /// <summary>

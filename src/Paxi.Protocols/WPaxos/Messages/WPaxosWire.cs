@@ -142,7 +142,9 @@ internal static partial class WPaxosWire
             writer.VarInt(message.Round);
             writer.UInt64(message.Checksum);
             writer.Bool(message.HasCaughtUp);
-        }, static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), reader.UInt64(), reader.Bool()));
+            writer.Bool(message.HasSettled);
+        }, static (ref reader, from) =>
+            new(from, reader.UInt64(), reader.VarInt(), reader.UInt64(), reader.Bool(), reader.Bool()));
         registry.Register<RecentRequest>(FirstTag + 31, WPaxosRoles.Learner, static (message, writer) =>
         {
             writer.VarInt(message.Number);
