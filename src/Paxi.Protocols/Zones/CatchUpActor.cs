@@ -10,11 +10,11 @@ namespace Paxi.Protocols.Zones;
 /// Tells its parent once that a group's learner has caught up after a start: it has executed what the leader had
 /// decided or was recovering when it was first heard. The leader's heartbeats carry both numbers.
 /// </summary>
-/// <param name="patience">
+/// <param name="timeout">
 /// If the group offers nothing to catch up with for this long, the wait ends too. A zone therefore serves watches
 /// while the broker has no quorum.
 /// </param>
-internal sealed class CatchUpActor(GroupStarted group, TimeSpan patience) : UntypedActor, IWithTimers
+internal sealed class CatchUpActor(GroupStarted group, TimeSpan timeout) : UntypedActor, IWithTimers
 {
     private Ballot _ballot;
     private long _target;
@@ -24,8 +24,8 @@ internal sealed class CatchUpActor(GroupStarted group, TimeSpan patience) : Unty
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    public static Props Props(GroupStarted group, TimeSpan patience) =>
-        Akka.Actor.Props.Create(() => new CatchUpActor(group, patience));
+    public static Props Props(GroupStarted group, TimeSpan timeout) =>
+        Akka.Actor.Props.Create(() => new CatchUpActor(group, timeout));
 
     protected override void PreStart()
     {
@@ -45,7 +45,7 @@ internal sealed class CatchUpActor(GroupStarted group, TimeSpan patience) : Unty
             case LearnedTo learned:
                 OnLearned(learned.Slot);
                 break;
-            case PatienceEnded:
+            case TimedOut:
                 Finish();
                 break;
             default:
@@ -84,7 +84,7 @@ internal sealed class CatchUpActor(GroupStarted group, TimeSpan patience) : Unty
         }
     }
 
-    private void RestartTimer() => Timers.StartSingleTimer(PatienceEnded.Instance, PatienceEnded.Instance, patience);
+    private void RestartTimer() => Timers.StartSingleTimer(TimedOut.Instance, TimedOut.Instance, timeout);
 
     private void Finish()
     {
@@ -94,8 +94,8 @@ internal sealed class CatchUpActor(GroupStarted group, TimeSpan patience) : Unty
         Context.Parent.Tell(GroupCaughtUp.Instance, Self);
     }
 
-    private sealed record PatienceEnded : INoSerializationVerificationNeeded
+    private sealed record TimedOut : INoSerializationVerificationNeeded
     {
-        public static readonly PatienceEnded Instance = new();
+        public static readonly TimedOut Instance = new();
     }
 }
