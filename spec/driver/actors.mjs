@@ -21,7 +21,7 @@ const BUGS = {
   'quorums that do not intersect': /^lead/,
   'catch-up with undecided votes': /decide/,
   'thief that skips what was accepted': /^propose/,
-  'stealing without the ballot check': /^promise/,
+  'stealing without the ballot check': /^(promise|vote)/,
   'grid quorums as the paper prints them': /^own|decide/,
 }
 
