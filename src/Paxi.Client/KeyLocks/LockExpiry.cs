@@ -24,9 +24,12 @@ internal static class LockExpiry
     private static readonly byte[] Mark = "expired"u8.ToArray();
 
     /// <summary>Releases exactly that record, so it has no effect after a renewal or a release.</summary>
-    public static Conditional Of(ReadOnlySpan<byte> stateKey, LockRecord held) =>
-        new KeyLock(Encoding.UTF8.GetString(stateKey[..^LockWrites.StateSuffix.Length]))
-            .Replace(held, held.Released() with { Value = Mark }) with { Else = [] };
+    public static Conditional Of(ReadOnlySpan<byte> stateKey, LockRecord held)
+    {
+        var keys = new KeyLock(Encoding.UTF8.GetString(stateKey[..^LockWrites.StateSuffix.Length]));
+        var release = keys.Replace(held, held.Released() with { Value = Mark });
+        return release with { Else = [] };
+    }
 
     public static bool IsOne(StoreCommand command) =>
         command is Conditional { When: [_, _], Then: [Put put], Else: [] }
