@@ -39,6 +39,32 @@ public sealed class ObjectAcceptorTests() : RoleSpec("acceptor", protocol: WPaxo
     }
 
     [Fact]
+    public void A_message_in_the_ballot_of_another_replica_is_refused_and_leaves_nothing()
+    {
+        var foreign = Make(Ballot(9, Third), 1, "foreign");
+        Receive(new Accepts(Second, 1, 1, [foreign], []));
+        Receive(new Confirm(Second, 1, 2, [foreign.Place]));
+        Receive(new DecidedUpTo(Second, [foreign.Place]));
+        Receive(new Decided(Second, [foreign]));
+        Advance(5);
+        Assert.Empty(Sent<Accepted>());
+        Assert.Empty(Sent<Confirmed>());
+        Assert.Equal(("4", "0"), (Status("refused"), Status("objects")));
+    }
+
+    [Fact]
+    public void A_second_proposal_for_a_slot_in_the_same_ballot_gets_no_vote()
+    {
+        World.IsExpected = static failure => failure.Message.Contains("two different proposals", StringComparison.Ordinal);
+        Vote(1, "first");
+        var bytes = Status("vote_bytes");
+        Receive(new Accepts(Second, 1, 2, [Make(Ballot(1, Second), 1, "a different one")], []));
+        Advance(5);
+        Assert.Empty(Sent<Accepted>());
+        Assert.Equal(("1", bytes), (Status("refused"), Status("vote_bytes")));
+    }
+
+    [Fact]
     public void A_ballot_is_promised_up_to_the_largest_counter()
     {
         Receive(new Prepare(Second, s_key, Ballot(Paxi.Actors.Ballot.LargestCounter, Second), 1));

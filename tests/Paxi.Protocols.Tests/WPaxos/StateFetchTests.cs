@@ -42,6 +42,29 @@ public sealed class StateFetchTests() : RoleSpec("learner", protocol: WPaxosProt
         Assert.Equal("2", Status("wanted"));
     }
 
+    [Fact]
+    public void A_damaged_state_is_refused_and_the_object_stays_wanted()
+    {
+        World.IsExpected = static failure => failure.Message.Contains("Refused the state", StringComparison.Ordinal);
+        Tell(new Cover(1, Second, [At("x", 5)]));
+        Receive(new ObjectState(Second, At("x", 5), new byte[] { 0xFF, 0xFF, 0xFF }));
+        Assert.Equal(("1", "0", "1"), (Status("refused"), Status("objects"), Status("wanted")));
+        Give(Second, "x", 5);
+        Assert.Equal(("1", "0"), (Status("objects"), Status("wanted")));
+    }
+
+    [Fact]
+    public void A_comparison_asks_for_the_next_page_of_a_bucket()
+    {
+        Tell(new CompareTables(Second));
+        var digests = new ulong[WPaxosWire.Buckets];
+        digests[7] = 1;
+        Receive(new TableDigests(Second, digests));
+        Receive(new TableEntries(Second, 7, IsLast: false, [At("x", 1)]));
+        Give(Second, "x", 1);
+        Assert.Equal(new ObjectKey("x"), Sent<TableRequest>(Second)[^1].After);
+    }
+
     /// <summary>A request has 64 objects. One of which nobody sends the state keeps no other one waiting.</summary>
     [Fact]
     public void An_object_without_an_answer_does_not_hold_up_the_others()
