@@ -80,7 +80,11 @@ internal sealed class ClusterBootstrap(
         var (present, voters) = (NewVoters(), state.Current.Voters);
         return state.Past is not null || 2 * present.Length <= voters.Length
             ? null
-            : new Epoch(1, voters) { Identity = journals.NewCluster(since: 1, present) };
+            : new Epoch(1, voters)
+            {
+                Identity = journals.NewCluster(since: 1, present),
+                Placement = state.Current.Placement,
+            };
     }
 
     /// <summary>

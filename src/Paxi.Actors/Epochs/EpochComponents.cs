@@ -44,7 +44,8 @@ internal sealed class EpochComponents
         var report = new LostJournalReport(state, options, store, changesMembers, Journals);
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);
         Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles);
-        Changer = new(host, state, options, Journals, InSync, rules, probe, Proposer, Removal);
+        Support = new(host, state, options);
+        Changer = new(host, state, options, Journals, InSync, rules, probe, Support, Proposer, Removal);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
@@ -80,6 +81,8 @@ internal sealed class EpochComponents
     public ClusterIdConflicts Conflicts { get; }
 
     public ClusterBootstrap Bootstrap { get; }
+
+    public VoterSupport Support { get; }
 
     public MembershipChanger Changer { get; }
 

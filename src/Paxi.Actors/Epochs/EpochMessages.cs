@@ -63,6 +63,10 @@ namespace Paxi.Actors.Epochs;
 // n + 2 (PendingRemoval.cs). A protocol with an in-sync replica set needs neither A nor B: its decisions involve
 // every member of that set, which keeps a complete member, and new voters join the set later (InSyncSet.cs).
 //
+// Placement. An epoch may give each key prefix quorums of its own (Placement.cs). The rules change by the same two
+// steps, with the same voters. The argument holds for each key separately, so A and B must hold for each pair of an old
+// and a new rule that share keys (KeyGroup.cs), unless both have the same quorums.
+//
 // Bootstrap and lost journals. An acceptor must remember its promises [1, section 2], and one with an empty disk
 // cannot know whether it has made any. So each journal gets a random ID, and each epoch records the cluster ID and the
 // journal with which each voter votes (DeploymentIdentity). A replica whose journal has no epoch starts no roles and

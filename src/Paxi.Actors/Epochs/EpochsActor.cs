@@ -91,6 +91,9 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             case ChangeMembers change:
                 AdvanceIf(_parts.Changer.TryBegin(change, ReplyToSender()));
                 break;
+            case ChangePlacement change:
+                AdvanceIf(_parts.Changer.TryBegin(change, ReplyToSender()));
+                break;
             case ChangeEnded outcome:
                 _parts.Eviction.OnChangeEnded(outcome);
                 break;
@@ -130,6 +133,10 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 break;
             case EpochIdentity identity:
                 OnIdentity(identity);
+                break;
+            case PlacementSupported supported:
+                _parts.Support.OnSupported(supported);
+                _parts.Planner.Advance();
                 break;
             case JournalSummary summary:
                 _parts.Conflicts.OnSummary(summary);

@@ -75,9 +75,9 @@ public static class MemberChanges
     /// anywhere unless changes are off.
     /// </summary>
     /// <param name="own">The address of the replica.</param>
-    internal static bool Permits(this MemberChangeAccess access, ChangeMembers change, IActorRef sender, Address own) =>
+    internal static bool Permits(this MemberChangeAccess access, object change, IActorRef sender, Address own) =>
         access == MemberChangeAccess.On
-        || (access == MemberChangeAccess.Local && change.Remove.Count == 0)
+        || (access == MemberChangeAccess.Local && change is ChangeMembers { Remove.Count: 0 })
         || (!sender.IsNobody() && sender is not DeadLetterActorRef
             && access.Allows(sender.Path.Address.Host, own.Host));
 

@@ -1,17 +1,22 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Epochs;
 
 /// <summary>
-/// Drives one membership change at a time: into the joint epoch, and from there to the new voters or back to the old.
+/// Drives one change of the voters or of the placement at a time: into the joint epoch, and from there to the new
+/// configuration or back to the old.
 /// </summary>
 internal sealed class MembershipChanger(
     IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, InSyncSet inSync,
-    MembershipRules rules, QuorumProbe probe, EpochProposer proposer, PendingRemoval removal)
+    MembershipRules rules, QuorumProbe probe, VoterSupport support, EpochProposer proposer, PendingRemoval removal)
 {
     private const string Timer = "change-timeout";
+
+    /// <summary>The heartbeat intervals within which every voter must confirm that it supports a placement.</summary>
+    private const int SupportIntervals = 8;
 
     private Change? _change;
 
@@ -25,20 +30,29 @@ internal sealed class MembershipChanger(
     /// <returns>False if the request was refused at once.</returns>
     public bool TryBegin(ChangeMembers request, Action<ChangeEnded> reply)
     {
-        var epoch = state.Current;
-        ImmutableArray<ReplicaId> voters = [.. epoch.Voters.Union(request.Add).Except(request.Remove).Order()];
-        var error = IsActive || epoch.IsJoint ? $"the members are being changed already ({epoch}); one change at a time"
-            : !state.IsVoter ? $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}"
-            : rules.Validate(voters);
-        if (error is not null)
+        var voters = state.Current.Voters.Union(request.Add).Except(request.Remove).Order();
+        return TryBegin([.. voters], state.Current.Placement, reply);
+    }
+
+    /// <summary>A request for the current placement succeeds at once, so that it can be repeated.</summary>
+    /// <returns>False if the request was answered at once.</returns>
+    public bool TryBegin(ChangePlacement request, Action<ChangeEnded> reply)
+    {
+        var (epoch, error) = (state.Current, default(string));
+        try
         {
-            reply(new ChangeEnded(EpochView.Of(epoch), error));
-            return false;
+            if (request.ToPlacement() is var placement && (placement != epoch.Placement || epoch.IsJoint || IsActive))
+            {
+                return TryBegin(epoch.Voters, placement, reply);
+            }
+        }
+        catch (WireFormatException damage)
+        {
+            error = $"the placement in the request cannot be read: {damage.Message}";
         }
 
-        _change = new Change(reply, epoch.Voters, voters) { Since = host.Now };
-        host.StartTimer(Timer, ChangeTimedOut.Instance, options.ChangeTimeout);
-        return true;
+        reply(new ChangeEnded(EpochView.Of(epoch), error));
+        return false;
     }
 
     /// <returns>Whether the notice may answer a probe for which the change waits.</returns>
@@ -72,7 +86,8 @@ internal sealed class MembershipChanger(
                 : epoch.ToFinal();
         }
 
-        if (_change is not { } change)
+        // Another change may have come first. It ends this one as soon as its epoch is on disk.
+        if (_change is not { } change || (!options.HasInSyncSet && epoch.Number != change.Before.Number))
         {
             return null;
         }
@@ -89,7 +104,7 @@ internal sealed class MembershipChanger(
             return null;
         }
 
-        return epoch.ToJoint(change.Voters) with
+        return JointEpoch(change) with
         {
             Identity = change.Identity,
             Lineup = options.HasInSyncSet ? inSync.Updated : null,
@@ -112,7 +127,7 @@ internal sealed class MembershipChanger(
         }
 
         var seconds = options.ChangeTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture);
-        End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; the members are as before");
+        End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; {change.Unchanged}");
         return false;
     }
 
@@ -125,21 +140,58 @@ internal sealed class MembershipChanger(
         }
 
         var epoch = state.Current;
-        if (options.HasInSyncSet && !epoch.IsJoint && !change.HasTimedOut && epoch.Voters.SequenceEqual(change.Before))
+        if (options.HasInSyncSet && !epoch.IsJoint && !change.HasTimedOut
+            && epoch.Voters.SequenceEqual(change.Before.Voters))
         {
             // Only the in-sync set has changed, so the change starts over.
             (change.IsProposed, change.IsReady) = (false, false);
         }
-        else if (!epoch.Voters.SequenceEqual(change.Voters))
+        else if (!epoch.Voters.SequenceEqual(change.Voters) || epoch.Placement != change.Placement)
         {
             End(change, change.HasTimedOut && !epoch.IsJoint
-                ? "the new voters were not synced in time; the members are as before"
+                ? $"the new voters were not synced in time; {change.Unchanged}"
                 : $"another change came first: {epoch}");
         }
         else if (!epoch.IsJoint)
         {
             End(change, error: null);
         }
+    }
+
+    private bool TryBegin(ImmutableArray<ReplicaId> voters, Placement? placement, Action<ChangeEnded> reply)
+    {
+        var epoch = state.Current;
+        var change = new Change(reply, epoch, voters, placement) { Since = host.Now };
+        var error = IsActive || epoch.IsJoint ? $"the members are being changed already ({epoch}); one change at a time"
+            : !state.IsVoter ? $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}"
+            : voters.IsEmpty ? "an epoch needs at least one voter"
+            : rules.Validate(JointEpoch(change));
+        if (error is not null)
+        {
+            reply(new ChangeEnded(EpochView.Of(epoch), error));
+            return false;
+        }
+
+        _change = change;
+        host.StartTimer(Timer, ChangeTimedOut.Instance, options.ChangeTimeout);
+        return true;
+    }
+
+    private Epoch JointEpoch(Change change) =>
+        state.Current.ToJoint(change.Voters) with { Placement = change.Placement };
+
+    /// <summary>Ends the change if a voter does not confirm in time that it can enter its epochs.</summary>
+    private bool IsSupported(Change change)
+    {
+        var unconfirmed = change.Placement is null ? [] : support.AskUnconfirmed(change.Since);
+        if (unconfirmed.Length > 0 && host.Now - change.Since > SupportIntervals * options.BeatInterval)
+        {
+            End(change, "the first placement needs the agreement of every voter, and there is none from "
+                + $"{string.Join(", ", unconfirmed)} (down, unreachable, or of release 0.3.0 or earlier); "
+                + "start or upgrade those replicas, and try again");
+        }
+
+        return unconfirmed.Length == 0;
     }
 
     private bool MayPropose(Change change)
@@ -156,14 +208,19 @@ internal sealed class MembershipChanger(
                 state.Current.Identity is { } cluster ? journals.WithJournals(cluster, change.Voters) : null;
         }
 
-        if (probe.Check(change.Voters, change.Since, out var error))
+        if (!IsSupported(change))
+        {
+            return false;
+        }
+
+        if (probe.Check(JointEpoch(change), change.Since, out var error))
         {
             return change.IsReady && !inSync.LacksIntactCopy(change.Voters);
         }
 
         if (error is not null)
         {
-            End(change, $"{error}; the members are as before");
+            End(change, $"{error}; {change.Unchanged}");
         }
 
         return false;
@@ -193,13 +250,19 @@ internal sealed class MembershipChanger(
     }
 
     private sealed class Change(
-        Action<ChangeEnded> reply, ImmutableArray<ReplicaId> before, ImmutableArray<ReplicaId> voters)
+        Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)
     {
         public Action<ChangeEnded> Reply => reply;
 
-        public ImmutableArray<ReplicaId> Before => before;
+        public Epoch Before => before;
 
         public ImmutableArray<ReplicaId> Voters => voters;
+
+        public Placement? Placement => placement;
+
+        /// <summary>The end of an error message.</summary>
+        public string Unchanged =>
+            placement == before.Placement ? "the members are as before" : "the placement is as before";
 
         /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
         public TimeSpan Since { get; set; }

@@ -3,16 +3,19 @@ using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Epochs;
 
-/// <summary>The conditions under which a membership change may begin and end.</summary>
+/// <summary>The conditions under which a change of the voters or of the placement may begin and end.</summary>
 /// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>
 internal sealed class MembershipRules(
     IEpochState state, EpochOptions options, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
     EpochPeers peers, MemberJournals journals, InSyncSet inSync)
 {
-    /// <summary>Why the voters cannot be changed to these, in one line; null if they can.</summary>
-    public string? Validate(ImmutableArray<ReplicaId> voters)
+    private (Epoch Joint, KeyGroup[] Groups)? _changing;
+
+    /// <summary>Why the change with this joint epoch is impossible, in one line; null if it is possible.</summary>
+    public string? Validate(Epoch joint)
     {
-        if (voters.SequenceEqual(state.Current.Voters))
+        var (voters, keepsPlacement) = (joint.Voters, joint.Placement == joint.PlacementBefore);
+        if (keepsPlacement && voters.SequenceEqual(joint.Before))
         {
             return $"the voters are {string.Join(", ", voters)} already";
         }
@@ -24,7 +27,13 @@ internal sealed class MembershipRules(
 
         try
         {
-            _ = state.Current.ToJoint(voters).Quorums(quorumsOf);
+            if (!keepsPlacement)
+            {
+                joint.Placement?.Check(voters);
+            }
+
+            _ = joint.Quorums(quorumsOf);
+            _ = ChangingGroups(joint);
             return null;
         }
         catch (ArgumentException cause)
@@ -39,33 +48,33 @@ internal sealed class MembershipRules(
     /// phases. Those are also quorums of the joint epoch, of the new one, and of the old one if the change is rolled
     /// back. Every other quorum then intersects them, which the end of the joint epoch requires.
     /// </remarks>
-    public string? CheckQuorums(ImmutableArray<ReplicaId> voters, ImmutableArray<ReplicaId> reachable)
+    public string? CheckQuorums(Epoch joint, ImmutableArray<ReplicaId> reachable)
     {
-        if (inSync.Validate(voters.Intersect(reachable)) is { } error)
+        if (inSync.Validate(joint.Voters.Intersect(reachable)) is { } error)
         {
             return error;
         }
 
-        foreach (var members in (ImmutableArray<ReplicaId>[])[state.Current.Voters, voters])
+        var groups = ChangingGroups(joint);
+        var needs = groups.Select(group => (group.Prefix, Quorums: group.Old, Voters: group.OldVoters))
+            .Concat(groups.Select(group => (group.Prefix, Quorums: group.New, Voters: group.NewVoters)));
+        foreach (var (prefix, quorums, voters) in needs.Where(need => !need.Quorums.HasBothQuorums(reachable)))
         {
-            // With an in-sync set, the protocol needs only the majority that can drop the others from it.
-            var quorums = options.HasInSyncSet ? QuorumSystem.Majority(members) : quorumsOf(members);
-            var votes = VoteSet.Empty;
-            foreach (var member in members.Intersect(reachable))
-            {
-                votes = votes.With(quorums.IndexOf(member));
-            }
-
-            if (2 * votes.Count <= members.Length || !quorums.IsPhase1Quorum(votes) || !quorums.IsPhase2Quorum(votes))
-            {
-                var missing = members.Except(reachable).ToArray();
-                return $"{string.Join(", ", missing.Select(Show))} {(missing.Length == 1 ? "is" : "are")} not heard, "
-                    + $"and the change needs a majority and quorums of both phases ({quorums.Name}) "
-                    + $"of {string.Join(", ", members)}";
-            }
+            return Explain(quorums.Name, [.. quorums.Members.Where((_, index) => voters.Contains(index))])
+                + (prefix.Length == 0 ? "" : $" for the prefix \"{prefix}\"");
         }
 
-        return null;
+        return new[] { joint.Before, joint.Voters }
+            .Where(members => 2 * members.Count(reachable.Contains) <= members.Length)
+            .Select(members => Explain(QuorumSystem.Majority(members).Name, members)).FirstOrDefault();
+
+        string Explain(string quorums, ImmutableArray<ReplicaId> members)
+        {
+            var missing = members.Except(reachable).ToArray();
+            return $"{string.Join(", ", missing.Select(Show))} {(missing.Length == 1 ? "is" : "are")} not heard, "
+                + $"and the change needs a majority and quorums of both phases ({quorums}) "
+                + $"of {string.Join(", ", members)}";
+        }
 
         string Show(ReplicaId member) => journals.HasLost(member) ? $"{member} (whose journal is lost)" : $"{member}";
     }
@@ -84,16 +93,9 @@ internal sealed class MembershipRules(
         // A replica that does not know the joint epoch cannot vote for the next, so an earlier proposal would fail.
         var epoch = state.Current;
         var isKnown = state.Majority.IsPhase1Quorum(peers.Those(state.Majority, epoch.Number, synced: false));
-        if (options.HasInSyncSet)
-        {
-            // The in-sync set has enough complete members, and the new voters join it later.
-            return isKnown;
-        }
-
-        var (old, @new) = (quorumsOf(epoch.Before), quorumsOf(epoch.Voters));
-        return isKnown
-            && old.Blocks(peers.Those(old, epoch.Number, synced: false))
-            && @new.BlocksPhase1(peers.Those(@new, epoch.Number, synced: true));
+        return isKnown && ChangingGroups(epoch).All(group =>
+            group.Old.Blocks(peers.Those(group.Old, epoch.Number, synced: false))
+            && group.New.BlocksPhase1(peers.Those(group.New, epoch.Number, synced: true)));
     }
 
     /// <summary>Explains why a change to these voters has not begun, in one line.</summary>
@@ -109,5 +111,21 @@ internal sealed class MembershipRules(
         return late.Length == 0
             ? "no majority of the members answers"
             : $"{string.Join(", ", late)} {(late.Length == 1 ? "has" : "have")} not caught up";
+    }
+
+    /// <summary>
+    /// The keys whose state must be transferred. Keys that keep their quorums impose no condition, so a zone that is
+    /// down does not prevent changes elsewhere. Neither does an in-sync set: it has enough complete members, and the
+    /// new voters join it later.
+    /// </summary>
+    private KeyGroup[] ChangingGroups(Epoch joint)
+    {
+        // Every heartbeat asks for the same groups, which take long to create.
+        if (!options.HasInSyncSet && _changing?.Joint != joint)
+        {
+            _changing = (joint, [.. joint.KeyQuorums(quorumsOf).Groups.Where(static group => group.Changes)]);
+        }
+
+        return _changing?.Groups ?? [];
     }
 }

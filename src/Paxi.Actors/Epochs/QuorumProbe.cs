@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace Paxi.Actors.Epochs;
 
 /// <summary>Checks, before a membership change begins, that enough members are reachable to complete it.</summary>
@@ -37,18 +35,18 @@ internal sealed class QuorumProbe(
     }
 
     /// <summary>Probes all members unless enough have answered, and schedules the next proposal attempt.</summary>
-    /// <param name="voters">The voters after the change.</param>
+    /// <param name="joint">The joint epoch of the change.</param>
     /// <param name="since">
     /// Earlier answers do not count. Their sender may have died since, or be back without its journal and its vote.
     /// </param>
     /// <param name="error">Why the change must be refused; null unless the probe has timed out.</param>
     /// <returns>Whether enough members are reachable.</returns>
-    public bool Check(ImmutableArray<ReplicaId> voters, TimeSpan since, out string? error)
+    public bool Check(Epoch joint, TimeSpan since, out string? error)
     {
         error = null;
-        ReplicaId[] members = [.. state.Current.Voters.Union(voters)];
+        ReplicaId[] members = [.. joint.Before.Union(joint.Voters)];
         var reachable = members.Where(member => HasAnswered(member, since) || rules.IsCatchingUp(member));
-        if (rules.CheckQuorums(voters, [.. reachable]) is not { } obstacle)
+        if (rules.CheckQuorums(joint, [.. reachable]) is not { } obstacle)
         {
             _failingSince = null;
             host.CancelTimer(Timer);

@@ -69,7 +69,8 @@ internal sealed class VoterEviction(
     private bool CanRemove(ReplicaId voter, ImmutableArray<ReplicaId> recent)
     {
         var voters = state.Current.Voters.Remove(voter);
-        return voters.Length >= MinVoters && rules.Validate(voters) is null
-            && rules.CheckQuorums(voters, [.. recent.Where(other => !journals.HasLost(other))]) is null;
+        return voters.Length >= MinVoters && state.Current.ToJoint(voters) is var joint
+            && rules.Validate(joint) is null
+            && rules.CheckQuorums(joint, [.. recent.Where(other => !journals.HasLost(other))]) is null;
     }
 }

@@ -54,6 +54,7 @@ internal sealed class ContextFactory(
         {
             IsNextEpoch = previous is not null,
         };
+        context = epoch.Lineup is null ? context with { KeyQuorums = epoch.KeyQuorums(start.Rules) } : context;
         context = start.OwnMachine is { } machine
             ? context.WatchedBy(previous?.MachineMonitor ?? CreateMonitor(machine))
             : context.WatchedBy(previous?.StoreMonitor ?? new StoreMonitor());
@@ -73,7 +74,8 @@ internal sealed class ContextFactory(
         {
             Self = start.Self,
             Epoch = epoch,
-            Quorums = epoch is { IsJoint: false, Lineup: null } && epoch.Voters.SequenceEqual(start.Quorums.Members)
+            Quorums = epoch is { IsJoint: false, Lineup: null, Placement: null }
+                && epoch.Voters.SequenceEqual(start.Quorums.Members)
                 ? start.Quorums
                 : epoch.Quorums(start.Rules),
             Links = links,
@@ -94,7 +96,7 @@ internal sealed class ContextFactory(
             HashedLogs = HashedLogs,
             JournalIdentified = tracked.Identify,
         };
-        context = epoch.IsJoint ? context with { OldQuorums = start.Rules(epoch.Before) } : context;
+        context = epoch.IsJoint ? context with { OldQuorums = epoch.OldQuorums(start.Rules) } : context;
         return start.StateMachineOf is { } ofLog
             ? context with { StateMachineOf = log => start.Usage.Attach(ofLog(log)) }
             : context;

@@ -588,14 +588,17 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case DiskProbe:
                 ProbeDisk();
                 break;
-            case EpochRequest when _phase is RecordingMove or AwaitingVote:
+            case EpochRequest or PlacementRequest when _phase is RecordingMove or AwaitingVote:
                 // Its epoch may not be the cluster's.
                 break;
             case EpochRequest:
                 Sender.Tell(EpochView.Of(_epoch));
                 break;
-            case ChangeMembers change:
-                OnChangeMembers(change);
+            case PlacementRequest:
+                Sender.Tell(PlacementAnswer.Of(_epoch));
+                break;
+            case ChangeMembers or ChangePlacement:
+                OnChangeRequest(message);
                 break;
             case OwnerQuery:
                 ForwardOrAnswer(message, KernelRoles.Gateway, new OwnerAnswer(null, Ballot.Zero));
@@ -676,7 +679,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         }
     }
 
-    private void OnChangeMembers(ChangeMembers change)
+    private void OnChangeRequest(object change)
     {
         if (!_changeAccess.Permits(change, Sender, OwnAddress))
         {
@@ -685,6 +688,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         else if (_phase is not WithEpochs phase || phase is AwaitingVote)
         {
             Refuse(NotRunning);
+        }
+        else if (change is ChangePlacement && !_start.Protocol.Promises.PlacementRules)
+        {
+            Refuse($"{_start.Protocol.Name} has no placement rules; they need algorithm = wpaxos");
         }
         else if (!_start.Protocol.ChangesMembers)
         {

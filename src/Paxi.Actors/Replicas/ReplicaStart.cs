@@ -9,6 +9,7 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Configuration;
 
 namespace Paxi.Actors.Replicas;
 
@@ -30,7 +31,7 @@ public sealed record ReplicaStart
     /// <summary>The epoch of the configuration; a newer one may be in the journal.</summary>
     public Epoch FirstEpoch
     {
-        get => field ??= new Epoch(1, Quorums.Members);
+        get => field ??= ConfiguredEpoch(Protocol, Quorums.Members, Settings);
         init;
     }
 
@@ -101,6 +102,14 @@ public sealed record ReplicaStart
 
     /// <summary>Sees what the roles do.</summary>
     public IReplicaObserver Observer { get; init; } = NullObserver.Instance;
+
+    /// <summary>The epoch with which these voters bootstrap a cluster, without its identity.</summary>
+    /// <exception cref="ArgumentException">The placement rules are invalid.</exception>
+    internal static Epoch ConfiguredEpoch(IProtocol protocol, ImmutableArray<ReplicaId> voters, Config settings) =>
+        new(1, voters)
+        {
+            Placement = protocol.Promises.PlacementRules ? PlacementSettings.ForBootstrap(settings) : null,
+        };
 
     /// <summary>For the roles of one replica, of which one runs at a time.</summary>
     private static Func<ImmutableArray<ReplicaId>, QuorumSystem> Remembering(Func<ImmutableArray<ReplicaId>, QuorumSystem> rules)

@@ -22,6 +22,11 @@ public sealed partial class WireRegistry
         QuotaNote.Register(registry);
         RangeWire.Register(registry);
         LockUsageNote.Register(registry);
+        if (protocol.Promises.PlacementRules)
+        {
+            PlacementSupported.Register(registry, RangeWire.FreeTag(registry));
+        }
+
         return registry;
     }
 }

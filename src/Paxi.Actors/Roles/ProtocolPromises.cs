@@ -46,6 +46,11 @@ public sealed record ProtocolPromises(
     /// </summary>
     public bool StoresEveryKey { get; init; }
 
+    /// <summary>
+    /// Whether each key is decided by the quorums of its placement rule (<see cref="ReplicaContext.KeyQuorums"/>).
+    /// </summary>
+    public bool PlacementRules { get; init; }
+
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;
 

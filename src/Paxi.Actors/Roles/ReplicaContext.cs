@@ -63,6 +63,13 @@ public sealed record ReplicaContext
         init;
     }
 
+    /// <summary>The quorums of each key, for a protocol with a log for each key.</summary>
+    public KeyQuorums KeyQuorums
+    {
+        get => field ?? new KeyQuorums(Quorums);
+        init;
+    }
+
     /// <summary>The links to the other replicas.</summary>
     public required ILinks Links { get; init; }
 

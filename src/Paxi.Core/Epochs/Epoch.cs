@@ -14,6 +14,9 @@ public sealed record Epoch
 {
     private const int MinVoterBytes = 4;
 
+    /// <summary>The format of an epoch with a placement. The format without one has no number.</summary>
+    private const byte PlacementFormat = 2;
+
     /// <exception cref="ArgumentException">
     /// There are no voters, a voter is listed twice, or the number is below 1.
     /// </exception>
@@ -48,6 +51,23 @@ public sealed record Epoch
     public Lineup? Lineup { get; init; }
 
     /// <summary>
+    /// The quorums by key prefix, which replace those of the configuration; null if there are none. In a joint epoch
+    /// this is the new placement.
+    /// </summary>
+    public Placement? Placement { get; init; }
+
+    /// <summary>The old placement in a joint epoch. Otherwise null.</summary>
+    public Placement? PlacementBefore { get; init; }
+
+    /// <summary>
+    /// Whether this epoch and all later ones have a placement. Releases up to 0.3.0 can enter none of them.
+    /// </summary>
+    public bool HasPlacement => Placement is not null && (!IsJoint || PlacementBefore is not null);
+
+    /// <summary>How often the logs of keys were discarded, and what remains of them.</summary>
+    public KeyGeneration Generation { get; init; } = KeyGeneration.First;
+
+    /// <summary>
     /// Whether a membership change is in progress, so that a quorum needs both the old and the new voters.
     /// </summary>
     public bool IsJoint => !Before.IsEmpty;
@@ -62,7 +82,7 @@ public sealed record Epoch
     public Epoch ToJoint(ImmutableArray<ReplicaId> voters) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
-            : new Epoch(Number + 1, voters, Voters) { Identity = Identity, Lineup = Lineup };
+            : Next(voters, Voters) with { PlacementBefore = Placement };
 
     /// <summary>The second step of a membership change: the epoch of only the new voters.</summary>
     /// <exception cref="InvalidOperationException">This epoch is not joint.</exception>
@@ -75,14 +95,16 @@ public sealed record Epoch
     /// </summary>
     /// <exception cref="InvalidOperationException">This epoch is not joint.</exception>
     public Epoch ToAborted() =>
-        IsJoint ? To(Before) : throw new InvalidOperationException($"epoch {Number} is not joint");
+        IsJoint
+            ? To(Before) with { Placement = PlacementBefore }
+            : throw new InvalidOperationException($"epoch {Number} is not joint");
 
     /// <summary>The next epoch, with the same voters and a new cluster ID or new journal IDs.</summary>
     /// <exception cref="InvalidOperationException">This epoch is joint.</exception>
     public Epoch ToIdentified(DeploymentIdentity identity) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
-            : new Epoch(Number + 1, Voters) { Identity = identity, Lineup = Lineup };
+            : Next(Voters) with { Identity = identity };
 
     /// <summary>
     /// The next epoch, with the same voters and another in-sync replica set. One step is enough: every earlier decision
@@ -92,7 +114,7 @@ public sealed record Epoch
     public Epoch ToLineup(Lineup lineup) =>
         IsJoint
             ? throw new InvalidOperationException($"epoch {Number} is joint")
-            : new Epoch(Number + 1, Voters) { Identity = Identity, Lineup = lineup };
+            : Next(Voters) with { Lineup = lineup };
 
     /// <summary>
     /// Whether the given journal is the one with which the member votes in this epoch. Always true if the epoch has no
@@ -111,33 +133,69 @@ public sealed record Epoch
             ? QuorumSystem.Joint(QuorumSystem.Majority(Before), QuorumSystem.Majority(Voters))
             : QuorumSystem.Majority(Voters);
 
-    /// <summary>The quorums that the protocol's rules give for these members.</summary>
+    /// <summary>The quorums of these members. With a placement, they are those of the keys without a rule.</summary>
     /// <param name="of">Creates the protocol's quorum system for a set of voters.</param>
     /// <exception cref="QuorumException">
     /// These voters cannot satisfy the rules. The message is one line for the user.
     /// </exception>
     public QuorumSystem Quorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>
         Lineup is not null ? of([.. Lineup.Members.Order()])
-        : IsJoint ? QuorumSystem.Joint(of(Before), of(Voters))
-        : of(Voters);
+        : IsJoint ? QuorumSystem.Joint(OldQuorums(of), NewQuorums(of))
+        : NewQuorums(of);
+
+    /// <summary>The quorums of each key. They ignore an in-sync replica set.</summary>
+    /// <inheritdoc cref="Quorums"/>
+    public KeyQuorums KeyQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) => new(this, of);
 
     public bool Equals(Epoch? other) =>
         other is not null && Number == other.Number && Voters.SequenceEqual(other.Voters)
-        && Before.SequenceEqual(other.Before) && Identity == other.Identity && Lineup == other.Lineup;
+        && Before.SequenceEqual(other.Before) && Identity == other.Identity && Lineup == other.Lineup
+        && Placement == other.Placement && PlacementBefore == other.PlacementBefore && Generation == other.Generation;
 
     public override int GetHashCode() => HashCode.Combine(Number, Voters.Length, Before.Length);
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"epoch {Number}: {(IsJoint ? $"{Show(Before)} and {Show(Voters)} jointly" : Show(Voters))}"
-            + $"{(Lineup is null ? "" : $"; {Lineup} take part")}");
+            + $"{(Lineup is null ? "" : $"; {Lineup} take part")}{(Placement is null ? "" : $"; {Placement}")}");
+
+    /// <summary>The quorums of the old voters of a joint epoch, for the keys without a rule.</summary>
+    internal QuorumSystem OldQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>
+        Epochs.KeyQuorums.QuorumsOf("", PlacementBefore, Before, of);
+
+    /// <summary>The next epoch, which keeps everything else.</summary>
+    internal Epoch Next(ImmutableArray<ReplicaId> voters, ImmutableArray<ReplicaId> before = default) =>
+        new(Number + 1, voters, before)
+        {
+            Identity = Identity,
+            Lineup = Lineup,
+            Placement = Placement,
+            Generation = Generation,
+        };
 
     /// <summary>Whether both epochs can be of one cluster. Epochs of release 0.1.0 have no cluster ID.</summary>
     internal bool CanFollow(Epoch earlier) =>
         earlier.Identity is { } own ? own.Id == Identity?.Id : Identity is null || earlier.Number < Identity.Since;
 
+    /// <summary>
+    /// Earlier releases refuse an epoch with a placement, because it has no voters where they expect them.
+    /// <code>
+    /// epoch := number, [0, format u8, placement, 0 | 1 placement-before, generation], voters, before,
+    ///          [identity, [in-sync set]]
+    /// </code>
+    /// </summary>
     internal void Write(WireWriter writer)
     {
         writer.VarInt(Number);
+        if (Placement is not null)
+        {
+            Write(writer, []);
+            writer.Byte(PlacementFormat);
+            Placement.Write(writer);
+            writer.Bool(PlacementBefore is not null);
+            PlacementBefore?.Write(writer);
+            Generation.Write(writer);
+        }
+
         Write(writer, Voters);
         Write(writer, Before);
         Identity?.Write(writer);
@@ -153,12 +211,30 @@ public sealed record Epoch
     {
         var number = reader.VarInt();
         var voters = ReadIds(ref reader);
+        var (placement, placementBefore, generation) = (default(Placement), default(Placement), KeyGeneration.First);
+        if (voters.IsEmpty)
+        {
+            placement = reader.Byte() is var format && format == PlacementFormat
+                ? Placement.Read(ref reader)
+                : throw new WireFormatException($"the epoch has the unknown format {format}; upgrade this replica");
+            placementBefore = reader.Bool() ? Placement.Read(ref reader) : null;
+            generation = KeyGeneration.Read(ref reader);
+            voters = ReadIds(ref reader);
+        }
+
         var before = ReadIds(ref reader);
         var identity = reader.End ? null : DeploymentIdentity.Read(ref reader);
         var lineup = reader.End ? null : Lineup.Read(ref reader);
         try
         {
-            return new Epoch(number, voters, before) { Identity = identity, Lineup = lineup };
+            return new Epoch(number, voters, before)
+            {
+                Identity = identity,
+                Lineup = lineup,
+                Placement = placement,
+                PlacementBefore = placementBefore,
+                Generation = generation,
+            };
         }
         catch (ArgumentException fault)
         {
@@ -191,12 +267,15 @@ public sealed record Epoch
     /// <summary>
     /// Removing a voter clears <see cref="Lineup.HasSecondCopy"/>, because it may hold part of that copy.
     /// </summary>
-    private Epoch To(ImmutableArray<ReplicaId> voters) => new(Number + 1, voters)
+    private Epoch To(ImmutableArray<ReplicaId> voters) => Next(voters) with
     {
         Identity = Identity?.For(voters),
         Lineup = Lineup is null || (Lineup.HasSecondCopy && Before.All(voters.Contains)) ? Lineup
             : Lineup.For(voters) ?? throw new InvalidOperationException($"no member of {Lineup} would be left"),
     };
+
+    private QuorumSystem NewQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>
+        Epochs.KeyQuorums.QuorumsOf("", Placement, Voters, of);
 
     private static ImmutableArray<ReplicaId> Sorted(ImmutableArray<ReplicaId> ids)
     {

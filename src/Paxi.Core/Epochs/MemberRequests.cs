@@ -38,3 +38,40 @@ public sealed record EpochView(long Number, IReadOnlyList<ReplicaId> Voters, IRe
     /// </exception>
     public Epoch ToEpoch() => new(Number, [.. Voters], [.. Before]);
 }
+
+/// <summary>Requests other placement rules for the same voters. The sender gets a <see cref="ChangeEnded"/>.</summary>
+internal sealed record ChangePlacement(byte[] Encoded) : IColdMessage
+{
+    public static ChangePlacement To(Placement placement) => new(placement.ToBytes());
+
+    /// <exception cref="WireFormatException">The bytes are not a valid placement.</exception>
+    public Placement ToPlacement()
+    {
+        var reader = new WireReader(Encoded);
+        return Placement.Read(ref reader);
+    }
+}
+
+/// <summary>Asks a replica for its newest epoch. The answer is a <see cref="PlacementAnswer"/>.</summary>
+internal sealed record PlacementRequest : IColdMessage
+{
+    public static readonly PlacementRequest Instance = new();
+}
+
+/// <summary>A complete epoch. Unlike an <see cref="EpochView"/>, it includes the placement.</summary>
+internal sealed record PlacementAnswer(byte[] Encoded) : IColdMessage
+{
+    public static PlacementAnswer Of(Epoch epoch)
+    {
+        var writer = new WireWriter();
+        epoch.Write(writer);
+        return new PlacementAnswer(writer.ToArray());
+    }
+
+    /// <exception cref="WireFormatException">The bytes are not a valid epoch.</exception>
+    public Epoch ToEpoch()
+    {
+        var reader = new WireReader(Encoded);
+        return Epoch.Read(ref reader);
+    }
+}

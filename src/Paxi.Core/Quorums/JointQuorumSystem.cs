@@ -1,4 +1,4 @@
-using System.Numerics;
+using Paxi.Core.Quorums;
 
 namespace Paxi.Actors.Quorums;
 
@@ -11,71 +11,20 @@ namespace Paxi.Actors.Quorums;
 /// </summary>
 internal sealed class JointQuorumSystem : QuorumSystem
 {
-    private readonly QuorumSystem _old;
-    private readonly QuorumSystem _new;
-    private readonly int[] _oldIndex;
-    private readonly int[] _newIndex;
+    private readonly SubsetQuorumSystem _old;
+    private readonly SubsetQuorumSystem _new;
 
     /// <exception cref="QuorumException">Together there are more than 64 members.</exception>
-    public JointQuorumSystem(QuorumSystem old, QuorumSystem @new) : base(old.Members.Union(@new.Members))
-    {
-        (_old, _new) = (old, @new);
-        _oldIndex = [.. Members.Select(old.IndexOf)];
-        _newIndex = [.. Members.Select(@new.IndexOf)];
-    }
+    public JointQuorumSystem(QuorumSystem old, QuorumSystem @new)
+        : base(old.Members.Union(@new.Members)) => (_old, _new) = (new(Members, old), new(Members, @new));
 
     public override string Name => $"both of [{_old.Name}] and [{_new.Name}]";
 
-    public override bool IsPhase1Quorum(VoteSet votes) =>
-        _old.IsPhase1Quorum(In(_oldIndex, votes)) && _new.IsPhase1Quorum(In(_newIndex, votes));
+    public override bool IsPhase1Quorum(VoteSet votes) => _old.IsPhase1Quorum(votes) && _new.IsPhase1Quorum(votes);
 
-    public override bool IsPhase2Quorum(VoteSet votes) =>
-        _old.IsPhase2Quorum(In(_oldIndex, votes)) && _new.IsPhase2Quorum(In(_newIndex, votes));
+    public override bool IsPhase2Quorum(VoteSet votes) => _old.IsPhase2Quorum(votes) && _new.IsPhase2Quorum(votes);
 
-    public override VoteSet SmallestPhase1(int self) =>
-        Out(_old, _old.SmallestPhase1(Near(_old, self))).Union(Out(_new, _new.SmallestPhase1(Near(_new, self))));
+    public override VoteSet SmallestPhase1(int self) => _old.SmallestPhase1(self).Union(_new.SmallestPhase1(self));
 
-    public override VoteSet SmallestPhase2(int self) =>
-        Out(_old, _old.SmallestPhase2(Near(_old, self))).Union(Out(_new, _new.SmallestPhase2(Near(_new, self))));
-
-    /// <summary>
-    /// The index in the given system of the member itself, or else of a member of its zone, or else 0.
-    /// </summary>
-    private int Near(QuorumSystem system, int self)
-    {
-        var id = Members[self];
-        var index = system.IndexOf(id);
-        for (var other = 0; index < 0 && other < system.Members.Length; other++)
-        {
-            index = system.Members[other].Zone == id.Zone ? other : -1;
-        }
-
-        return Math.Max(index, 0);
-    }
-
-    private VoteSet Out(QuorumSystem system, VoteSet votes)
-    {
-        var joint = VoteSet.Empty;
-        foreach (var member in votes)
-        {
-            joint = joint.With(IndexOf(system.Members[member]));
-        }
-
-        return joint;
-    }
-
-    private static VoteSet In(int[] index, VoteSet votes)
-    {
-        var bits = 0UL;
-        for (var rest = votes.Bits; rest != 0; rest &= rest - 1)
-        {
-            var member = BitOperations.TrailingZeroCount(rest);
-            if (member < index.Length && index[member] >= 0)
-            {
-                bits |= 1UL << index[member];
-            }
-        }
-
-        return new VoteSet(bits);
-    }
+    public override VoteSet SmallestPhase2(int self) => _old.SmallestPhase2(self).Union(_new.SmallestPhase2(self));
 }

@@ -46,7 +46,7 @@ public abstract class QuorumSystem
     /// <summary>Whether these replicas include a quorum of each phase. Non-members are ignored.</summary>
     public bool HasBothQuorums(IEnumerable<ReplicaId> replicas)
     {
-        var votes = Members.Intersect(replicas).Aggregate(VoteSet.Empty, (set, member) => set.With(IndexOf(member)));
+        var votes = SetOf(replicas);
         return IsPhase1Quorum(votes) && IsPhase2Quorum(votes);
     }
 
@@ -131,6 +131,10 @@ public abstract class QuorumSystem
 
     /// <summary>Whether every phase-1 quorum has a member among these.</summary>
     public bool BlocksPhase1(VoteSet members) => !IsPhase1Quorum(Everyone.Except(members));
+
+    /// <summary>The members among these replicas.</summary>
+    internal VoteSet SetOf(IEnumerable<ReplicaId> replicas) =>
+        Members.Intersect(replicas).Aggregate(VoteSet.Empty, (set, member) => set.With(IndexOf(member)));
 
     private VoteSet Everyone => VoteSet.All(Members.Length);
 }

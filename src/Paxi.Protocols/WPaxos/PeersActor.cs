@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -10,7 +11,7 @@ namespace Paxi.Protocols.WPaxos;
 /// a slow replica wrongly, which costs a steal but never safety.
 /// <para>
 /// Peers forward requests to a replica that sends heartbeats. A replica therefore sends <see cref="NoQuorum"/> instead,
-/// unless it hears a phase-2 quorum that also hears it.
+/// unless it hears a phase-2 quorum that also hears it, or <see cref="PartialBeat"/> if that depends on the key.
 /// </para>
 /// </summary>
 internal sealed class PeersActor : RoleActor
@@ -42,15 +43,16 @@ internal sealed class PeersActor : RoleActor
                 OnTick();
                 break;
             case Beat beat when Find(beat.From) is { } peer:
-                Hear(peer, isStranded: false, hearsUs: true);
-                _gaps.OnHeard(peer.Id, _comparisons.OnBeat(beat, _own, Now), Now);
-                ContinueComparing();
+                OnBeat(peer, beat, VoteSet.All(_peers.Length));
+                break;
+            case PartialBeat limited when Find(limited.Beat.From) is { } peer:
+                OnBeat(peer, limited.Beat, limited.Reached);
                 break;
             case NoQuorum said when Find(said.From) is { } peer:
-                Hear(peer, isStranded: true, said.HearsYou);
+                Hear(peer, VoteSet.Empty, said.HearsYou);
                 _gaps.OnHeard(peer.Id, isEqual: false, Now);
                 break;
-            case Beat or NoQuorum:
+            case Beat or PartialBeat or NoQuorum:
                 _refused++;
                 break;
             case TableKnown known:
@@ -120,6 +122,13 @@ internal sealed class PeersActor : RoleActor
         AskLearner();
     }
 
+    private void OnBeat(Peer peer, Beat beat, VoteSet reached)
+    {
+        Hear(peer, reached, hearsUs: true);
+        _gaps.OnHeard(peer.Id, _comparisons.OnBeat(beat, _own, Now), Now);
+        ContinueComparing();
+    }
+
     private void AskLearner() => _context.Role(WPaxosRoles.Learner)
         .Tell(new TableQuery(_comparisons.HasCompared, _comparisons.HavePeersSettled(Now)), Self);
 
@@ -163,14 +172,17 @@ internal sealed class PeersActor : RoleActor
                 : reached.With(member);
         }
 
-        _hearsQuorum = _context.Quorums.IsPhase2Quorum(reached);
+        var groups = _context.KeyQuorums.Groups;
+        var served = groups.Count(group => group.Quorums.IsPhase2Quorum(reached));
+        _hearsQuorum = served == groups.Length;
         var canVote = !_isStopping && !_context.IsDiskStalled;
         var beat = new Beat(_context.Self, _own.Objects, _own.Digest);
+        IWireMessage heartbeat = _hearsQuorum ? beat : new PartialBeat(beat, reached);
         foreach (var peer in _peers.OfType<Peer>())
         {
             // A silent peer may still hear this replica, and has no other way to learn that it is not heard.
             var hearsPeer = canVote && !IsSilent(peer);
-            _context.Links.Send(peer.Id, _hearsQuorum && hearsPeer ? beat : new NoQuorum(_context.Self, hearsPeer));
+            _context.Links.Send(peer.Id, served > 0 && hearsPeer ? heartbeat : new NoQuorum(_context.Self, hearsPeer));
             if (_announced?.ByMember[_context.Quorums.IndexOf(peer.Id)] is { } announced)
             {
                 _context.Links.Send(
@@ -185,14 +197,14 @@ internal sealed class PeersActor : RoleActor
 
     private Peer? Find(ReplicaId id) => _context.Quorums.IndexOf(id) is >= 0 and var member ? _peers[member] : null;
 
-    private void Hear(Peer peer, bool isStranded, bool hearsUs)
+    private void Hear(Peer peer, VoteSet reached, bool hearsUs)
     {
         var (wasSilent, wasSuspected) = (IsSilent(peer), peer.IsSuspected);
         peer.HeardAt = Now;
-        if (peer.IsStranded != isStranded)
+        if ((peer.Reached ?? VoteSet.All(_peers.Length)) != reached)
         {
-            peer.IsStranded = isStranded;
-            _context.Role(WPaxosRoles.Owners).Tell(new PeerStranded(peer.Id, isStranded), Self);
+            peer.Reached = reached;
+            _context.Role(WPaxosRoles.Owners).Tell(new PeerReaches(peer.Id, reached), Self);
         }
 
         SetLate(peer, false);
@@ -244,7 +256,8 @@ internal sealed class PeersActor : RoleActor
 
         public bool IsSuspected { get; set; }
 
-        public bool IsStranded { get; set; }
+        /// <summary>Null until it reports that it lacks a quorum.</summary>
+        public VoteSet? Reached { get; set; }
 
         public bool IsReachable => !IsLate && !IsSuspected;
     }

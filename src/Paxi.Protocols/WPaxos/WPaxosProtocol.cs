@@ -13,6 +13,14 @@ namespace Paxi.Protocols.WPaxos;
 /// <summary>WPaxos and its family; <see cref="Accepts"/>'s file has the protocol. They differ in the quorums, and in whether the owners are fixed.</summary>
 public sealed class WPaxosProtocol : IProtocol
 {
+    private static readonly ProtocolPromises s_promises =
+        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true)
+        {
+            WatchesKeys = true,
+            PaxosVotes = true,
+            StoresEveryKey = true,
+        };
+
     private readonly Func<ImmutableArray<ReplicaId>, WPaxosOptions, QuorumSystem> _quorums;
     private readonly bool _isPlaced;
 
@@ -30,7 +38,10 @@ public sealed class WPaxosProtocol : IProtocol
     }
 
     /// <summary>Owners anywhere, stolen by policy; the flexible grid.</summary>
-    public static WPaxosProtocol WPaxos { get; } = new("wpaxos", isPlaced: false, Grid);
+    public static WPaxosProtocol WPaxos { get; } = new("wpaxos", isPlaced: false, Grid)
+    {
+        Promises = s_promises with { PlacementRules = true },
+    };
 
     /// <summary>Owners anywhere, stolen by policy; majorities (Peluso et al., DSN 2016).</summary>
     public static WPaxosProtocol M2Paxos { get; } = new("m2paxos", isPlaced: false, static (members, _) => QuorumSystem.Majority(members));
@@ -40,13 +51,7 @@ public sealed class WPaxosProtocol : IProtocol
 
     public string Name { get; }
 
-    public ProtocolPromises Promises { get; } =
-        new(Linearizable: true, [ReadMode.Log, ReadMode.Any], Transactions: true, Owners: true)
-        {
-            WatchesKeys = true,
-            PaxosVotes = true,
-            StoresEveryKey = true,
-        };
+    public ProtocolPromises Promises { get; private init; } = s_promises;
 
     public IReadOnlyList<RoleDefinition> Roles { get; }
 

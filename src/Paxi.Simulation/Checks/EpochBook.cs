@@ -1,6 +1,8 @@
+using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Checks;
 
@@ -19,6 +21,10 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
         new() { [1] = (new Epoch(1, first.Members), first) };
     private readonly Dictionary<ReplicaId, long> _of = [];
     private readonly Dictionary<string, QuorumSystem> _placed = [];
+    private readonly Dictionary<long, KeyQuorums> _byKey = [];
+
+    /// <summary>The protocol's quorums for a set of voters, where an epoch has no placement.</summary>
+    internal Func<ImmutableArray<ReplicaId>, QuorumSystem> Rules { get; init; } = _ => first;
 
     /// <summary>The newest epoch that any replica has started.</summary>
     public Epoch Newest => _epochs.Last().Value.Epoch;
@@ -39,7 +45,11 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
 
     /// <summary>The quorums that decide the log in that epoch. They are the log's own if it has any.</summary>
     public QuorumSystem QuorumsOf(long epoch, string log) =>
-        _placed.TryGetValue(log, out var own) ? own : QuorumsOf(epoch);
+        _placed.TryGetValue(log, out var own) ? own
+        : KeyQuorumsOf(epoch)?.Of(new ObjectKey(log)).Quorums ?? QuorumsOf(epoch);
+
+    /// <summary>Null if that epoch has no placement.</summary>
+    internal KeyQuorums? KeyQuorumsOf(long epoch) => _byKey.GetValueOrDefault(epoch);
 
     /// <summary>
     /// The quorum systems that must all have a quorum for the newest epoch, or its automatic successor, to serve
@@ -48,6 +58,7 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
     public IReadOnlyCollection<QuorumSystem> InForce =>
         leavesOut ? [QuorumSystem.Majority(Newest.Voters)]
         : _placed.Count > 0 ? _placed.Values
+        : KeyQuorumsOf(Newest.Number) is { } keys ? [.. keys.Groups.Select(static group => group.Quorums)]
         : [QuorumsOf(Newest.Number)];
 
     /// <summary>Whether the replica holds that log.</summary>
@@ -75,6 +86,11 @@ public sealed class EpochBook(QuorumSystem first, bool leavesOut = false)
         {
             // Until then the first epoch is taken from the configuration, which has no cluster ID.
             _epochs[1] = (epoch, quorums);
+        }
+
+        if (epoch.Placement is not null && !_byKey.ContainsKey(epoch.Number))
+        {
+            _byKey.Add(epoch.Number, epoch.KeyQuorums(Rules));
         }
 
         _of[replica] = epoch.Number;

@@ -54,7 +54,11 @@ public sealed class SimulatedCluster : IDisposable
         Spares =
             [.. Ids(sizes.Concat(Enumerable.Repeat(sizes.LastOrDefault(), _options.SpareZones))).Skip(Replicas.Length)];
         Quorums = protocol.CreateQuorums(Replicas, Settings);
-        Epochs = new EpochBook(Quorums, protocol.LeavesOutAfter(Settings) is not null);
+        ReplicaStart.ConfiguredEpoch(protocol, Replicas, Settings).Placement?.Check(Replicas);
+        Epochs = new EpochBook(Quorums, protocol.LeavesOutAfter(Settings) is not null)
+        {
+            Rules = voters => protocol.CreateQuorums(voters, Settings),
+        };
         Convergence = new ReplicasConvergeCheck(Epochs);
         Siblings = new SiblingsCheck(Epochs, Convergence);
         World = new SimulatedWorld(new WorldOptions
@@ -260,7 +264,10 @@ public sealed class SimulatedCluster : IDisposable
 
         // Without the highest bit, the ID has no BootstrapFeatures, so the voters negotiate them as after an upgrade.
         var cluster = (random.NextUInt64() | 1) & long.MaxValue;
-        var epoch = new Epoch(1, Replicas) { Identity = new DeploymentIdentity(cluster, 1, journals) };
+        var epoch = ReplicaStart.ConfiguredEpoch(Protocol, Replicas, Settings) with
+        {
+            Identity = new DeploymentIdentity(cluster, 1, journals),
+        };
         foreach (var (id, journal) in journals)
         {
             Node(id).Disk.Store(EpochJournal.Decided(epoch), EpochJournal.Named(journal));
@@ -290,7 +297,22 @@ public sealed class SimulatedCluster : IDisposable
         return answers;
     }
 
-    /// <summary>The same while the world runs.</summary>
+    /// <summary>Asks a replica to change the placement rules.</summary>
+    /// <returns>Gets the answer when it comes.</returns>
+    public IReadOnlyList<ChangeEnded> ChangePlacement(ReplicaId at, Placement placement)
+    {
+        var answers = new List<ChangeEnded>();
+        World.Adopt();
+        AskToChange(at, placement, answers.Add);
+        World.Settle();
+        return answers;
+    }
+
+    /// <summary>Like <see cref="ChangePlacement"/>, while the world runs.</summary>
+    internal void AskToChange(ReplicaId at, Placement placement, Action<ChangeEnded> answer) =>
+        Tell(at, Actors.Epochs.ChangePlacement.To(placement), message => answer((ChangeEnded)message));
+
+    /// <summary>Like <see cref="ChangeMembers"/>, while the world runs.</summary>
     internal void AskToChange(
         ReplicaId at, IReadOnlyList<ReplicaId> add, IReadOnlyList<ReplicaId> remove, Action<ChangeEnded> answer) =>
         Tell(at, new ChangeMembers(add, remove), message => answer((ChangeEnded)message));

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Protocols.WPaxos;
 using Paxi.TestKit.Simulation;
@@ -30,7 +31,8 @@ public sealed class FarOwnersTests
     public void The_answer_of_a_replica_that_stood_still_is_no_round_trip()
     {
         var (self, other) = (new ReplicaId(1, 1), new ReplicaId(2, 1));
-        var neighbours = new Neighbours(self, QuorumSystem.Majority([self, other]), [], TimeSpan.FromMilliseconds(500));
+        var keys = new KeyQuorums(QuorumSystem.Majority([self, other]));
+        var neighbours = new Neighbours(self, keys, TimeSpan.FromMilliseconds(500));
         neighbours.Measure(other, TimeSpan.FromMinutes(1));
         Assert.Equal(500, neighbours.LongestRoundTrip.TotalMilliseconds);
         neighbours.Measure(other, TimeSpan.FromMilliseconds(2));

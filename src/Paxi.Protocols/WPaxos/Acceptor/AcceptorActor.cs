@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Protocols.WPaxos.Acceptor;
 
 namespace Paxi.Protocols.WPaxos;
@@ -156,7 +157,7 @@ internal sealed class AcceptorActor : RoleActor
                 break;
             case KeysQuery keys:
                 keys.Add(Enumerable.Range(0, _table.Objects).Select(_table.KeyAt));
-                keys.Needs(_context.Quorums);
+                keys.Needs(_context.KeyQuorums.Covering(KeyRange.All));
                 keys.PassOn(Sender);
                 break;
             case OrphansQuery query:

@@ -7,6 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Learner;
 using Paxi.Shared;
@@ -508,7 +509,7 @@ internal sealed class LearnerActor : RoleActor
             .Where(vote => query.IsOfPage(vote.Object) && vote.Slot > _table.Executed(vote.Object))
             .Select(static vote => vote.Object));
         query.Add(query.WantsVotes ? _ties.Objects : []);
-        query.Needs(_context.Quorums);
+        query.Needs(_context.KeyQuorums.Covering(query.Range ?? KeyRange.All));
         query.PassOn(Sender);
     }
 

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 
@@ -86,10 +87,10 @@ internal sealed record PeerSuspected(ReplicaId Peer, bool IsSuspected) : INoSeri
 internal sealed record PeerLate(ReplicaId Peer, bool IsLate) : INoSerializationVerificationNeeded;
 
 /// <summary>
-/// Peers → router: whether a replica reports <see cref="NoQuorum"/>. Its objects are taken over when a request for them
-/// arrives.
+/// Peers → router: the members with which a replica says that it exchanges messages. If they are no phase-2 quorum of
+/// an object that it owns, the object is taken over when a request arrives.
 /// </summary>
-internal sealed record PeerStranded(ReplicaId Peer, bool IsStranded) : INoSerializationVerificationNeeded;
+internal sealed record PeerReaches(ReplicaId Peer, VoteSet Members) : INoSerializationVerificationNeeded;
 
 /// <summary>Router → peers: this replica is about to stop, so its peers should treat it as failed.</summary>
 internal sealed record AnnounceStop : INoSerializationVerificationNeeded

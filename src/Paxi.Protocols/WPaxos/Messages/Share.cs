@@ -27,8 +27,8 @@ public enum ShareKind : byte
     Abandon = 4,
 
     /// <summary>
-    /// In the log of the first object, without holds: the transaction is too large, and ends without effect unless an
-    /// earlier attempt has already completed.
+    /// In the log of the first object, without holds: the transaction is too large or spans placement rules, and ends
+    /// without effect unless an earlier attempt has already completed.
     /// </summary>
     Refusal = 5,
 }

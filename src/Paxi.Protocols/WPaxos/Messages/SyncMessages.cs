@@ -50,6 +50,9 @@ namespace Paxi.Protocols.WPaxos;
 //   4. What is decided in n + 1 has phase-2 quorums of the old and of the new voters, and what is won there has phase-1
 //      quorums of both; n + 1 to n + 2 is as within one epoch.
 //
+// With placement rules, "old" and "new" are the quorums of the object's old and new rule, and P must meet (a) and (b)
+// for each object whose quorums change.
+//
 // A replica that is not a voter yet does the same with the current voters, to catch up before the change begins. This
 // affects only how long the joint epoch lasts. A voter that did not finish in the joint epoch does it afterwards, so
 // that it can confirm the absence of an object with a phase-2 quorum (AbsenceRounds.cs).

@@ -1,5 +1,6 @@
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
@@ -70,6 +71,10 @@ namespace Paxi.Protocols.WPaxos;
 // made. So a replica that finds votes around one can tell which are dead: a later vote that does not know it to be
 // decided comes from an owner that had something else in its slot. Of two such votes, the one with the lower ballot is
 // not proposed again.
+//
+// With placement rules, Q1 and Q2 of an object are the grid over the zones of its rule (KeyQuorums.cs). The other
+// replicas learn its decisions, and forward its requests. A round has the objects of one rule. A transaction across
+// rules is refused: if the zone with its Commit were lost, objects that should survive that would stay tied forever.
 //
 // Decisions reach every replica through DecidedUpTo and Decided, on a best-effort basis. A replica finds out what it
 // has missed (RepairMessages.cs), and fetches the states of those objects. An object's state replaces any number of
@@ -265,6 +270,15 @@ public sealed record Beat(ReplicaId From, long Objects, ulong Digest) : IWireMes
 /// </summary>
 /// <param name="HearsYou">Whether the sender hears the receiver, and so may promise and vote for it.</param>
 public sealed record NoQuorum(ReplicaId From, bool HearsYou) : IWireMessage;
+
+/// <summary>
+/// Replaces the heartbeat when the sender has a phase-2 quorum under some placement rules, but not under all.
+/// </summary>
+/// <param name="Reached">The members with which it exchanges messages.</param>
+internal sealed record PartialBeat(Beat Beat, VoteSet Reached) : IWireMessage
+{
+    public int SizeHint => 48;
+}
 
 /// <summary>
 /// Router → all routers, with each heartbeat, and only under the policy <c>share</c>: how many requests a second the

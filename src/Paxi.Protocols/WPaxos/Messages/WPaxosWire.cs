@@ -112,6 +112,12 @@ internal static partial class WPaxosWire
         registry.Register<NoQuorum>(FirstTag + 22, WPaxosRoles.Peers,
             static (message, writer) => writer.Bool(message.HearsYou),
             static (ref reader, from) => new(from, reader.Bool()));
+        registry.Register<PartialBeat>(FirstTag + 24, WPaxosRoles.Peers, static (message, writer) =>
+        {
+            writer.VarInt(message.Beat.Objects);
+            writer.UInt64(message.Beat.Digest);
+            writer.UInt64(message.Reached.Bits);
+        }, static (ref reader, from) => new(new(from, reader.VarInt(), reader.UInt64()), new(reader.UInt64())));
         registry.Register<Demand>(FirstTag + 23, WPaxosRoles.Owners,
             static (message, writer) => writer.UInt32(message.PerSecond),
             static (ref reader, from) => new(from, reader.UInt32()));

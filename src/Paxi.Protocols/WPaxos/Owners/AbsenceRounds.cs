@@ -20,7 +20,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Action<ObjectKey, OwnedRequest> route)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
-    private readonly List<(Place Place, OwnedRequest Request)> _reads = [];
+    private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly int _self = router.Quorums.IndexOf(router.Self);
 
     /// <summary>The members that have ever answered. Releases up to 0.3.0 ignore the zero ballot.</summary>
@@ -36,23 +36,22 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     public bool TryAdd(ObjectKey key, OwnedRequest request)
     {
         if (!request.IsRead || request.NeedsOwner || _self < 0 || !owners.Table[key].Ballot.IsZero
-            || owners.Table.Find(key) is not null || (_probe is not null && router.Neighbours.HasQuorums))
+            || owners.Table.Find(key) is not null || (_probe is not null && _probe.Voters.HasQuorums))
         {
             return false;
         }
 
         owners.Waiting += request.Batch.Count;
-        _reads.Add((PlaceOf(key), request));
-        router.Flusher.Queue();
+        _reads.Add(key, (PlaceOf(key), request));
         return true;
     }
 
     public void Send()
     {
-        foreach (var round in ReadRound.Drain(_reads, router, owners))
+        while (ReadRound.TakeNext(_reads, router, owners) is { } round)
         {
             _rounds.Add(round);
-            _rounds.Ask(round, KnowsOlderObjects ? router.Neighbours.Targets : router.Neighbours.All);
+            _rounds.Ask(round, KnowsOlderObjects ? round.Voters.Targets.With(_self) : round.Voters.All);
         }
     }
 
@@ -75,7 +74,7 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
             SendToOwner(round, refused.Index);
         }
 
-        if (!IsQuorum(round.Answered))
+        if (!IsQuorum(round.Voters, round.Answered))
         {
             return null;
         }
@@ -89,7 +88,11 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
     public void AskAgain()
     {
         var now = router.Now;
-        var needsOwners = router.Neighbours.HasQuorums && !IsQuorum(_answering.Except(router.Neighbours.Suspected));
+
+        // With a placement, every member knows the question. Without one, all objects have the same voters.
+        var voters = router.VotersOf(default);
+        var needsOwners = router.Replica.Epoch.Placement is null && voters.HasQuorums
+            && !IsQuorum(voters, _answering.Except(router.Neighbours.Suspected));
         foreach (var round in _rounds.GiveUp(round => round != _probe
             && (needsOwners ? now - round.Began >= router.Options.RetransmitInterval : round.IsOverdue(router))))
         {
@@ -112,12 +115,12 @@ internal sealed class AbsenceRounds(RouterContext router, OwnerPool owners, Acti
 
     private static Place PlaceOf(ObjectKey key) => new(key, default, 1);
 
-    private bool IsQuorum(VoteSet members) => router.Quorums.IsPhase1Quorum(members)
-        || (KnowsOlderObjects && members.Contains(_self) && router.Quorums.IsPhase2Quorum(members));
+    private bool IsQuorum(KeyVoters voters, VoteSet members) => voters.Quorums.IsPhase1Quorum(members)
+        || (KnowsOlderObjects && members.Contains(_self) && voters.Quorums.IsPhase2Quorum(members));
 
     private ReadRound StartProbe()
     {
-        var probe = new ReadRound([PlaceOf(default)], [null], router, owners);
+        var probe = new ReadRound([PlaceOf(default)], [null], router, owners) { Voters = router.VotersOf(default) };
         _rounds.Add(probe);
         _rounds.Ask(probe);
         return probe;

@@ -12,7 +12,7 @@ namespace Paxi.Protocols.WPaxos.Owners;
 /// <see cref="Accepts"/> describes the protocol and why it is safe.
 /// <code>
 /// ClientTransaction   Reserving → Reading → PlacingHolds → Committing → Executing → Releasing → Closing
-///                                 Reading → Closing                 if it is too large, and is refused
+///                                 Reading → Closing                 if it is too large or spans placement rules
 /// Settlement          Reserving → Releasing → Closing               if the home has the commit
 ///                     Reserving → Fencing → Releasing               if it has not; the holds are abandoned
 /// </code>
@@ -106,21 +106,33 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     {
         if (!_commands.Contains(CommandOf(request)))
         {
-            Route(objects, request, failures: 0, router.Now);
+            // A refusal needs only the home, even if the other objects have no quorum.
+            var refusal = ExplainMixedRules(objects);
+            Route(refusal is null ? objects : objects[..1], request, refusal, failures: 0, router.Now);
         }
     }
 
+    /// <summary>Null if all objects have the same placement rule.</summary>
+    private string? ExplainMixedRules(ObjectKey[] objects)
+    {
+        var first = router.VotersOf(objects[0]).Group.Rule;
+        return objects.Select(key => router.VotersOf(key).Group.Rule).FirstOrDefault(rule => rule != first) is { } other
+            ? $"a transaction cannot span placement rules, and this one has keys under {first} and under {other}; "
+                + "use keys under one rule, or separate transactions"
+            : null;
+    }
+
     /// <summary>A transaction is served by the current or future owner of its first object.</summary>
-    private void Route(ObjectKey[] objects, OwnedRequest request, int failures, TimeSpan since)
+    private void Route(ObjectKey[] objects, OwnedRequest request, string? refusal, int failures, TimeSpan since)
     {
         // A new owner may be working on another attempt. Each retry that a client sends to a further replica would
         // otherwise undo the previous one.
-        var row = owners.Table[objects[0]];
+        var (row, voters) = (owners.Table[objects[0]], router.VotersOf(objects[0]));
         var isPreferred = router.Options.IsAdaptive || routes.IsNew(row, objects.Length);
-        var owner = routes.Successor(objects[0])
-            ?? routes.Home(objects[0]) ?? (routes.MayServe(row.Ballot, isPreferred) ? row.Ballot.Owner : router.Self);
+        var owner = routes.Successor(objects[0]) ?? routes.Home(objects[0])
+            ?? (routes.MayServe(voters, row.Ballot, isPreferred) ? row.Ballot.Owner : router.Self);
         if (owner != router.Self && request.Hops < GatewayActor.MaxHops
-            && (!router.Neighbours.IsGone(owner) || !router.Neighbours.CanPrepare))
+            && (!voters.IsGone(owner) || !voters.CanPrepare))
         {
             routes.PassOn(owner, request);
             routes.CorrectRoute(objects[0], owner, request);
@@ -133,7 +145,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         {
             owners.Waiting += request.Batch.Count;
             _commands.Add(CommandOf(request));
-            Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since));
+            Begin(new ClientTransaction(++_lastNumber, objects, request, failures, since) { Refusal = refusal });
         }
     }
 
@@ -150,10 +162,12 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
     /// Phase 1 without a quorum would take objects from owners that can still commit, and the reserved objects would
     /// wait for it in vain.
     /// </summary>
-    private bool MayReserve(ObjectKey[] objects) => router.Neighbours.CanPrepare
-        || Array.TrueForAll(objects, key => owners.Table[key] is var row
-            && (row.IsOwned
-                || (router.Neighbours.HasQuorums && (row.Ballot.IsZero || row.Ballot.Owner == router.Self))));
+    private bool MayReserve(ObjectKey[] objects) => Array.TrueForAll(objects, key =>
+    {
+        var (row, voters) = (owners.Table[key], router.VotersOf(key));
+        return voters.CanPrepare || row.IsOwned
+            || (voters.HasQuorums && (row.Ballot.IsZero || row.Ballot.Owner == router.Self));
+    });
 
     private void Begin(Transaction transaction)
     {
@@ -246,7 +260,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         ExtendDeadline(transaction);
         var id = new TransactionId(router.Start, transaction.Number);
         var shares = new TransactionShares(id, transaction.Request.Batch, transaction.Places(after: 1), known);
-        if (shares.Refusal() is { } refusal)
+        if (shares.Refusal(transaction.Refusal) is { } refusal)
         {
             Refuse(transaction, refusal);
             return;
@@ -596,7 +610,7 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         {
             _backingOff.Remove(client);
             _commands.Remove(CommandOf(client.Request));
-            Route(client.Objects, client.Request, client.Failures + 1, client.Since);
+            Route(client.Objects, client.Request, client.Refusal, client.Failures + 1, client.Since);
         }
         else if (transaction is Settlement settlement)
         {

@@ -34,7 +34,7 @@ internal sealed class Inheritance(RouterContext router, OwnerPool owners)
         (_isAskingOrphans, _nextOrphan) = (false, known.Next);
         foreach (var key in known.Objects)
         {
-            if (router.Neighbours.FallbackOwner(key) == router.Self)
+            if (router.VotersOf(key).FallbackOwner(key) == router.Self)
             {
                 _orphans.Enqueue(key);
             }
@@ -45,8 +45,9 @@ internal sealed class Inheritance(RouterContext router, OwnerPool owners)
 
     public void Inherit()
     {
-        while (router.Neighbours.CanPrepare && _inheriting.Count < MaxInheriting && _orphans.TryDequeue(out var key))
+        while (_inheriting.Count < MaxInheriting && _orphans.TryPeek(out var key) && router.VotersOf(key).CanPrepare)
         {
+            _orphans.Dequeue();
             var row = owners.Table[key];
             if (row.IsOwned || (!row.Ballot.IsZero && router.Quorums.IndexOf(row.Ballot.Owner) >= 0)
                 || owners.Table.Find(key) is { IsPreparing: true })

@@ -78,11 +78,15 @@ internal sealed class OrderlyStop(
 
     public void Advance()
     {
-        var heir = router.Quorums.IndexOf(router.Self) < 0 ? null : router.Neighbours.Heir;
+        var groups = router.Neighbours.Groups;
+        var hasHeir = router.Quorums.IndexOf(router.Self) >= 0 && groups.Any(static voters => voters.Heir is not null);
+
+        // The heir of each rule's keys; null where phase 1 is impossible.
+        var heirs = Array.ConvertAll(groups, static voters => voters.CanPrepare ? voters.Heir : null);
         var elapsed = router.Now - _beganAt;
 
         // The second half of the time is reserved for the announcement and the last requests.
-        var mayHandOver = heir is not null && router.Neighbours.CanPrepare && elapsed < HandOver.Timeout / 2;
+        var mayHandOver = hasHeir && heirs.Any(static heir => heir is not null) && elapsed < HandOver.Timeout / 2;
         if (_step == Step.EndingTransactions && (coordinator.IsIdle || !mayHandOver))
         {
             _step = Step.HandingOver;
@@ -93,12 +97,12 @@ internal sealed class OrderlyStop(
             }
         }
 
-        if (_step == Step.HandingOver && !(mayHandOver && SendHandovers(heir!.Value)))
+        if (_step == Step.HandingOver && !(mayHandOver && SendHandovers(key => heirs[router.VotersOf(key).Group.Index])))
         {
             Announce();
         }
 
-        if (_step == Step.Draining && (heir is null || IsDrained() || elapsed >= HandOver.Timeout))
+        if (_step == Step.Draining && (!hasHeir || IsDrained() || elapsed >= HandOver.Timeout))
         {
             _step = Step.Done;
             router.Timers.Cancel(Poll.Instance);
@@ -137,13 +141,13 @@ internal sealed class OrderlyStop(
     }
 
     /// <returns>Whether any handover is still in progress.</returns>
-    private bool SendHandovers(ReplicaId heir)
+    private bool SendHandovers(Func<ObjectKey, ReplicaId?> heirOf)
     {
-        _moving.RemoveAll(moving => !owners.Table[moving.Object].IsOwned);
+        _moving.RemoveAll(moving => !owners.Table[moving.Object].IsOwned || heirOf(moving.Object) is null);
         for (var index = 0; index < _moving.Count; index++)
         {
             var (key, to, sentAt) = _moving[index];
-            if (to != heir || router.Now - sentAt >= router.Options.RetransmitInterval)
+            if (heirOf(key) is { } heir && (to != heir || router.Now - sentAt >= router.Options.RetransmitInterval))
             {
                 _moving[index] = Send(key, heir);
             }
@@ -151,7 +155,7 @@ internal sealed class OrderlyStop(
 
         while (_moving.Count < MaxMoving && _busy.TryDequeue(out var key))
         {
-            if (owners.Table[key].IsOwned)
+            if (owners.Table[key].IsOwned && heirOf(key) is { } heir)
             {
                 router.Counts.Handovers.Add();
                 _moving.Add(Send(key, heir));

@@ -33,7 +33,7 @@ internal sealed class OwnershipChanges(
     {
         var ballot = solicit.Prepare.Ballot;
         if (owners.FindSender(solicit.Prepare.Object) is { } owner
-            && (router.Neighbours.HasQuorums || owner.Solicited == ballot))
+            && (router.VotersOf(owner.Key).HasQuorums || owner.Solicited == ballot))
         {
             owner.SolicitedAt = owner.Solicited == ballot ? owner.SolicitedAt : router.Now;
             (owner.Solicited, owner.PreparedAt) = (ballot, solicit.IsFirst ? router.Now : null);
@@ -167,10 +167,10 @@ internal sealed class OwnershipChanges(
 
     public void OnMove(Move move)
     {
+        var voters = router.VotersOf(move.Object);
         if (owners.FindSender(move.Object) is not { } owner || owners.Table[move.Object] is not { IsOwned: true } row
-            || (owner.MovingTo is not null && router.Now < owner.MovingUntil) || router.Neighbours.IsGone(move.To)
-            || !router.Neighbours.CanPrepare
-            || router.Quorums.IndexOf(move.To) < 0)
+            || (owner.MovingTo is not null && router.Now < owner.MovingUntil) || voters.IsGone(move.To)
+            || !voters.CanPrepare)
         {
             return;
         }
@@ -183,15 +183,15 @@ internal sealed class OwnershipChanges(
 
     public void OnHandover(Handover handover)
     {
-        var row = owners.Table[handover.Object];
+        var (row, voters) = (owners.Table[handover.Object], router.VotersOf(handover.Object));
         if (router.Neighbours.IsStopping && !row.IsOwned)
         {
             // The sender, which may be stopping too, must choose another replica.
             stop.Announce();
         }
-        else if (router.IsFromMember(handover.From) && (row.IsOwned || router.Neighbours.CanPrepare)
+        else if (router.IsFromMember(handover.From) && (row.IsOwned || voters.CanPrepare)
             && (row.IsOwned
-                || (row.Ballot <= handover.Ballot && !router.Neighbours.IsLeaving
+                || (row.Ballot <= handover.Ballot && !voters.ExcludesSelf
                     && (routes.Home(handover.Object) ?? router.Self) == router.Self)))
         {
             owners.TakeOver(handover.Object);
@@ -204,14 +204,14 @@ internal sealed class OwnershipChanges(
     /// </summary>
     public void OnUnsettled(Unsettled unsettled)
     {
-        if (router.Neighbours.IsGone(router.Self) || !router.Neighbours.CanPrepare)
+        if (router.Neighbours.IsStopping || !router.Replica.Epoch.Voters.Contains(router.Self))
         {
-            // This replica is not a member yet, or is leaving, and others have the votes too. Without a quorum nothing
-            // can be settled, and an owner that can still commit would lose the object.
+            // This replica is not a member yet, or is leaving, and others have the votes too.
             return;
         }
 
-        foreach (var (key, reported) in unsettled.Objects)
+        // Without a quorum nothing can be settled, and an owner that can still commit would lose the object.
+        foreach (var (key, reported) in unsettled.Objects.Where(open => router.VotersOf(open.Object).CanPrepare))
         {
             var ballot = Ballot.Max(reported, owners.Table[key].Ballot);
 

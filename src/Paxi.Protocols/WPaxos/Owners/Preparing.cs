@@ -5,7 +5,7 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>Phase 1 of one object: asks all members for a promise, and repeats that until a quorum gave one.</summary>
+/// <summary>Phase 1 of one object: asks its voters for a promise, and repeats that until a quorum gave one.</summary>
 internal sealed class Preparing : OwnerState
 {
     private readonly IOwnerHost _host;
@@ -32,12 +32,15 @@ internal sealed class Preparing : OwnerState
 
     private ReplicaContext Replica => _host.Start.Context;
 
-    private VoteSet All => VoteSet.All(Replica.Members.Length);
+    /// <summary>The object's voters, and this replica, whose own promise is always needed.</summary>
+    private VoteSet All => Replica.KeyQuorums.Of(_host.Start.Object).Voters is var voters
+        && Replica.Quorums.IndexOf(Replica.Self) is >= 0 and var self ? voters.With(self) : voters;
 
     /// <param name="decided">The last slot that the local acceptor knows to be decided.</param>
     public static Preparing Begin(IOwnerHost host, Ballot ballot, Ballot previous, long decided)
     {
-        var preparing = new Preparing(host, new ObjectPhase1(ballot, decided, host.Start.Context.Quorums), previous);
+        var quorums = host.Start.Context.KeyQuorums.Of(host.Start.Object).Quorums;
+        var preparing = new Preparing(host, new ObjectPhase1(ballot, decided, quorums), previous);
         preparing.SendPrepare(preparing.All, isFirst: true);
         preparing.ScheduleRetransmit();
         return preparing;

@@ -26,34 +26,31 @@ internal sealed class ReadRound : Round
 
     public IReadOnlyList<Place> Places { get; }
 
+    /// <summary>The voters of all its objects.</summary>
+    public required KeyVoters Voters { get; init; }
+
     /// <summary>When the acceptors were asked first.</summary>
     public TimeSpan Began { get; }
 
-    /// <summary>Empties the list into rounds that each fit into a message.</summary>
-    public static IReadOnlyList<ReadRound> Drain(
-        List<(Place Place, OwnedRequest Request)> reads, RouterContext router, OwnerPool owners)
+    public static RoundQueue<(Place Place, OwnedRequest Request)> CreateQueue(RouterContext router) =>
+        new(router, static read => WPaxosWire.SizeOf(read.Place));
+
+    /// <summary>The next round of the queue; null if that is empty.</summary>
+    public static ReadRound? TakeNext(
+        RoundQueue<(Place Place, OwnedRequest Request)> queue, RouterContext router, OwnerPool owners)
     {
-        if (reads.Count == 0)
+        if (!queue.TryTake(out var voters, out var reads))
         {
-            return [];
+            return null;
         }
 
-        var rounds = new List<ReadRound>(1);
-        for (var (from, count) = (0, 0); from < reads.Count; from += count)
+        var (places, requests) = (new Place[reads.Length], new OwnedRequest?[reads.Length]);
+        for (var index = 0; index < reads.Length; index++)
         {
-            count = WPaxosWire.CountFitting(
-                reads, from, VoteRounds.MaxItems, VoteRounds.MaxBytes, static read => WPaxosWire.SizeOf(read.Place));
-            var (places, requests) = (new Place[count], new OwnedRequest?[count]);
-            for (var index = 0; index < count; index++)
-            {
-                (places[index], requests[index]) = reads[from + index];
-            }
-
-            rounds.Add(new ReadRound(places, requests, router, owners));
+            (places[index], requests[index]) = reads[index];
         }
 
-        reads.Clear();
-        return rounds;
+        return new ReadRound(places, requests, router, owners) { Voters = voters };
     }
 
     public bool IsOverdue(RouterContext router) =>

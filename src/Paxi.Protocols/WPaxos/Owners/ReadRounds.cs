@@ -8,7 +8,7 @@ namespace Paxi.Protocols.WPaxos;
 internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes routes)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
-    private readonly List<(Place Place, OwnedRequest Request)> _reads = [];
+    private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
     private readonly List<(Place Place, Batch Reads)> _confirmed = [];
 
     public long Answered { get; private set; }
@@ -18,16 +18,15 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         var commands = offer.Request.Batch.Count;
         owners.Unload(offer.Place.Object, commands);
         owners.Waiting += commands;
-        _reads.Add((offer.Place, offer.Request));
-        router.Flusher.Queue();
+        _reads.Add(offer.Place.Object, (offer.Place, offer.Request));
     }
 
     public void Send()
     {
-        foreach (var round in ReadRound.Drain(_reads, router, owners))
+        while (ReadRound.TakeNext(_reads, router, owners) is { } round)
         {
             _rounds.Add(round);
-            _rounds.Ask(round, router.Neighbours.Targets);
+            _rounds.Ask(round, round.Voters.Targets);
         }
 
         routes.Absence.Send();
@@ -95,6 +94,6 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
             }
         }
 
-        return router.Quorums.IsPhase2Quorum(round.Answered) && _rounds.End(round) ? round : null;
+        return round.Voters.Quorums.IsPhase2Quorum(round.Answered) && _rounds.End(round) ? round : null;
     }
 }

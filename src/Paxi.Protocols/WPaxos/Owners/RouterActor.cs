@@ -139,8 +139,8 @@ internal sealed class RouterActor : RoleActor
             case PeerLate late:
                 _neighbours.SetLate(late.Peer, late.IsLate);
                 break;
-            case PeerStranded stranded:
-                _neighbours.SetStranded(stranded.Peer, stranded.IsStranded);
+            case PeerReaches reach:
+                _neighbours.SetReach(reach.Peer, reach.Members);
                 break;
             case AnnounceDue:
                 _announcer.AnnounceAll();
@@ -261,7 +261,7 @@ internal sealed class RouterActor : RoleActor
         ("active", _owners.Table.Active),
         ("waiting", _owners.Waiting),
         ("rounds", _votes.Count),
-        ("targets", _context.Quorums.Show(_neighbours.Targets)),
+        ("targets", _context.Quorums.Show(_neighbours.Groups[0].Targets)),
         ("proposed", _votes.Proposed),
         ("reads", _reads.Answered),
         ("commands", _commands),

@@ -1,7 +1,9 @@
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.WPaxos;
@@ -14,14 +16,15 @@ internal sealed class RouterContext
 {
     private readonly IScheduler _clock;
     private readonly IWithTimers _timers;
+    private readonly KeyQuorums _keys;
     private long _lastRound;
 
     public RouterContext(ReplicaContext replica, WPaxosOptions options, IActorContext actor, IWithTimers timers)
     {
         (Replica, Options, Actor) = (replica, options, actor.Self);
         (_clock, _timers) = (actor.System.Scheduler, timers);
-        Neighbours = new Neighbours(
-            replica.Self, replica.Quorums, replica.Epoch.Before.Except(replica.Epoch.Voters), options.ElectionTimeout);
+        _keys = replica.KeyQuorums;
+        Neighbours = new Neighbours(replica.Self, _keys, options.ElectionTimeout);
         Demand = options is { IsAdaptive: true, Policy: Policies.StealPolicies.Share }
             ? new ZoneDemand(replica.Self, options.ElectionTimeout, Now)
             : null;
@@ -53,6 +56,7 @@ internal sealed class RouterContext
 
     public ReplicaId Self => Replica.Self;
 
+    /// <summary>Use it for the members and their indexes. Votes count by <see cref="VotersOf"/>.</summary>
     public QuorumSystem Quorums => Replica.Quorums;
 
     public TimeSpan Now => _clock.MonotonicClock;
@@ -61,6 +65,8 @@ internal sealed class RouterContext
 
     /// <summary>Rounds of votes and of reads are numbered together.</summary>
     public long NextRound() => ++_lastRound;
+
+    public KeyVoters VotersOf(ObjectKey key) => Neighbours.Groups[_keys.Of(key).Index];
 
     public void Tell(string role, object message) => Replica.Role(role).Tell(message, Actor);
 

@@ -33,6 +33,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     public void Route(ObjectKey key, OwnedRequest request, bool hasLost)
     {
         var mayPass = request.Hops < GatewayActor.MaxHops;
+        var voters = router.VotersOf(key);
         if (router.Neighbours is { IsStopping: true, HasAnnouncedStop: false } && owners.Table[key].IsOwned)
         {
             // The heir would send it back until it has begun phase 1, which it may never do.
@@ -51,7 +52,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             {
                 PassOn(home, request);
             }
-            else if (mayPass && owners.Table[key].Ballot is var ballot && MayServe(ballot, isPreferred: false))
+            else if (mayPass && owners.Table[key].Ballot is var ballot && MayServe(voters, ballot, isPreferred: false))
             {
                 PassOn(ballot.Owner, request);
             }
@@ -72,7 +73,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         var row = owners.Table[key];
         var active = owners.Table.Find(key);
         hasLost |= active is not null && router.Now < active.BackOffUntil;
-        if (mayPass && active?.MovingTo is { } to && router.Now < active.MovingUntil && !router.Neighbours.IsGone(to))
+        if (mayPass && active?.MovingTo is { } to && router.Now < active.MovingUntil && !voters.IsGone(to))
         {
             PassOn(to, request);
         }
@@ -81,18 +82,18 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             owners.Give(key, request, ServeMode.IfOwned);
         }
         else if (active is not { IsPreparing: true } && mayPass
-            && MayServe(row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
+            && MayServe(voters, row.Ballot, hasLost || router.Options.IsAdaptive || request.KeepsOwner || IsNew(row)))
         {
             PassOn(row.Ballot.Owner, request);
             CorrectRoute(key, row.Ballot.Owner, request);
         }
         else if (active is not { IsPreparing: true } && request is { KeepsOwner: true, Hops: 0 }
-            && router.Neighbours.RemoteSubstitute(row.Ballot) is { } substitute)
+            && voters.RemoteSubstitute(row.Ballot) is { } substitute)
         {
             // The owner has failed, but the key's holder is probably still in that zone.
             PassOn(substitute, request);
         }
-        else if (!mayPass && MayServe(row.Ballot, isPreferred: false))
+        else if (!mayPass && MayServe(voters, row.Ballot, isPreferred: false))
         {
             // The request has reached the hop limit, and taking the object would leave it without an owner.
             router.Counts.Dropped.Add(request.Batch.Count);
@@ -101,7 +102,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         {
             // Without quorums only an owner can serve it, and the acceptor may know one.
             var asksFirst = row.Ballot.IsZero && mayPass
-                && (router.Options.IsAdaptive || request.KeepsOwner || !router.Neighbours.HasQuorums);
+                && (router.Options.IsAdaptive || request.KeepsOwner || !voters.HasQuorums);
             owners.Give(key, request, asksFirst ? ServeMode.IfUnknown : ServeMode.Steal);
         }
     }
@@ -135,21 +136,23 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     /// no quorum, only an existing owner can commit, and a higher ballot would leave the object without any owner.
     /// </summary>
     /// <param name="isPreferred">Whether to prefer that owner even while this replica could take the object.</param>
-    public bool MayServe(Ballot ballot, bool isPreferred) =>
+    public bool MayServe(KeyVoters voters, Ballot ballot, bool isPreferred) =>
         !ballot.IsZero && ballot.Owner != router.Self
-        && (router.Neighbours.CanPrepare
-            ? isPreferred && !router.Neighbours.IsGone(ballot.Owner)
+        && (voters.CanPrepare
+            ? isPreferred && !voters.IsGone(ballot.Owner)
             : router.Quorums.IndexOf(ballot.Owner) >= 0);
 
     /// <summary>
     /// The replica to which a leaving replica forwards a request; null at a replica that stays. A leaving replica takes
     /// no more objects. It hands over each of its own by forwarding the first request to a remaining replica, which
     /// takes the object because its owner is leaving. Objects without requests follow after it has left
-    /// (<see cref="Inheritance"/>). A stopping replica does the same, but forwards to its heir.
+    /// (<see cref="Inheritance"/>). A replica outside the zones of the key's placement rule does the same. So does a
+    /// stopping replica, but it forwards to its heir.
     /// </summary>
     public ReplicaId? Successor(ObjectKey key)
     {
-        if (!router.Neighbours.IsLeaving && !router.Neighbours.IsStopping)
+        var voters = router.VotersOf(key);
+        if (!voters.ExcludesSelf && !router.Neighbours.IsStopping)
         {
             return null;
         }
@@ -159,16 +162,16 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             return home;
         }
 
-        if (owners.Table[key].Ballot.Owner is var owner && !router.Neighbours.IsGone(owner))
+        if (owners.Table[key].Ballot.Owner is var owner && !voters.IsGone(owner))
         {
             return owner;
         }
 
-        return router.Neighbours.IsStopping ? router.Neighbours.Heir : router.Neighbours.FallbackOwner(key);
+        return router.Neighbours.IsStopping ? voters.Heir : voters.FallbackOwner(key);
     }
 
     /// <summary>Null where owners are not fixed.</summary>
-    public ReplicaId? Home(ObjectKey key) => map?.Home(key, router.Neighbours.IsGone);
+    public ReplicaId? Home(ObjectKey key) => map?.Home(key, router.VotersOf(key).IsGone);
 
     public OwnerAnswer OwnerOf(ObjectKey key)
     {
@@ -181,8 +184,8 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
     /// </summary>
     public ReplicaId Settler(ObjectKey key, Ballot ballot) =>
         Home(key)
-        ?? (ballot.IsZero || router.Neighbours.IsGone(ballot.Owner)
-            ? router.Neighbours.FallbackOwner(key) ?? router.Self
+        ?? (ballot.IsZero || router.VotersOf(key).IsGone(ballot.Owner)
+            ? router.VotersOf(key).FallbackOwner(key) ?? router.Self
             : ballot.Owner);
 
     /// <summary>

@@ -46,6 +46,9 @@ internal sealed class ClientTransaction(
     public OwnedRequest Request => request;
 
     public TimeSpan Since => since;
+
+    /// <summary>Why it must be refused whatever the state of its objects; it then has only its home.</summary>
+    public string? Refusal { get; init; }
 }
 
 /// <summary>The completion of a transaction that an earlier attempt or another replica left unfinished.</summary>

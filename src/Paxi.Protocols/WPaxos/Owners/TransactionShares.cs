@@ -24,16 +24,16 @@ internal sealed class TransactionShares(TransactionId id, Batch command, Place[]
     private readonly Share _whole = new(ShareKind.Commit, id, places, Batch.NoOp, known.Before ?? []);
     private readonly int _names = 2 * places.Max(static place => place.Object.Length);
 
-    /// <summary>The share that refuses a transaction that is too large; null if it fits.</summary>
-    public Share? Refusal()
+    /// <summary>The share that refuses the transaction; null if there is no reason and it is not too large.</summary>
+    public Share? Refusal(string? reason)
     {
         var size = _whole.Size + command.Payload.Length + _names;
-        if (known.Before is not null && size <= LargestShare)
+        if (reason is null && known.Before is not null && size <= LargestShare)
         {
             return null;
         }
 
-        var reason = known.Before is null
+        reason ??= known.Before is null
             ? "the objects of the transaction are too large together; at most 2 MiB with their sessions"
             : string.Create(CultureInfo.InvariantCulture,
                 $"the transaction is too large with the names and states of its objects: "

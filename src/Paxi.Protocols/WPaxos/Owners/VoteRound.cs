@@ -6,7 +6,8 @@ namespace Paxi.Protocols.WPaxos;
 
 /// <summary>Proposals that are voted for together: one message to each acceptor, one answer.</summary>
 /// <param name="owners">The owner actor of each proposal.</param>
-internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet targets) : Round(accepts.Round, accepts)
+internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters voters, VoteSet targets)
+    : Round(accepts.Round, accepts)
 {
     /// <summary>A larger round is retransmitted with exponential backoff, so that duplicates do not pile up.</summary>
     private const int LargeBytes = 64 << 10;
@@ -17,6 +18,8 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet tar
     private Dictionary<int, VoteSet>? _refused;
 
     public Accepts Accepts { get; } = accepts;
+
+    public KeyVoters Voters => voters;
 
     /// <summary>Whom it was sent to.</summary>
     public VoteSet Targets { get; set; } = targets;
@@ -51,8 +54,9 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, VoteSet tar
     }
 
     /// <summary>Tells the owner of each proposal that a quorum has voted for now.</summary>
-    public void Decide(QuorumSystem quorums)
+    public void Decide()
     {
+        var quorums = voters.Quorums;
         if (!quorums.IsPhase2Quorum(Answered))
         {
             return;

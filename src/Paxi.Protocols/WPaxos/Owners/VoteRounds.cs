@@ -18,7 +18,8 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
     private const int MaxProbeBytes = 64 << 10;
 
     private readonly OpenRounds<VoteRound> _rounds = new(router.Replica);
-    private readonly List<(Proposal Proposal, IActorRef Owner)> _offers = [];
+    private readonly RoundQueue<(Proposal Proposal, IActorRef Owner)> _offers =
+        new(router, static offer => offer.Proposal.Size);
 
     /// <summary>Rounds under way.</summary>
     public int Count => _rounds.Count;
@@ -35,39 +36,34 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
             owners.Unload(offer.Proposal.Place.Object, offer.Proposal.Batch.Count);
         }
 
-        _offers.Add((offer.Proposal, owner));
-        router.Flusher.Queue();
+        _offers.Add(offer.Proposal.Place.Object, (offer.Proposal, owner));
     }
 
     public void Send()
     {
-        for (var (from, count) = (0, 0); from < _offers.Count; from += count)
+        while (_offers.TryTake(out var voters, out var offers))
         {
-            count = WPaxosWire.CountFitting(_offers, from, MaxItems, MaxBytes, static offer => offer.Proposal.Size);
-            SendRound(from, count);
+            SendRound(voters, offers);
         }
-
-        _offers.Clear();
     }
 
-    private void SendRound(int from, int count)
+    private void SendRound(KeyVoters voters, ReadOnlySpan<(Proposal Proposal, IActorRef Owner)> offers)
     {
+        var count = offers.Length;
         var proposals = new Proposal[count];
         var proposers = new IActorRef[count];
         var bytes = 0;
         for (var index = 0; index < count; index++)
         {
-            (proposals[index], proposers[index]) = _offers[from + index];
+            (proposals[index], proposers[index]) = offers[index];
             bytes += proposals[index].Size;
         }
 
-        var targets = bytes > MaxProbeBytes
-            ? router.Neighbours.Targets
-            : router.Neighbours.TargetsWithProbe(router.Now);
+        var targets = bytes > MaxProbeBytes ? voters.Targets : voters.TargetsWithProbe(router.Now);
         Proposed += count;
         var piggybacked = announcer.TakePiggybacked(targets, WPaxosWire.LargestPart - bytes);
         var accepts = new Accepts(router.Self, router.Start, router.NextRound(), proposals, piggybacked);
-        var round = new VoteRound(accepts, proposers, targets) { SentAt = router.Now };
+        var round = new VoteRound(accepts, proposers, voters, targets) { SentAt = router.Now };
         _rounds.Add(round);
         _rounds.Ask(round, targets);
     }
@@ -91,7 +87,7 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
             owners.SeeBallot(refused.Object, refused.Promised);
         }
 
-        round.Decide(router.Quorums);
+        round.Decide();
         if (round.Left == 0)
         {
             _rounds.End(round);
@@ -107,8 +103,8 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
         _rounds.GiveUp(round => IsDue(round) && !round.IsWanted(owners.Table));
         foreach (var round in _rounds.All.Where(IsDue))
         {
-            (round.SentAt, round.Resent, round.Targets) = (now, round.Resent + 1, router.Neighbours.All);
-            router.Counts.Resent += _rounds.Ask(round);
+            (round.SentAt, round.Resent, round.Targets) = (now, round.Resent + 1, round.Voters.All);
+            router.Counts.Resent += _rounds.Ask(round, round.Targets);
         }
 
         bool IsDue(VoteRound round) => now - round.SentAt >= round.Pause(router.Options.RetransmitInterval);

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
@@ -8,7 +9,7 @@ using Paxi.Actors.Replicas;
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
-/// During a membership change, copies the old voters' state of every object durably to this replica, and notifies the
+/// During a change of quorums, copies the old voters' state of every object durably to this replica, and notifies the
 /// epochs when it is done. The file of <see cref="HoldingsRequest"/> describes the protocol and why it is sufficient.
 /// The actor reads only as many voters as necessary, one chunk of each at a time, and adds the others if that takes
 /// long. All replicas do this at once, so each table that is not read reduces the load that competes with clients.
@@ -17,7 +18,7 @@ internal sealed class SyncActor : RoleActor
 {
     private readonly ReplicaContext _context;
     private readonly WPaxosOptions _options;
-    private readonly QuorumSystem _old;
+    private readonly ImmutableArray<KeyGroup> _groups;
     private readonly SyncSession?[] _sessions;
     private readonly long _round;
     private VoteSet _done;
@@ -27,9 +28,9 @@ internal sealed class SyncActor : RoleActor
 
     public SyncActor(ReplicaContext context, WPaxosOptions options)
     {
-        (_context, _options, _old) = (context, options, context.OldQuorums);
+        (_context, _options, _groups) = (context, options, context.KeyQuorums.Groups);
         _round = context.Random(WPaxosRoles.Sync).NextInt64(1L << 48);
-        _sessions = new SyncSession?[_old.Members.Length];
+        _sessions = new SyncSession?[context.Members.Length];
     }
 
     /// <summary>
@@ -37,8 +38,9 @@ internal sealed class SyncActor : RoleActor
     /// </summary>
     private bool IsNeeded => _context.Epoch.IsJoint == _context.Epoch.Voters.Contains(_context.Self);
 
-    /// <summary>Conditions (a) and (b) of the argument in SyncMessages.cs.</summary>
-    private bool IsEnough => _old.IsPhase1Quorum(_done) && _old.BlocksPhase1(_done);
+    /// <summary>The keys for which the epochs wait. The voters of the others may be down.</summary>
+    private IEnumerable<KeyGroup> Awaited => _groups.Where(
+        group => _context.Epoch.IsJoint ? group.Changes : group.Rule?.Includes(_context.Self.Zone) != false);
 
     protected override void OnReceive(object message)
     {
@@ -52,7 +54,7 @@ internal sealed class SyncActor : RoleActor
                 break;
             case Tick:
                 Array.ForEach(_sessions, static session => session?.Repeat());
-                Read(VoteSet.All(_sessions.Length));
+                Read(static group => group.OldVoters);
                 break;
             case Holdings holdings:
                 OnHoldings(holdings);
@@ -91,35 +93,41 @@ internal sealed class SyncActor : RoleActor
     private void Begin()
     {
         // This replica already has its own state, because the roles of an epoch start from the disk.
-        var self = _old.IndexOf(_context.Self);
+        var self = _context.Quorums.IndexOf(_context.Self);
         _done = self < 0 ? VoteSet.Empty : VoteSet.Empty.With(self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
-        Read(Fewest(self));
+        Read(group => Fewest(group, self));
         EndIfEnough();
     }
 
+    /// <summary>Conditions (a) and (b) of the argument in SyncMessages.cs.</summary>
+    private bool IsCopied(KeyGroup group) => group.Old.IsPhase1Quorum(_done) && group.Old.BlocksPhase1(_done);
+
     /// <summary>A small set of members that suffices. Each requester starts at a different member.</summary>
-    private VoteSet Fewest(int self)
+    private VoteSet Fewest(KeyGroup group, int self)
     {
         var count = _sessions.Length;
-        var first = self < 0 ? (int)(_round % count) : self;
-        var some = _old.SmallestPhase1(first);
-        for (var next = 0; next < count && !_old.BlocksPhase1(some); next++)
+        var first = group.OldVoters.Contains(self) ? self : (int)(_round % count);
+        var some = group.Old.SmallestPhase1(first);
+        for (var next = 0; next < count && !group.Old.BlocksPhase1(some); next++)
         {
             some = some.With((first + next) % count);
         }
 
-        return some;
+        return some.Intersect(group.OldVoters);
     }
 
     /// <summary>Starts reading the members that are neither in progress nor done.</summary>
-    private void Read(VoteSet members)
+    /// <param name="sources">Selects the members for keys that are not copied yet.</param>
+    private void Read(Func<KeyGroup, VoteSet> sources)
     {
+        var members = _groups.Where(group => !IsCopied(group))
+            .Aggregate(VoteSet.Empty, (set, group) => set.Union(sources(group)));
         foreach (var member in members.Except(_done))
         {
             if (_sessions[member] is null)
             {
-                _sessions[member] = new SyncSession(_context, _old.Members[member], member, _round);
+                _sessions[member] = new SyncSession(_context, _context.Members[member], member, _round);
                 _sessions[member]!.Repeat();
             }
         }
@@ -127,7 +135,7 @@ internal sealed class SyncActor : RoleActor
 
     private void OnHoldings(Holdings holdings)
     {
-        var member = _old.IndexOf(holdings.From);
+        var member = _context.Quorums.IndexOf(holdings.From);
         if (member < 0 || holdings.Round != _round || _sessions[member] is not { } session)
         {
             return;
@@ -159,12 +167,16 @@ internal sealed class SyncActor : RoleActor
 
     private void EndIfEnough()
     {
-        if (!_isSynced && IsEnough)
+        if (_groups.All(IsCopied))
         {
-            _isSynced = true;
             Timers.Cancel(Tick.Instance);
             Array.Clear(_sessions);
             _context.Journal.Tell(new Persist([WPaxosJournal.Synced(_context.Epoch.Number)], this), Self);
+        }
+
+        if (!_isSynced && Awaited.All(IsCopied))
+        {
+            _isSynced = true;
             if (IsNeeded)
             {
                 _context.Role(KernelRoles.Epochs).Tell(new Synced(_context.Epoch.Number), Self);
@@ -174,7 +186,7 @@ internal sealed class SyncActor : RoleActor
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Sync,
         ("synced", _isSynced ? "yes" : "no"),
-        ("read", _old.Show(_done)),
+        ("read", _context.Quorums.Show(_done)),
         ("objects", _objects),
         ("refused", _refused));
 }

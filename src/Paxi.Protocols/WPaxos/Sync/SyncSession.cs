@@ -10,7 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 /// chunk of each voter is in flight.
 /// </summary>
 /// <param name="peer">The voter whose table is read.</param>
-/// <param name="member">Its index among the old voters.</param>
+/// <param name="member">Its index among the members.</param>
 /// <param name="round">Identifies this start of the requester.</param>
 internal sealed class SyncSession(ReplicaContext context, ReplicaId peer, int member, long round)
 {

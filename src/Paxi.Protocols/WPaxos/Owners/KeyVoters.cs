@@ -1,0 +1,117 @@
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// This replica's view of the voters of the keys under one placement rule: whether they have quorums, whom to ask for
+/// votes, and which of them should own the keys. Ownership by any other member is safe, but slow.
+/// </summary>
+internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neighbours)
+{
+    private static readonly TimeSpan s_probeInterval = TimeSpan.FromSeconds(2);
+
+    private readonly int _self = group.Quorums.IndexOf(self);
+
+    /// <summary>The peers that report that they reach no phase-2 quorum of these voters.</summary>
+    private VoteSet _stranded;
+
+    private bool _needsOtherZone;
+    private TimeSpan? _probedAt;
+
+    public KeyGroup Group => group;
+
+    public QuorumSystem Quorums => group.Quorums;
+
+    public VoteSet All => group.Voters;
+
+    /// <summary>
+    /// A phase-2 quorum of whole zones that is believed to be alive: the local zone, and then the nearest ones. All
+    /// voters if there is none.
+    /// </summary>
+    public VoteSet Targets { get; private set; }
+
+    /// <summary>
+    /// Whether the unsuspected voters form quorums of both phases. Phase 1 takes an object from its owner before its
+    /// success is known, so without these quorums no replica would serve the object until they return.
+    /// </summary>
+    public bool HasQuorums { get; private set; }
+
+    /// <summary>Whether, in addition, a phase-1 quorum was heard from recently.</summary>
+    public bool CanPrepare => HasQuorums && Quorums.IsPhase1Quorum(Alive.Except(neighbours.Late));
+
+    /// <summary>Whether this replica is a member that does not vote on these keys, or is about to stop voting.</summary>
+    public bool ExcludesSelf => _self >= 0 && !group.NewVoters.Contains(_self);
+
+    /// <summary>
+    /// The replica that takes this one's objects when it stops: the next live one of its zone, or else one of the
+    /// nearest zone. A single heir keeps the objects of transactions together. Null if all others are gone.
+    /// </summary>
+    public ReplicaId? Heir => Quorums.Members
+        .Where(member => member != self && !IsGone(member))
+        .OrderBy(member => neighbours.Late.Contains(Quorums.IndexOf(member)))
+        .ThenBy(member => neighbours.DistanceTo(member.Zone))
+        .ThenBy(member => member < self)
+        .Select(static member => (ReplicaId?)member)
+        .FirstOrDefault();
+
+    private VoteSet Alive => All.Except(neighbours.Suspected);
+
+    /// <summary>
+    /// Whether that replica's objects should be taken over: it is suspected, reaches no quorum, is leaving or stopping,
+    /// or does not vote on them.
+    /// </summary>
+    public bool IsGone(ReplicaId id) => (neighbours.IsStopping && id == self)
+        || !group.NewVoters.Except(neighbours.Suspected).Except(_stranded).Contains(Quorums.IndexOf(id));
+
+    /// <summary>
+    /// The remaining replica that takes the object over. All replicas with the same suspicions choose the same one.
+    /// Null if all are gone.
+    /// </summary>
+    public ReplicaId? FallbackOwner(ObjectKey key)
+    {
+        ReplicaId[] stay = [.. Quorums.Members.Where(member => !IsGone(member))];
+        return stay.Length == 0 ? null : stay[StableHash.Of(key) % (ulong)stay.Length];
+    }
+
+    /// <summary>A live replica in the zone of the ballot's owner; null if that is this replica's zone.</summary>
+    public ReplicaId? RemoteSubstitute(Ballot ballot) => ballot.IsZero || ballot.Owner.Zone == self.Zone
+        ? null
+        : Quorums.Members.Where(member => member.Zone == ballot.Owner.Zone && !IsGone(member))
+            .Select(static member => (ReplicaId?)member).FirstOrDefault();
+
+    /// <summary>Records the members with which a peer exchanges messages.</summary>
+    public void SetReach(int peer, VoteSet reached) =>
+        _stranded = Quorums.IsPhase2Quorum(reached) ? _stranded.Without(peer) : _stranded.With(peer);
+
+    /// <summary>
+    /// Whom to ask for the votes of the next small round. Only zones that are asked get measured, so while the quorum
+    /// needs another zone, one round in each <see cref="s_probeInterval"/> goes to all. A nearer zone answers first.
+    /// </summary>
+    public VoteSet TargetsWithProbe(TimeSpan now)
+    {
+        if (!_needsOtherZone || now - (_probedAt ??= now) < s_probeInterval)
+        {
+            return Targets;
+        }
+
+        _probedAt = now;
+        return Targets.Union(Alive);
+    }
+
+    /// <param name="zones">The members of each zone, the local one first, and then by distance.</param>
+    public void ChooseTargets(VoteSet[] zones)
+    {
+        var (targets, count) = (VoteSet.Empty, 0);
+        while (count < zones.Length && !Quorums.IsPhase2Quorum(targets))
+        {
+            targets = targets.Union(zones[count++].Intersect(Alive));
+        }
+
+        _needsOtherZone = count > 1;
+        Targets = Quorums.IsPhase2Quorum(targets) ? targets : All;
+        HasQuorums = Quorums.IsPhase1Quorum(Alive) && Quorums.IsPhase2Quorum(Alive);
+    }
+}
