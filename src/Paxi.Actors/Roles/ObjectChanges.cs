@@ -17,6 +17,7 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
     private readonly ChangeFeed? _feed = context.StoreMonitor?.Feed;
     private readonly KeyValueStore? _store = IWrappedMachine.StoreWithin(machine);
     private readonly long _floor = context.Settings.GetLong(StoreBodies.RevisionFloorSetting);
+    private readonly long _creationFloor = context.Epoch.Generation.RevisionFloor;
 
     /// <summary>The value is kept for a key that has no revision yet, because only it can show a change.</summary>
     private readonly Dictionary<ObjectKey, (KeyFacts Facts, byte[]? Uncounted)> _before = [];
@@ -71,6 +72,12 @@ public sealed class ObjectChanges(ReplicaContext context, IStateMachine machine)
         var value = versions.IsAbsent ? default : versions.Newest;
 
         var first = FirstRevision(after);
+        if (before == default)
+        {
+            // The key was created just above the floor of this generation, of an earlier one, or of none.
+            first = Math.Max(first, Math.Min(_creationFloor, after.Create - 1));
+        }
+
         var missed = after.Mod - Math.Max(before.Mod, first);
         if (missed > 1 && !versions.IsAbsent)
         {

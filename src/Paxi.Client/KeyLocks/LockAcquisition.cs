@@ -160,7 +160,12 @@ internal sealed class LockAcquisition(
     {
         RenewedAt = Now;
         var (expected, wallTime) = (view.Record, view.Clock.WallTime);
-        var fence = Math.Max((expected?.Fence ?? 0) + 1, wallTime);
+        if (expected is { IsFloor: true })
+        {
+            view.Clock.FenceFloor = expected.Fence;
+        }
+
+        var fence = Math.Max((expected?.Fence ?? view.Clock.FenceFloor) + 1, wallTime);
         var record = new LockRecord(fence, IsHeld: true, id, Write: 1, _timeToLive, wallTime, Version: 1, _value);
         _sent = (expected, record);
 

@@ -8,7 +8,16 @@ namespace Paxi.Actors.Store;
 /// <param name="Ticks">The monotonic clock.</param>
 internal sealed record LockClock(Func<long> Ticks, Func<DateTimeOffset> Wall)
 {
+    private long _fenceFloor;
+
     public long Now => Ticks();
+
+    /// <summary>The last fence floor that the store has shown. Knowing it saves each new lock a write.</summary>
+    public long FenceFloor
+    {
+        get => Volatile.Read(ref _fenceFloor);
+        set => Volatile.Write(ref _fenceFloor, value);
+    }
 
     /// <summary>In microseconds since 1970.</summary>
     public long WallTime => Math.Max(0, (Wall() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);

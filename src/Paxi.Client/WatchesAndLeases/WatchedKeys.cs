@@ -51,9 +51,13 @@ internal sealed class WatchedKeys
     public WatchBatch? Take(IEnumerable<KeyChange> changes, bool areCurrent)
     {
         List<KeyChange>? news = null;
-        foreach (var change in changes)
+        foreach (var found in changes)
         {
-            var isKnown = _known.TryGetValue(change.Key, out var known);
+            // The cluster may have erased or lost a key that has no trace any more, or the replica may lag. The
+            // revision of its delete is unknown, but the next one is below those of any later write.
+            var isKnown = _known.TryGetValue(found.Key, out var known);
+            var hasVanished = found is { Revision: 0, Entry: null } && known.CanVanish && !IsPolled;
+            var change = hasVanished ? new KeyChange(found.Key, known.Revision + 1, null, null) : found;
             var next = StateOf(change, known.Scan);
             _doubts.Remove(change.Key);
             if (!IsNew(next, known))
@@ -61,21 +65,23 @@ internal sealed class WatchedKeys
                 continue;
             }
 
-            if (change.Revision == 0 && !areCurrent)
+            if (found.Revision == 0 && !areCurrent)
             {
                 _doubts.Add(change.Key);
                 continue;
             }
 
             // A pushed key may have been deleted during a gap. A polled one would be known.
-            var follows = change.Revision > 1 && (isKnown || IsPolled
+            var follows = found.Revision > 1 && (isKnown || IsPolled
                 ? change.Revision == Math.Max(known.Revision, 1) + 1
                 : change.Entry is { Version: 1 });
             (news ??= []).Add(follows ? change : change with { HasGap = true });
-            _known[change.Key] = next;
+
+            // A watch from a revision may wait for a key that was never written, and that reaches the revision later.
+            _known[change.Key] = hasVanished ? next with { Revision = known.Revision } : next;
             if (change.Entry is null && !IsPolled)
             {
-                AddDeleted(change);
+                AddDeleted(change.Key, _known[change.Key].Revision);
             }
         }
 
@@ -100,9 +106,9 @@ internal sealed class WatchedKeys
         return state with { Hash = hash.ToHashCode() };
     }
 
-    private void AddDeleted(KeyChange change)
+    private void AddDeleted(string deletedKey, long deletedAt)
     {
-        _deleted.Enqueue((change.Key, change.Revision));
+        _deleted.Enqueue((deletedKey, deletedAt));
         if (_deleted.Count > MaxDeleted && _deleted.Dequeue() is var (key, revision)
             && _known.TryGetValue(key, out var known) && !known.IsPresent && known.Revision == revision)
         {
@@ -112,5 +118,9 @@ internal sealed class WatchedKeys
 
     /// <param name="Scan">The number of the last scan that listed it.</param>
     /// <param name="Hash">The hash of the value, for a key without a revision.</param>
-    private readonly record struct Known(long Revision, bool IsPresent, int Scan = 0, int Hash = 0);
+    private readonly record struct Known(long Revision, bool IsPresent, int Scan = 0, int Hash = 0)
+    {
+        /// <summary>A watch from revision 1 or 2 has seen no value, and its key may never have had one.</summary>
+        public bool CanVanish => IsPresent && (Revision > 1 || (Revision == 1 && Hash != 0));
+    }
 }

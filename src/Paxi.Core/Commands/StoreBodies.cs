@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Revisions;
 
@@ -48,6 +49,9 @@ internal enum StoreCode : byte
     /// applies. Without it, the same bytes are rejected, as they are by earlier releases.
     /// </summary>
     Large = 31,
+
+    /// <summary>No command: it ends the wrapper <see cref="Keyed"/> if that has floors for new keys.</summary>
+    CreationFloors = 32,
 
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
@@ -164,15 +168,19 @@ internal static class StoreBodies
     /// them at the same place in that key's log.
     /// </summary>
     /// <param name="floor">The revisions that the command makes are above this; 0 for no floor.</param>
-    public static byte[] Keyed(ReadOnlySpan<byte> body, long floor = 0)
+    /// <param name="creation">The floors for keys of which the store has no record.</param>
+    public static byte[] Keyed(ReadOnlySpan<byte> body, long floor = 0, CreationFloors creation = default)
     {
         Span<byte> option = stackalloc byte[FloorBytes];
         option[0] = (byte)StoreCode.RevisionFloor;
         BinaryPrimitives.WriteInt64LittleEndian(option[1..], floor);
-        byte[] wrapped = [(byte)StoreCode.Keyed, .. Signature, .. option[..(floor > 0 ? FloorBytes : 0)], .. body];
+        Span<byte> floors = stackalloc byte[creation.Bytes];
+        creation.Write(floors);
+        byte[] wrapped =
+            [(byte)StoreCode.Keyed, .. Signature, .. option[..(floor > 0 ? FloorBytes : 0)], .. floors, .. body];
         if (CodeOf(body) == StoreCode.Conditional)
         {
-            wrapped[KeyedBytes(floor)] = (byte)StoreCode.MarkedConditional;
+            wrapped[^body.Length] = (byte)StoreCode.MarkedConditional;
         }
 
         return wrapped;
@@ -180,7 +188,13 @@ internal static class StoreBodies
 
     /// <summary>The command inside <see cref="Keyed"/>, or the body itself if it has no such wrapper.</summary>
     public static ReadOnlySpan<byte> Unwrapped(ReadOnlySpan<byte> body) =>
-        IsKeyed(body) ? body[KeyedBytes(RevisionFloorOf(body))..] : body;
+        IsKeyed(body) && body[KeyedBytes(RevisionFloorOf(body))..] is var rest
+            ? rest[CreationFloors.Read(rest).Bytes..]
+            : body;
+
+    /// <summary>The floors for new keys that <see cref="Keyed"/> was given; both 0 for any other body.</summary>
+    public static CreationFloors CreationFloorsOf(ReadOnlySpan<byte> body) =>
+        IsKeyed(body) ? CreationFloors.Read(body[KeyedBytes(RevisionFloorOf(body))..]) : default;
 
     /// <summary>The floor that <see cref="Keyed"/> was given; 0 for any other body.</summary>
     public static long RevisionFloorOf(ReadOnlySpan<byte> body) =>

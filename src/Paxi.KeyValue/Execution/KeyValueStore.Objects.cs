@@ -3,6 +3,7 @@ using System.Text.Unicode;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.KeyValue.Execution;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -187,6 +188,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         var isDone = false;
         _keyRevisions.StartsCounting = code == StoreCode.Keyed;
         _keyRevisions.Floor = StoreBodies.RevisionFloorOf(command);
+        (_keyRevisions.CreationFloor, var fenceFloor) = StoreBodies.CreationFloorsOf(command);
         try
         {
             var inner = StoreBodies.Unwrapped(command);
@@ -196,7 +198,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             }
             else if (code == StoreCode.Keyed)
             {
-                ExecuteOnKeys(Read(inner), result);
+                ExecuteOnKeys(Read(inner), fenceFloor, result);
             }
             else
             {
@@ -211,7 +213,7 @@ public sealed partial class KeyValueStore : IObjectStateMachine
         }
     }
 
-    private void ExecuteOnKeys(StoreCommand command, IBufferWriter<byte> result)
+    private void ExecuteOnKeys(StoreCommand command, long fenceFloor, IBufferWriter<byte> result)
     {
         var keys = SingleKeys.WithRevisions(command)?.Keys
             ?? throw StoreRefusals.Of(StoreFault.NoOrder, SingleKeys.RuleWithRevisions);
@@ -225,6 +227,24 @@ public sealed partial class KeyValueStore : IObjectStateMachine
             }
         }
 
-        Executor.Execute(command, result, keys.Count == 1 ? keys.First() : null);
+        ObjectKey? onlyKey = keys.Count == 1 ? keys.First() : null;
+        if (onlyKey is not { } name || FenceFloor.RecordBefore(command, fenceFloor) is not { } record
+            || _keys.Find(name.Span, out _) >= 0)
+        {
+            Executor.Execute(command, result, onlyKey);
+            return;
+        }
+
+        _keyRevisions.Put(name.Span, wasPresent: false, lease: 0);
+        _keys.Add(name.Span, record);
+        try
+        {
+            Executor.Execute(command, result, onlyKey);
+        }
+        catch (InvalidCommandException)
+        {
+            _keys.Replace(name.Span, default);
+            throw;
+        }
     }
 }

@@ -39,6 +39,9 @@ internal sealed class KeyRevisions
     /// <summary>The writes of the command that is being executed get revisions above this.</summary>
     public long Floor { get; set; }
 
+    /// <summary>Like <see cref="Floor"/>, but only for a key that has neither a value nor a record.</summary>
+    public long CreationFloor { get; set; }
+
     /// <summary>The <see cref="Floor"/> of the last command that changed a record.</summary>
     public long LastFloor { get; private set; }
 
@@ -190,7 +193,9 @@ internal sealed class KeyRevisions
     private KeyFacts Counted(in KeyFacts facts, bool isPresent)
     {
         var first = Math.Max(Floor, 1);
-        return facts.Mod > 0 ? facts : isPresent ? new KeyFacts(first, first, 1, 0) : new KeyFacts(0, first, 0, 0);
+        return facts.Mod > 0 ? facts
+            : isPresent ? new KeyFacts(first, first, 1, 0)
+            : new KeyFacts(0, Math.Max(first, CreationFloor), 0, 0);
     }
 
     private bool Counts(ReadOnlySpan<byte> key, out KeyFacts facts) =>

@@ -29,11 +29,15 @@ internal sealed class ObjectSplitter(
 
     private readonly IObjectStateMachine _machine = machine;
     private readonly List<OwnedPart> _parts = [];
+    private readonly KeyFloors _floors = new(context, machine);
     private Propose? _propose;
+
+    /// <summary>Whether a command of the current batch has changed, so that the batch cannot be reused.</summary>
+    private bool _isStamped;
 
     public void Split(Propose propose)
     {
-        _propose = propose;
+        (_propose, _isStamped) = (propose, false);
         Split(propose.Batch);
         _propose = null;
     }
@@ -41,6 +45,11 @@ internal sealed class ObjectSplitter(
     protected override (CommandStatus Status, byte[] Result)? Place(
         long sequence, ReadOnlyMemory<byte> body, IReadOnlyList<ObjectKey> objects)
     {
+        if (_floors.Stamp(body.Span) is { } stamped)
+        {
+            (body, _isStamped) = (stamped, true);
+        }
+
         if (!Fits(body.Length, objects))
         {
             return (CommandStatus.Invalid, s_tooLarge);
@@ -80,7 +89,7 @@ internal sealed class ObjectSplitter(
     {
         foreach (var part in _parts)
         {
-            var own = isWhole && part.Commands.Count == batch.Count
+            var own = isWhole && !_isStamped && part.Commands.Count == batch.Count
                 ? batch
                 : BatchWriter.Block(session, lowest, part.Commands);
             take(part, new OwnedRequest(own, _propose!.Asked, _propose.Hops, part.IsRead)

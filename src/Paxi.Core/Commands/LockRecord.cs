@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text;
 using Paxi.Actors.Revisions;
-using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Store;
 
@@ -22,7 +21,8 @@ namespace Paxi.Actors.Store;
 //
 // Wall clocks never decide who holds the lock. WRITTEN only tells a caller that does not want to wait whether the
 // holder or a claimant may have died. A fence is at least the wall time, so that it also grows after the key was
-// deleted, or restored from an old backup.
+// deleted, or restored from an old backup. If the cluster itself has erased or lost records, the store answers an
+// acquisition whose fence is too low with a released record that has the fence floor (FenceFloor.cs).
 
 /// <summary>One value of a lock's key.</summary>
 /// <param name="Holder">The random ID of the acquisition.</param>
@@ -46,6 +46,13 @@ internal sealed record LockRecord(
     /// <summary>The beginning of this record and of no other.</summary>
     public string Identity =>
         FormattableString.Invariant($"{Format} {Fence:D19} {(IsHeld ? "held" : "released")} {Holder:x16} {Write:D19}");
+
+    /// <summary>Whether <see cref="AtFloor"/> made it. The values of a holder count from 1.</summary>
+    public bool IsFloor => !IsHeld && Version == 0;
+
+    /// <summary>A released record that replaces all records that the cluster may have erased or lost.</summary>
+    public static LockRecord AtFloor(long fence) =>
+        new(fence, IsHeld: false, Holder: 0, Write: 0, TimeSpan.FromSeconds(1), WrittenAt: 0, Version: 0, default);
 
     /// <summary>Returns null if the bytes are not a record, as this class would write it.</summary>
     public static LockRecord? Parse(ReadOnlyMemory<byte> bytes) =>
