@@ -18,6 +18,18 @@ const RANDOM = {
     witnesses: ['decision', 'stolen', 'adoptedVote', 'overruledVote'],
     models: { rows: 70, thin: 220, fz0: 80, fz1: 80 },
   },
+  leases: {
+    steps: 20,
+    invariants: ['freshReads'],
+    witnesses: ['localRead', 'readWhileStolen', 'readByThief'],
+    models: { three: 100, four: 30 },
+  },
+  placement: {
+    steps: 25,
+    invariants: ['agreement', 'completeScans'],
+    witnesses: ['chosenWhileJoint', 'chosenUnderBothRules'],
+    models: { raise: 40, move: 40, narrow: 15 },
+  },
 }
 
 /** Traces in which a mistake is looked for, from its recorded seed on. */
@@ -29,33 +41,50 @@ function report(isGood, line) {
 }
 
 async function randomTraces(seed) {
-  for (const [spec, { steps, witnesses, models }] of Object.entries(RANDOM)) {
+  for (const [spec, { steps, invariants = INVARIANTS, witnesses, models }] of Object.entries(RANDOM)) {
     const parsed = await typecheck(await parse(join(SPEC, `${spec}_random.qnt`)))
     for (const [model, traces] of Object.entries(models)) {
       const machine = new Machine(parsed, model, seed)
       if (spec === 'wpaxos') report(machine.holds('quorumsMeet'), `${spec} ${model}: quorumsMeet`)
-      const found = machine.run({ invariants: INVARIANTS, witnesses, traces, steps })
+      const found = machine.run({ invariants, witnesses, traces, steps })
       const reached = witnesses.map((witness, index) => `${witness} in ${found.reached[index]}`).join(', ')
       report(!found.isViolated && !found.reached.includes(0), `${spec} ${model}: ` + (found.isViolated
         ? `violated; in spec/, npx quint run ${spec}_random.qnt --backend typescript --main ${model} `
-          + `--seed ${found.seed} --max-steps ${steps} --invariants ${INVARIANTS.join(' ')}`
+          + `--seed ${found.seed} --max-steps ${steps} --invariants ${invariants.join(' ')}`
         : `the invariants hold in ${traces} traces; ${reached}`))
     }
   }
+}
+
+function checkSeed({ spec, model, name, invariant, trace: seed }, planted, steps) {
+  const found = new Machine(planted, model, seed).run({ invariants: [invariant], traces: SEARCH, steps })
+  report(found.isViolated && found.traces === 1, `${spec} ${model}, ${name}: ` + (
+    !found.isViolated ? `${invariant} holds in ${SEARCH} traces`
+    : found.traces > 1 ? `found by seed ${found.seed}, not by ${seed}; write that into spec/README.md`
+    : `seed ${seed} breaks ${invariant} in step ${found.length}`))
+}
+
+function checkCounterexample({ spec, model, name, invariant, trace }, planted, correct) {
+  const [holdsWith, holdsWithout] = [planted, correct].map(parsed => {
+    const machine = new Machine(parsed, model)
+    if (!machine.take(trace)) throw new Error(`${trace} of ${spec} ${model} is not enabled`)
+    return machine.holds(invariant)
+  })
+  report(holdsWithout && !holdsWith, `${spec} ${model}, ${name}: ${trace} ` + (
+    !holdsWithout ? `breaks ${invariant} even without the mistake`
+    : holdsWith ? `does not break ${invariant}`
+    : `breaks ${invariant}`))
 }
 
 async function mistakes(directory) {
   for (const [spec, { steps }] of Object.entries(RANDOM)) {
     const rows = MISTAKES.filter(mistake => mistake.spec === spec)
     if (rows.length === 0) report(false, `${spec}: the table in spec/README.md has no mistake`)
+    let correct
     for (const mistake of rows) {
-      const { model, name, invariant, seed } = mistake
-      const machine = new Machine(await plant(mistake, directory), model, seed)
-      const found = machine.run({ invariants: [invariant], traces: SEARCH, steps })
-      report(found.isViolated && found.traces === 1, `${spec} ${model}, ${name}: ` + (
-        !found.isViolated ? `${invariant} holds in ${SEARCH} traces`
-        : found.traces > 1 ? `found by seed ${found.seed}, not by ${seed}; write that into spec/README.md`
-        : `seed ${seed} breaks ${invariant} in step ${found.length}`))
+      const planted = await plant(mistake, directory)
+      if (/^\d/.test(mistake.trace)) checkSeed(mistake, planted, steps)
+      else checkCounterexample(mistake, planted, correct ??= await parse(join(SPEC, `${spec}_random.qnt`)))
     }
   }
 }

@@ -6,10 +6,10 @@ import { SPEC, parse } from './quint.mjs'
 
 const textOf = file => readFileSync(join(SPEC, file), 'utf8')
 
-export const MISTAKES = textOf('README.md').split('\n').filter(line => /^\| w?paxos /.test(line)).map(line => {
-  const [, where, name, right, wrong, invariant, seed] = line.replaceAll('`', '').split('|').map(cell => cell.trim())
+export const MISTAKES = textOf('README.md').split('\n').filter(line => /^\| \w+ `\w+` \|/.test(line)).map(line => {
+  const [, where, name, right, wrong, invariant, trace] = line.replaceAll('`', '').split('|').map(cell => cell.trim())
   const [spec, model] = where.split(' ')
-  return { spec, model, name, right, wrong, invariant, seed }
+  return { spec, model, name, right, wrong, invariant, trace }
 })
 
 /** The random traces of the specification with that mistake, parsed from a copy in `directory`. */
