@@ -17,7 +17,9 @@ internal sealed class Coordinator(
     Attempts attempts, Acceptor acceptor, Committer committer, ITimeProvider clock)
 {
     private readonly WaitingBatches _waiting = new(options.MaxWaiting, options.MaxWait, options.MaxBatchCommands, options.MaxBatchBytes);
-    private readonly NearestQuorum? _nearest = options.IsThrifty && !context.Epoch.IsJoint ? new(context, voters.FastQuorum, clock) : null;
+    private readonly NearestQuorum<Instance>? _nearest = options.IsThrifty && !context.Epoch.IsJoint
+        ? new(peers => peers.With(context.Quorums.IndexOf(context.Self)).Count >= voters.FastQuorum, clock)
+        : null;
     private readonly Column _own = table[context.Self];
 
     /// <summary>Proposed by this start of the role, and not executed.</summary>
@@ -90,7 +92,7 @@ internal sealed class Coordinator(
 
     public void On(PreAccepted answer)
     {
-        _nearest?.On(answer);
+        _nearest?.OnAnswer(answer.Instance, context.Quorums.IndexOf(answer.From));
         if (attempts.Take<PreAccepting>(answer.Instance, Ballot.Zero, answer.From) is { } attempt)
         {
             attempt.Unchanged += attempt.Proposal.After.Covers(answer.Dependencies) ? 1 : 0;
@@ -160,7 +162,7 @@ internal sealed class Coordinator(
         var attempt = new PreAccepting(state, proposal)
         {
             Answered = VoteSet.Empty.With(context.Quorums.IndexOf(context.Self)),
-            First = _nearest?.For(state.Id),
+            First = _nearest?.For(state.Id)?.With(context.Quorums.IndexOf(context.Self)),
         };
         attempts.Begin(attempt);
         if (context.Members.Length == 1)

@@ -25,7 +25,7 @@ internal sealed class ReaderActor : RoleActor
     private readonly RoleCounter _reads;
     private readonly RoleCounter _refused;
     private readonly RoleCounter _refusedCommands;
-    private readonly VoteSet _asked;
+    private readonly NearestQuorum<long> _nearest;
     private readonly RoundTable _rounds;
     private readonly Queue<Batch> _waitingForRound = new();
     private readonly Queue<(Batch Batch, TimeSpan Deadline)> _waitingForLease = new();
@@ -45,9 +45,7 @@ internal sealed class ReaderActor : RoleActor
         _reads = new RoleCounter(PaxosMetrics.Reads, context.Self);
         _refused = new RoleCounter(PaxosMetrics.Refused, context.Self);
         _refusedCommands = new RoleCounter(PaxosMetrics.RefusedCommands, context.Self);
-        // A replica that is no voter yet asks like the first one.
-        _asked = options.ReadsAskAll ? VoteSet.All(context.Members.Length)
-            : context.Quorums.SmallestPhase1(Math.Max(context.Quorums.IndexOf(context.Self), 0));
+        _nearest = new NearestQuorum<long>(context.Quorums.IsPhase1Quorum, Context.System.Scheduler);
         _flusher = new Flusher(this, Self);
         _rounds = new RoundTable(context, this, PaxosRoles.Reader, options.RetransmitInterval, options.ReadPatience);
     }
@@ -197,14 +195,18 @@ internal sealed class ReaderActor : RoleActor
         }
 
         var number = _rounds.Next();
-        var round = new ReadRound(number, new ReadQuery(_context.Self, number), [.. _waitingForRound]) { First = _asked };
+        var round = new ReadRound(number, new ReadQuery(_context.Self, number), [.. _waitingForRound])
+        {
+            First = _options.ReadsAskAll ? VoteSet.All(_context.Members.Length) : _nearest.For(number),
+        };
         _waitingForRound.Clear();
         _rounds.Begin(round);
     }
 
     private void OnAnswer(ReadAnswer answer)
     {
-        if (_context.Quorums.IndexOf(answer.From) < 0 || answer.Slot < 0)
+        var member = _context.Quorums.IndexOf(answer.From);
+        if (member < 0 || answer.Slot < 0)
         {
             _refused.Add();
             return;
@@ -213,6 +215,13 @@ internal sealed class ReaderActor : RoleActor
         if (!_rounds.TryTake<ReadRound>(answer.Round, answer.From, out var round))
         {
             return;
+        }
+
+        _nearest.OnAnswer(round.Number, member);
+        if (round.First?.Contains(member) == false)
+        {
+            // This member was asked only because one of the nearest did not answer in time.
+            _nearest.Forget();
         }
 
         round.Highest = Math.Max(round.Highest, answer.Slot);

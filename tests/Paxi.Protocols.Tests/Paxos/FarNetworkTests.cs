@@ -104,6 +104,24 @@ public sealed class FarNetworkTests
         cluster.ThrowIfFailed();
     }
 
+    /// <summary>Zone 3 is 120 ms from zone 2 and 230 ms from zone 1, which follows it in the order of IDs.</summary>
+    [Fact]
+    public void A_quorum_read_takes_one_round_trip_to_the_nearest_quorum()
+    {
+        using var cluster = Start("apart", inGroups: false, seed: 1);
+        Write(cluster, cluster.AddClient(), within: 10_000);
+        var client = cluster.AddClient([new ReplicaId(3, 1)], zone: 3);
+        var read = new Get("k") { Mode = ReadMode.Quorum };
+        client.Execute(read);
+        Advance(cluster, 2_000);
+        for (var round = 0; round < 10; round++)
+        {
+            var start = cluster.World.Now;
+            Assert.Equal(Outcome.Done, client.Execute(read).Outcome);
+            Assert.InRange((cluster.World.Now - start).TotalMilliseconds, 240, 250);
+        }
+    }
+
     /// <summary>What is under way is not sent again before it can be answered.</summary>
     [Fact]
     public void Nothing_is_repeated_while_its_answer_is_under_way()

@@ -19,7 +19,7 @@ public sealed class ReaderTests() : RoleSpec(PaxosRoles.Reader, "retransmit-inte
     public void A_quorum_read_waits_for_the_highest_vote_of_a_quorum()
     {
         Read(ReadMode.Quorum);
-        var query = Assert.Single(Sent<ReadQuery>());
+        var query = Assert.Single(Sent<ReadQuery>(Second));
         Assert.Single(Told<ReadQuery>());
         Tell(new ReadAnswer(First, query.Round, 4));
         Assert.Empty(Told<ReadAt>());
@@ -34,9 +34,9 @@ public sealed class ReaderTests() : RoleSpec(PaxosRoles.Reader, "retransmit-inte
     public void A_read_that_comes_while_others_are_under_way_asks_anew()
     {
         Read(ReadMode.Quorum);
-        var first = Assert.Single(Sent<ReadQuery>());
+        var first = Assert.Single(Sent<ReadQuery>(Second));
         Read(ReadMode.Quorum);
-        var second = Assert.Single(Sent<ReadQuery>());
+        var second = Assert.Single(Sent<ReadQuery>(Second));
         Tell(new ReadAnswer(First, first.Round, 4));
         Receive(new ReadAnswer(Second, first.Round, 4));
         Assert.Single(Told<ReadAt>());
@@ -49,7 +49,8 @@ public sealed class ReaderTests() : RoleSpec(PaxosRoles.Reader, "retransmit-inte
     public void On_silence_everyone_is_asked_and_in_the_end_the_read_is_refused()
     {
         Read(ReadMode.Quorum);
-        Sent<ReadQuery>();
+        Sent<ReadQuery>(Second);
+        Sent<ReadQuery>(Third);
         Advance(150);
         Assert.Single(Sent<ReadQuery>(Second));
         Assert.Single(Sent<ReadQuery>(Third));
@@ -57,6 +58,30 @@ public sealed class ReaderTests() : RoleSpec(PaxosRoles.Reader, "retransmit-inte
         Advance(2200);
         Assert.Equal(RefusalReason.Overloaded, Assert.Single(Told<ReadsRefused>()).Reason);
         Assert.Equal("0", Status("waiting"));
+    }
+
+    [Fact]
+    public void The_quorum_that_answered_first_is_asked_until_the_next_probe()
+    {
+        ReadAnsweredBy(Third);
+        Sent<ReadQuery>(Second);
+        ReadAnsweredBy(Third);
+        Assert.Empty(Sent<ReadQuery>(Second));
+
+        Advance(1000);
+        ReadAnsweredBy(Second);
+        Assert.Single(Sent<ReadQuery>(Third));
+        ReadAnsweredBy(Second);
+        Assert.Empty(Sent<ReadQuery>(Third));
+    }
+
+    [Fact]
+    public void A_silent_member_of_the_nearest_quorum_does_not_delay_later_reads()
+    {
+        ReadAnsweredBy(Second);
+        Sent<ReadQuery>(Third);
+        ReadAnsweredBy(Third, afterMilliseconds: 150);
+        ReadAnsweredBy(Third);
     }
 
     [Fact]
@@ -116,11 +141,21 @@ public sealed class ReaderTests() : RoleSpec(PaxosRoles.Reader, "retransmit-inte
     public void Answers_of_strangers_are_refused_and_counted()
     {
         Read(ReadMode.Quorum);
-        var query = Assert.Single(Sent<ReadQuery>());
+        var query = Assert.Single(Sent<ReadQuery>(Second));
         Tell(new ReadAnswer(new ReplicaId(9, 9), query.Round, 4));
         Receive(new ReadAnswer(Second, query.Round, -4));
         Assert.Equal("2", Status("refused"));
         Assert.Empty(Told<ReadAt>());
+    }
+
+    private void ReadAnsweredBy(ReplicaId peer, int afterMilliseconds = 0)
+    {
+        Read(ReadMode.Quorum);
+        Advance(afterMilliseconds);
+        var query = Assert.Single(Sent<ReadQuery>(peer));
+        Tell(new ReadAnswer(First, query.Round, 4));
+        Receive(new ReadAnswer(peer, query.Round, 4));
+        Assert.Single(Told<ReadAt>());
     }
 
     private void Read(ReadMode mode) => Tell(new ReadRequests(mode, Batch("get")));

@@ -68,7 +68,7 @@ public sealed record PaxosOptions : ProtocolOptions
     /// </summary>
     public TimeSpan ReadPatience => 4 * ElectionTimeout;
 
-    /// <summary>A quorum read asks all acceptors at once, and not the smallest quorum first.</summary>
+    /// <summary>A quorum read asks all acceptors at once, and not the nearest quorum first.</summary>
     internal bool ReadsAskAll { get; init; }
 
     /// <summary>The options of the log, including the changes made to this record.</summary>
