@@ -53,6 +53,9 @@ internal static class KnownDifferences
         "In a closed loop a region that is served locally sends far more requests than its neighbors. It takes the "
         + "keys between their means and dominates the count of operations.";
 
+    private const string Unsettled =
+        "The quick run measures before the placement of the keys has settled.";
+
     private const string Speedups =
         "The cause is not established. The ratio depends on the local latency, which has no processing time here, "
         + "and on which regions win the shared keys. The paper's versions also disagree with each other.";
@@ -86,14 +89,14 @@ internal static class KnownDifferences
         new("locality", "mean at 95 % locality, every key at the nearest mean", null, 6.36, RandomSteals),
         new("locality", "local operations at 95 % locality, every key at the nearest mean", null, 94.6, RandomSteals),
         new("shifting", "wpaxos is stable: mean of the last fifth, against the first", 15.9, null, FasterShift),
-        new("wpaxos-headlines", "70 % locality: epaxos over wpaxos, mean in the best region", 4.57, 10, Speedups),
-        new("wpaxos-headlines", "70 % locality: epaxos over wpaxos, mean", 3.22, 5.33, Speedups),
-        new("wpaxos-headlines", "70 % locality: epaxos over wpaxos, median", 47.3, 47.9, Speedups),
-        new("wpaxos-headlines", "70 % locality: local operations of wpaxos, about half", 66.8, 74.6, ClosedLoops),
-        new("wpaxos-headlines", "C: median at 70 % locality, fz = 0, is local", null, 49.7, ClosedLoops),
+        new("wpaxos-headlines", "70 % locality: epaxos over wpaxos, mean in the best region", 4.57, null, Unsettled),
+        new("wpaxos-headlines", "70 % locality: epaxos over wpaxos, mean", 3.22, 7.79, Speedups),
+        new("wpaxos-headlines", "70 % locality: epaxos over wpaxos, median", 47.3, 48.1, Speedups),
+        new("wpaxos-headlines", "70 % locality: local operations of wpaxos, about half", 66.8, 78.6, ClosedLoops),
+        new("wpaxos-headlines", "C: median at 70 % locality, fz = 0, is local", null, 49.8, ClosedLoops),
         new("wpaxos-headlines", "I: median at 70 % locality, fz = 0, is local", null, 80.8, ClosedLoops),
-        new("wpaxos-headlines", "90 % locality: epaxos over wpaxos, mean in the best region", null, 18, Speedups),
-        new("wpaxos-headlines", "90 % locality: epaxos over wpaxos, mean", null, 12.1, Speedups),
+        new("wpaxos-headlines", "90 % locality: epaxos over wpaxos, mean in the best region", null, 24.6, Speedups),
+        new("wpaxos-headlines", "90 % locality: epaxos over wpaxos, mean", null, 13, Speedups),
         new("wpaxos-headlines", "90 % locality: epaxos over wpaxos, median", null, 49.1, Speedups),
         new("wpaxos-headlines", "70 % locality, 10,000 requests/s: epaxos over wpaxos, median", null, 235, Contention),
         new("epaxos-headlines", "execution at 100 % conflict, 3 sites", 253, 253, SlowPath),

@@ -12,6 +12,15 @@ internal static class WPaxosHeadlines
     /// <summary>The standard deviation of the keys that gives a locality of 90 %.</summary>
     private const double At90 = 60;
 
+    /// <summary>
+    /// In a closed loop, a region that has won keys sends more requests and wins further keys, so the placement needs
+    /// many policy intervals to settle. The quick run only detects changes, and does not wait for that.
+    /// </summary>
+    private const int SettlingIntervals = 10;
+
+    /// <summary>The window in which the default steal policy counts the requests for a key.</summary>
+    private static readonly TimeSpan s_policyInterval = TimeSpan.FromSeconds(3);
+
     private static readonly IReadOnlyList<string> s_regions = RegionMatrix.Composite.Regions;
 
     public static PaperFindings Run(PaperScale scale, CancellationToken cancellation)
@@ -29,6 +38,7 @@ internal static class WPaxosHeadlines
             at70.BestRegion(15), at70.Mean(PaperSources.WPaxosPreprint, 2.4),
             at70.Median(PaperSources.WPaxosPreprint, 3.9), .. LocalRows(at70.WPaxos),
         ];
+        List<PaperCurve> curves = [];
         if (!scale.IsQuick)
         {
             var (at90, steady) = (Of(1, "90 % locality"), Of(2, "70 % locality, 10,000 requests/s"));
@@ -36,9 +46,10 @@ internal static class WPaxosHeadlines
                 at90.BestRegion(39), at90.Mean(PaperSources.WPaxosPreprint, 6),
                 at90.Median(PaperSources.WPaxosPreprint, 59),
                 steady.Mean(PaperSources.WPaxos, 9), steady.Median(PaperSources.WPaxos, 54));
+            curves.AddRange(at70.Settling(), at90.Settling());
         }
 
-        return new PaperFindings(rows);
+        return new PaperFindings(rows, curves);
     }
 
     private static IEnumerable<PaperRow> LocalRows(WanSamples wpaxos) =>
@@ -52,8 +63,8 @@ internal static class WPaxosHeadlines
     {
         Rate = null,
         Clients = scale.Choose(4, 20),
-        WarmUp = TimeSpan.FromSeconds(scale.Choose(2, 7)),
-        Length = TimeSpan.FromSeconds(3),
+        WarmUp = scale.Choose(TimeSpan.FromSeconds(2), SettlingIntervals * s_policyInterval),
+        Length = s_policyInterval,
     };
 
     private static WanSettings Steady(PaperScale scale) => ClosedLoop(scale, Locality.At70) with
@@ -67,14 +78,26 @@ internal static class WPaxosHeadlines
     /// <summary>Both protocols under one load. Means and medians are over all operations.</summary>
     private sealed record Pair(string Load, WanSamples WPaxos, WanSamples EPaxos)
     {
-        public PaperRow BestRegion(double printed) => Row(PaperSources.WPaxos, "mean in the best region", printed,
-            s_regions.Select((_, region) => EPaxos.Mean(region) / WPaxos.Mean(region)).Max());
+        public PaperRow BestRegion(double printed) =>
+            Row(PaperSources.WPaxos, "mean in the best region", printed, BestSpeedup(TimeSpan.Zero));
+
+        /// <summary>The speedup in each policy interval, which shows whether the warm-up is long enough.</summary>
+        public PaperCurve Settling() => new(new PaperChart("Speedup in the best region over time (s)"), Load,
+        [
+            .. Enumerable.Range(0, SettlingIntervals + 1).Select(interval => (
+                (interval + 0.5) * s_policyInterval.TotalSeconds,
+                BestSpeedup((interval - SettlingIntervals) * s_policyInterval))),
+        ]);
 
         public PaperRow Mean(string source, double printed) =>
             Row(source, "mean", printed, EPaxos.Mean() / WPaxos.Mean());
 
         public PaperRow Median(string source, double printed) =>
             Row(source, "median", printed, EPaxos.Percentile(50) / WPaxos.Percentile(50));
+
+        /// <param name="from">The start of a policy interval, which is negative in the warm-up.</param>
+        private double BestSpeedup(TimeSpan from) => s_regions
+            .Select((_, region) => EPaxos.Mean(region) / WPaxos.Mean(region, from, from + s_policyInterval)).Max();
 
         private PaperRow Row(string source, string statistic, double printed, double measured) =>
             Published(source, $"{Load}: epaxos over wpaxos, {statistic}", "ratio", printed, measured);
