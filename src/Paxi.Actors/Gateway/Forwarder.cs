@@ -48,7 +48,11 @@ internal sealed class Forwarder(ReplicaContext context, ServedCommands served, R
             return false;
         }
 
-        Send(passed.To, passed.Batch, new ForwardBatch(passed.Asked, (byte)(passed.Hops + 1), passed.Batch));
+        Send(passed.To, passed.Batch, new ForwardBatch(passed.Asked, (byte)(passed.Hops + 1), passed.Batch)
+        {
+            // Without a placement, the receiver may run a release that cannot read the mode.
+            Mode = context.Epoch.HasPlacement ? passed.Mode : ReadMode.Log,
+        });
         return true;
     }
 

@@ -49,6 +49,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
 
     /// <summary>Set by <see cref="RedirectClients"/>, and never cleared.</summary>
     private bool _redirectsClients;
+    private bool _hasWarnedOfLeases;
 
     public GatewayActor(ReplicaContext context, IProtocol protocol, ITransport transport)
     {
@@ -255,12 +256,33 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             return;
         }
 
+        if (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases && !_context.Epoch.HasPlacement)
+        {
+            batch = WithoutLease(batch);
+        }
+
         if ((_watches is null ? batch : _watches.Take(batch)) is { } remaining)
         {
             _replies.Sample(remaining);
             _served.RecordArrival(remaining, remaining.Mode);
             (_quota ?? _admission).Take(remaining);
         }
+    }
+
+    /// <summary>A non-voter forwards the whole block, to a voter whose release may refuse the mode.</summary>
+    private IncomingBatch WithoutLease(IncomingBatch batch)
+    {
+        if (!_hasWarnedOfLeases)
+        {
+            _hasWarnedOfLeases = true;
+            _log.Warning(
+                "Reads in the mode leader are served as in the mode log, because owner leases are not enabled in this "
+                    + "cluster. To enable them, upgrade every replica and run `paxi placement apply FILE`.");
+        }
+
+        return _context.Quorums.IndexOf(_context.Self) >= 0
+            ? batch
+            : new IncomingBatch(batch, batch.Session, batch.Request, ReadMode.Log, batch.Origin, batch.Hops);
     }
 
     private bool Offers(ReadMode mode)
@@ -287,7 +309,7 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
         }
 
         _admission.Meet(forward.Batch);
-        _served.RecordArrival(forward.Batch, ReadMode.Log);
+        _served.RecordArrival(forward.Batch, forward.Mode);
         _router.ProposeForPeer(forward);
     }
 

@@ -44,6 +44,9 @@ public sealed record Forward(ReplicaId From, byte Hops, ulong Session, long Requ
 public sealed record ForwardBatch(ReplicaId From, byte Hops, Batch Batch) : IWireMessage
 {
     public int SizeHint => 64 + Batch.Payload.Length;
+
+    /// <summary>It is encoded only if it is <see cref="ReadMode.Leader"/>, which needs a placement.</summary>
+    internal ReadMode Mode { get; init; }
 }
 
 /// <summary>Results on their way back to the gateway that the client asked.</summary>
@@ -113,12 +116,24 @@ public static class GatewayWire
         writer.Replica(message.From);
         writer.Byte(message.Hops);
         BatchWire.WriteBatch(message.Batch, writer);
+        if (message.Mode == ReadMode.Leader)
+        {
+            writer.Byte((byte)message.Mode);
+        }
     }
 
     private static ForwardBatch ReadForwardBatch(ref WireReader reader, ReplicaId _)
     {
         var from = reader.Replica();
         var hops = reader.Byte();
-        return new ForwardBatch(from, hops, BatchWire.ReadBatch(ref reader));
+        var forward = new ForwardBatch(from, hops, BatchWire.ReadBatch(ref reader));
+        if (reader.End)
+        {
+            return forward;
+        }
+
+        return (ReadMode)reader.Byte() == ReadMode.Leader
+            ? forward with { Mode = ReadMode.Leader }
+            : throw new WireFormatException("only the read mode leader may follow a forwarded batch");
     }
 }

@@ -130,7 +130,7 @@ internal sealed class RequestRouter
         var rest = _replies.Large.WithoutRetries(forward.Batch, isFromPeer: true);
         if (!rest.IsNoOp)
         {
-            Propose(_deduplicator?.FilterPassedOn(rest) ?? rest, forward.From, forward.Hops);
+            Propose(_deduplicator?.FilterPassedOn(rest) ?? rest, forward.From, forward.Hops, forward.Mode);
         }
     }
 
@@ -248,10 +248,10 @@ internal sealed class RequestRouter
     private void ServeLocally(IncomingBatch batch)
     {
         _replies.Expect(batch.Session, batch.Origin);
-        if (batch.Mode == ReadMode.Log)
+        if (batch.Mode == ReadMode.Log || (batch.Mode == ReadMode.Leader && _protocol.Promises.OwnerLeases))
         {
             var asked = batch.Origin.Client is null ? batch.Origin.Gateway : _context.Self;
-            Propose(Deduplicate(batch), asked, batch.Hops);
+            Propose(Deduplicate(batch), asked, batch.Hops, batch.Mode);
         }
         else
         {
@@ -279,12 +279,13 @@ internal sealed class RequestRouter
     }
 
     /// <param name="asked">The replica that the client contacted.</param>
-    private void Propose(Batch batch, ReplicaId asked, byte hops)
+    private void Propose(Batch batch, ReplicaId asked, byte hops, ReadMode mode)
     {
         if (!batch.IsNoOp)
         {
             _replies.Large.Add(batch, to: null);
-            _context.Role(_protocol.ProposerRole).Tell(new Propose(batch) { Asked = asked, Hops = hops }, _gateway);
+            _context.Role(_protocol.ProposerRole)
+                .Tell(new Propose(batch) { Asked = asked, Hops = hops, Mode = mode }, _gateway);
         }
     }
 

@@ -51,6 +51,12 @@ public sealed record ProtocolPromises(
     /// </summary>
     public bool PlacementRules { get; init; }
 
+    /// <summary>
+    /// Whether the owner of an object answers <see cref="ReadMode.Leader"/> under a lease, in epochs that have a
+    /// placement. The gateway then passes such reads to the proposer instead of the reader.
+    /// </summary>
+    public bool OwnerLeases { get; init; }
+
     /// <summary>Whether each key has its own order, and so its own revisions.</summary>
     public bool HasKeyLogs => Owners && Transactions && !OneLog;
 

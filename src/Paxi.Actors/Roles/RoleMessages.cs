@@ -28,6 +28,9 @@ public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 
     /// <summary>How often the batch was passed on; up to <see cref="GatewayActor.MaxHops"/>.</summary>
     public byte Hops { get; init; }
+
+    /// <summary>The read mode. It is always the default without <see cref="ProtocolPromises.OwnerLeases"/>.</summary>
+    public ReadMode Mode { get; init; }
 }
 
 /// <summary>
@@ -38,7 +41,11 @@ public sealed record Propose(Batch Batch) : INoSerializationVerificationNeeded
 /// <param name="Asked">As in <see cref="Propose.Asked"/>.</param>
 /// <param name="Hops">As in <see cref="Propose.Hops"/>.</param>
 /// <param name="Batch">Blocks of any number of sessions.</param>
-public sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch) : INoSerializationVerificationNeeded;
+public sealed record PassOn(ReplicaId To, ReplicaId Asked, byte Hops, Batch Batch) : INoSerializationVerificationNeeded
+{
+    /// <summary>As in <see cref="Propose.Mode"/>.</summary>
+    public ReadMode Mode { get; init; }
+}
 
 /// <summary>
 /// Proposer → gateway: this batch was not proposed and will not be by this role; it had no effect. The gateway passes

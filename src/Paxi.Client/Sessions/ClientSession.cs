@@ -147,6 +147,7 @@ internal sealed class ClientSession
         _backoff.Reset();
         if (Mode is ReadMode.Log or ReadMode.Leader)
         {
+            _replicas.OnAnswer(replies);
             _replicas.Follow(replies.Leader);
         }
 

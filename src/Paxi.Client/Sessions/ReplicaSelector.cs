@@ -22,10 +22,10 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     private const int None = -1;
 
     /// <summary>
-    /// Whether a replica opened the session by itself, without a slot or a ballot. The protocol then has no common log
-    /// and no leader. A client that has only addresses cannot know that from its settings.
+    /// Whether a reply has shown that the protocol has no common log and no leader. A client that has only addresses
+    /// cannot know that from its settings.
     /// </summary>
-    private bool _wasOpenedLocally;
+    private bool _hasNoLeader;
 
     /// <summary>The local replica that served the session last. All other local ones are tried after it.</summary>
     private int _lastLocal;
@@ -51,12 +51,19 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Whether the session prefers its zone, and uses a replica of another.</summary>
     public bool IsAway => !IsPreferred(Target);
 
-    private bool StaysHome => settings.Own is not null || _wasOpenedLocally || mode is ReadMode.Any or ReadMode.Quorum;
+    private bool StaysHome => settings.Own is not null || _hasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
 
     public bool IsProbe(long request) => request == _probeRequest;
 
     /// <summary>Learns from the reply that opened the session whether the protocol has a leader.</summary>
-    public void OnOpened(ClientReplies from) => _wasOpenedLocally = from.Slot == 0 && from.Ballot == Ballot.Zero;
+    public void OnOpened(ClientReplies from) => _hasNoLeader = from.Slot == 0 && from.Ballot == Ballot.Zero;
+
+    /// <summary>
+    /// A session for leader reads is never opened. It learns the same from the answer of an object's owner, which has
+    /// the object's slot but no position in a common log.
+    /// </summary>
+    public void OnAnswer(ClientReplies from) =>
+        _hasNoLeader |= mode == ReadMode.Leader && from is { Slot: > 0, Executed: 0 };
 
     /// <summary>Follows a leader hint. A session that stays home follows hints only within its zone.</summary>
     public void Follow(ReplicaId leader)

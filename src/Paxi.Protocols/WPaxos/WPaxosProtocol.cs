@@ -40,7 +40,12 @@ public sealed class WPaxosProtocol : IProtocol
     /// <summary>Owners anywhere, stolen by policy; the flexible grid.</summary>
     public static WPaxosProtocol WPaxos { get; } = new("wpaxos", isPlaced: false, Grid)
     {
-        Promises = s_promises with { PlacementRules = true },
+        Promises = s_promises with
+        {
+            ReadModes = [ReadMode.Log, ReadMode.Leader, ReadMode.Any],
+            PlacementRules = true,
+            OwnerLeases = true,
+        },
     };
 
     /// <summary>Owners anywhere, stolen by policy; majorities (Peluso et al., DSN 2016).</summary>

@@ -76,12 +76,15 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The family in which leaders transfer their leadership, or stop in an orderly way.</summary>
     internal const string Transfers = "transfer";
 
+    /// <summary>The family in which owners are cut off again and again, while clients read under leases.</summary>
+    internal const string Leases = "leases";
+
     /// <summary>Every family of faults that <c>--faults</c> may name.</summary>
     public static readonly ImmutableArray<string> Families =
     [
         "loss", "duplication", "reordering", "crash", "pause", Suspensions, "partition", "oneway", "clog", "slowdisk",
         "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps, Corruption, OldDisks, DuplicateDisks,
-        Degraded, LargeValues, Transfers,
+        Degraded, LargeValues, Transfers, Leases,
     ];
 
     /// <summary>Faults start within this time. Then the run heals and must become quiescent.</summary>
@@ -95,6 +98,9 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
 
     /// <summary>The fault of the degraded phase, or null if the run has no such phase.</summary>
     internal Degradation? Degradation { get; init; }
+
+    /// <summary>Whether most operations are reads of a few keys in the mode <c>leader</c>.</summary>
+    internal bool StressesLeases { get; init; }
 
     /// <summary>What the run emphasizes.</summary>
     public RunFocus Focus { get; init; }
@@ -153,6 +159,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
         "reordering" => Conditions.Reordering > 0,
         LastingFaults => Lasting is not null,
         Degraded => Degradation is not null,
+        Leases => StressesLeases,
         _ => Events.Any(fault => fault.Kind == family),
     };
 }

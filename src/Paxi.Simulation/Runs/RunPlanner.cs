@@ -3,6 +3,7 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Runs;
 using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.TestKit.Simulation;
@@ -73,7 +74,8 @@ internal static class RunPlanner
         var section = Reference.Section(ConfigurationFactory.ParseString(settings + given));
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
         var degradations = new DegradationGenerator(random.Fork("degradations"), options, protocol.Promises);
-        var families = options.Faults.Families.Where(family => !degradations.Excludes(family)
+        var leases = new LeaseFaultGenerator(random.Fork("leases"), options, protocol.Promises);
+        var families = options.Faults.Families.Where(family => !degradations.Excludes(family) && !leases.Excludes(family)
             && (protocol.ChangesMembers
                 || family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Swaps)));
         var replicas = SimulatedCluster.Ids(sizes).ToImmutableArray();
@@ -81,6 +83,7 @@ internal static class RunPlanner
             .Generate([.. families], options.Faults.IsSwarm, settings);
         plan = objects?.Extend(plan with { ZoneSizes = sampled }, sizes, timeout) ?? plan;
         plan = degradations.Extend(plan, replicas);
+        plan = leases.Extend(plan, timeout);
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }
 

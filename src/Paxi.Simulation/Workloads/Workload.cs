@@ -103,6 +103,17 @@ public sealed record Workload
     /// <summary>A copy whose values are large enough to saturate a link at times.</summary>
     internal Workload OverLimitedLinks() => this with { LargeValue = 30_000 };
 
+    /// <summary>A copy in which clients at different replicas keep reading keys that the others write.</summary>
+    internal Workload WithLeasedReads() => this with
+    {
+        Actors = Clients,
+        Keys = Keys > 5 ? 2 : 1,
+        Reads = 70,
+        Transactions = Math.Min(Transactions, 8),
+        ReadModes = [ReadMode.Leader],
+        Bursts = Math.Min(Bursts, 20),
+    };
+
     /// <summary>
     /// A copy that stresses one feature. If its operations are expensive, it has fewer of them in the same time.
     /// </summary>

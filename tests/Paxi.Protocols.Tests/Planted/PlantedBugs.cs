@@ -13,6 +13,7 @@ internal static class PlantedBugs
         .. ZoneBugs.All, .. DynamoBugs.All, .. BlockchainBugs.All, .. TransactionBugs.All,
         .. DivergenceBugs.All,
         .. ScanBugs.All,
+        .. OwnerLeaseBugs.All,
         .. WatchBugs.All,
         .. LockBugs.All,
         .. RaftBugs.All,

@@ -28,12 +28,13 @@ internal sealed class PlantedProtocol : IProtocol
 
     public string Name => _right.Name;
 
-    /// <summary>Only the bugs that need a degraded cluster pay for that phase.</summary>
+    /// <summary>Only the bugs that need a degraded cluster or owner leases pay for them.</summary>
     public ProtocolPromises Promises => _right.Promises with
     {
         ReadModes = _bug.ReadsByLease
             ? [ReadMode.Leader, ReadMode.Leader, ReadMode.Leader, ReadMode.Log]
-            : _right.Promises.ReadModes,
+            : [.. _right.Promises.ReadModes.Where(mode => mode != ReadMode.Leader || !_right.Promises.OwnerLeases)],
+        OwnerLeases = _right.Promises.OwnerLeases && _bug.ReadsByLease,
         ServesWithQuorum = _bug.Options.Faults.Families.Contains(TestKit.Simulation.FaultPlan.Degraded),
     };
 

@@ -8,13 +8,14 @@ namespace Paxi.Protocols.Tests.WPaxos;
 /// <summary>Three zones of three replicas, and a spare one. A round trip takes 1 ms in a zone, and 60 ms beyond.</summary>
 internal static class Regions
 {
-    public static SimulatedCluster Start(IProtocol protocol, string settings = "", int spareZones = 0)
+    public static SimulatedCluster Start(
+        IProtocol protocol, string settings = "", int spareZones = 0, double localRoundTrip = 1)
     {
         var delays = new double[3 + spareZones, 3 + spareZones];
         for (var index = 0; index < delays.Length; index++)
         {
             var (from, to) = Math.DivRem(index, 3 + spareZones);
-            delays[from, to] = from == to ? 0.5 : 30;
+            delays[from, to] = from == to ? localRoundTrip / 2 : 30;
         }
 
         var cluster = new SimulatedCluster(protocol, new ClusterOptions

@@ -2,6 +2,7 @@ using System.Collections;
 using System.Globalization;
 using System.Runtime.Serialization;
 using Akka.Actor;
+using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
@@ -14,6 +15,8 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Tests;
 using Xunit;
 using Envelope = Paxi.Actors.Links.Envelope;
 
@@ -45,6 +48,25 @@ public sealed class WPaxosWireTests : IDisposable
         {
             Assert.Equal(Text(message), Text(Read(Frame(message))));
         }
+    }
+
+    [Fact]
+    public void Lease_holders_follow_the_released_form_of_a_promise() => Gen.ULong.ForAll(100, bits =>
+    {
+        var plain = Samples().OfType<Promise>().First();
+        var promise = plain with { Holders = new LeaseHolders(new VoteSet(bits)) };
+        Assert.Equal([.. Body(plain), .. bits == 0 ? [] : BitConverter.GetBytes(bits)], Body(promise));
+        Assert.Equal(promise.Holders, Assert.IsType<Promise>(Read(Frame(promise))).Holders);
+    });
+
+    [Fact]
+    public void Only_the_mode_leader_follows_the_released_form_of_a_forwarded_batch()
+    {
+        var plain = new ForwardBatch(s_from, 1, BatchWriter.Block(1, 1, [(1, new byte[] { 1 })]));
+        var leased = plain with { Mode = ReadMode.Leader };
+        Assert.Equal([.. Body(plain), (byte)ReadMode.Leader], Body(leased));
+        Assert.Equal(ReadMode.Leader, Assert.IsType<ForwardBatch>(Read(Frame(leased))).Mode);
+        Assert.True(Refuses(Frame(TagOf(plain), [.. Body(plain), (byte)ReadMode.Any])));
     }
 
     /// <summary>The links cut envelopes by it, so that they fit a frame.</summary>
@@ -115,6 +137,9 @@ public sealed class WPaxosWireTests : IDisposable
             new Accepted(s_from, ulong.MaxValue, 12, [new Refused(1, key, low), new Refused(2, other, high)]),
             new Confirm(s_from, ulong.MaxValue, 13, places),
             new Confirmed(s_from, ulong.MaxValue, 13, [new Refused(1, other, high)]),
+            new Renew(s_from, ulong.MaxValue, TimeSpan.MaxValue, ulong.MaxValue, 16),
+            new Renewed(s_from, ulong.MaxValue, TimeSpan.MaxValue, ulong.MaxValue, 16, places),
+            new ReleaseLease(s_from, ulong.MaxValue),
             new DecidedUpTo(s_from, places),
             new Decided(s_from, proposals),
             new Handover(s_from, other, low),

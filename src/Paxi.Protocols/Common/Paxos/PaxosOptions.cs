@@ -2,6 +2,7 @@ using System.Globalization;
 using Akka.Configuration;
 using Paxi.Actors.Detector;
 using Paxi.Actors.Logs;
+using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.Paxos;
@@ -98,19 +99,8 @@ public sealed record PaxosOptions : ProtocolOptions
     /// <summary>Whether leader leases are used. They require a stable leader.</summary>
     public bool HasLeases => LeaseDuration > TimeSpan.Zero && !IsEphemeralLeader;
 
-    /// <summary>
-    /// How long the leader may rely on a lease, on its own clock. The follower's clock may run fast, so its lease ends
-    /// after D / (1 + d) of true time. The leader's may run slow, so its lease ends after L / (1 - d). Therefore L = D
-    /// (1 - d) / (1 + d) is safe.
-    /// </summary>
-    public TimeSpan LeaseTerm
-    {
-        get
-        {
-            var drift = MaxDrift / 1e6;
-            return TimeSpan.FromTicks((long)(LeaseDuration.Ticks * (1 - drift) / (1 + drift)));
-        }
-    }
+    /// <summary>How long the leader may rely on a lease, on its own clock: the duration less the drift.</summary>
+    public TimeSpan LeaseTerm => LeaseTerms.Of(LeaseDuration, MaxDrift);
 
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static PaxosOptions Create(Config paxi) => new(paxi);

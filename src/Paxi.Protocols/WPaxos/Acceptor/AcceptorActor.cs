@@ -6,6 +6,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Protocols.WPaxos.Acceptor;
+using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -52,6 +53,9 @@ internal sealed class AcceptorActor : RoleActor
     private readonly UndecidedVotes _undecided;
     private readonly TableReader _reader;
     private readonly AnnouncementCheck _announcements;
+
+    /// <summary>Null if the cluster has no leases.</summary>
+    private readonly GrantedLeases? _leases;
     private readonly bool _isObserved;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private long _unwritten;
@@ -66,6 +70,7 @@ internal sealed class AcceptorActor : RoleActor
         _announcements = new AnnouncementCheck(context);
         _undecided = new UndecidedVotes(context, options, _table, this, Context.System.Scheduler);
         _reader = new TableReader(context, _table);
+        _leases = options.HasLeasesIn(context.Epoch) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
         _isObserved = context.Observer.Watches;
         context.CountTowardsQuota(() => _table.UndecidedRowBytes);
     }
@@ -147,6 +152,12 @@ internal sealed class AcceptorActor : RoleActor
             case Prepare prepare:
                 OnPrepare(prepare);
                 break;
+            case Renew renew when _leases is not null && IsMember(renew.From):
+                _context.Links.Send(renew.From, _leases.Renew(renew, Now));
+                break;
+            case ReleaseLease release:
+                _leases?.Release(release);
+                break;
             case ObjectQuery query:
                 var known = _table.Find(query.Object);
                 Sender.Tell(new ObjectKnown(query.Object, known.Ballot, known.Decided));
@@ -177,7 +188,7 @@ internal sealed class AcceptorActor : RoleActor
             case UndecidedVotes.CheckDue:
                 _undecided.ReportOverdue(Self);
                 break;
-            case DecidedUpTo or Decided or Confirm or HoldingsRequest:
+            case DecidedUpTo or Decided or Confirm or Renew or HoldingsRequest:
                 _refused++;
                 break;
             default:
@@ -226,7 +237,10 @@ internal sealed class AcceptorActor : RoleActor
 
         var (votes, isLast) = row.ReadVotes(prepare.FirstSlot - 1, ChunkBytes, atLeastOne: true);
         _context.Links.Send(prepare.From, new Promise(
-            _self, prepare.Object, prepare.Ballot, prepare.FirstSlot, isLast, row.Truncated, row.Decided, votes));
+            _self, prepare.Object, prepare.Ballot, prepare.FirstSlot, isLast, row.Truncated, row.Decided, votes)
+        {
+            Holders = _leases?.HoldersAt(Now) ?? default,
+        });
     }
 
     private void Reject(Prepare prepare, Ballot promised)
@@ -362,6 +376,11 @@ internal sealed class AcceptorActor : RoleActor
     private void RaiseBallot(ref AcceptorRow row, ObjectKey key, Ballot ballot, bool isPromise)
     {
         var isHigher = ballot > row.Ballot;
+        if (isHigher)
+        {
+            _leases?.OnRaised(key, row.Ballot, ballot);
+        }
+
         if (isPromise)
         {
             row.Promise(ballot);
@@ -373,6 +392,7 @@ internal sealed class AcceptorActor : RoleActor
 
         if (isHigher && ballot.Owner != _self)
         {
+            // This must precede the promise, from which a thief concludes that this replica's lease has ended.
             _context.Role(WPaxosRoles.Owners).Tell(new BallotSeen(key, ballot), Self);
         }
     }
@@ -398,6 +418,11 @@ internal sealed class AcceptorActor : RoleActor
             if (row.Ballot > place.Ballot || (place.Ballot.IsZero && row.Last > 0))
             {
                 (refused ??= []).Add(new Refused(index, place.Object, row.Ballot));
+            }
+            else if (_leases is not null && place.Ballot > row.Ballot)
+            {
+                // A loss is reported only to the owner of the row's ballot.
+                RaiseBallot(ref _table.Row(place.Object), place.Object, place.Ballot, isPromise: false);
             }
         }
 

@@ -524,8 +524,10 @@ internal sealed class LearnerActor : RoleActor
             }
         }
 
+        // A leader read with a slot but no executed position shows its client that there is no leader to follow.
         var last = _table.Find(reads.Places[^1].Object);
-        Gateway.Tell(new Executed(last.Slot, last.Ballot, last.Slot, _states.Read(reads.Reads)), Self);
+        var executedTo = reads.Mode == ReadMode.Leader ? 0 : last.Slot;
+        Gateway.Tell(new Executed(last.Slot, last.Ballot, executedTo, _states.Read(reads.Reads)), Self);
     }
 
     protected override RoleStatus Status() => StatusOf(WPaxosRoles.Learner,

@@ -98,7 +98,8 @@ internal sealed class Ties(
         }
     }
 
-    private void Answer(ObjectKey key, IActorRef asker) => asker.Tell(new TieKnown(key, table.Executed(key), Of(key)));
+    private void Answer(ObjectKey key, IActorRef asker) =>
+        asker.Tell(new TieKnown(key, table.Executed(key), Of(key), table.Find(key).Ballot));
 
     /// <summary>It is random, so that one replica settles the transaction before the others try.</summary>
     private TimeSpan NextDeadline() =>

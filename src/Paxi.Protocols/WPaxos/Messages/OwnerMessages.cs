@@ -37,6 +37,9 @@ internal readonly record struct OwnedRequest(
 
     /// <summary>It is a read that <c>AbsenceRounds</c> could not answer.</summary>
     public bool NeedsOwner { get; init; }
+
+    /// <summary><see cref="ReadMode.Leader"/> for reads that a lease may answer.</summary>
+    public ReadMode Mode { get; init; }
 }
 
 /// <summary>What an owner actor may do for a request when it does not own the object.</summary>
@@ -82,7 +85,9 @@ internal sealed record Offer(Proposal Proposal, bool IsOwn) : INoSerializationVe
 /// <param name="Place">
 /// The ballot in which this replica owns the object, and the slot after the last decided one.
 /// </param>
-internal sealed record OfferRead(Place Place, OwnedRequest Request) : INoSerializationVerificationNeeded;
+/// <param name="HasNewSlot">Whether a slot after those that phase 1 found is decided in that ballot.</param>
+internal sealed record OfferRead(Place Place, OwnedRequest Request, bool HasNewSlot)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>Parent → child: a quorum has voted for the proposal in that slot.</summary>
 /// <param name="Told">The members that were asked for a vote.</param>
@@ -117,4 +122,6 @@ internal sealed record Rest : INoSerializationVerificationNeeded
 /// <summary>Child → parent: the child is idle.</summary>
 /// <param name="Ballot">Zero when it does not own the object.</param>
 /// <param name="Decided">The last decided slot.</param>
-internal sealed record Retire(ObjectKey Object, Ballot Ballot, long Decided) : INoSerializationVerificationNeeded;
+/// <param name="HasNewSlot">As in <see cref="OfferRead"/>.</param>
+internal sealed record Retire(ObjectKey Object, Ballot Ballot, long Decided, bool HasNewSlot)
+    : INoSerializationVerificationNeeded;

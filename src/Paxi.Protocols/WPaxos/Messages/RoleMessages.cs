@@ -57,7 +57,8 @@ internal sealed record ExecuteDecided(IReadOnlyList<Proposal> Proposals, bool Is
 /// <param name="Places">
 /// The places of the reads' objects. All earlier slots are decided, and were sent before this message.
 /// </param>
-internal sealed record ReadsConfirmed(IReadOnlyList<Place> Places, Batch Reads) : INoSerializationVerificationNeeded;
+internal sealed record ReadsConfirmed(IReadOnlyList<Place> Places, Batch Reads, ReadMode Mode = ReadMode.Log)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Acceptor or router → learner: slots up to these places are decided, but not known here; that replica knows them.

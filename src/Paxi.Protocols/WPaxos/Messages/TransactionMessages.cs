@@ -50,7 +50,9 @@ internal sealed record TieQuery(ObjectKey Object, long Slot) : INoSerializationV
 
 /// <param name="Executed">The last slot executed.</param>
 /// <param name="Tie">The hold or commit that is in that slot, or null.</param>
-internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie) : INoSerializationVerificationNeeded;
+/// <param name="Ballot">A ballot in which that slot was decided.</param>
+internal sealed record TieKnown(ObjectKey Object, long Executed, Share? Tie, Ballot Ballot = default)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Router → learner: the states of the objects after these slots, for a transaction. Not answered while some object is

@@ -4,6 +4,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -47,7 +48,7 @@ namespace Paxi.Protocols.WPaxos;
 // arrived. After that arrival, each acceptor of a Q2 quorum confirms that it has promised no higher ballot for the
 // object. Any later owner needs a promise from one of them, given after the confirmation. So when the read arrived, no
 // other replica had decided anything unknown to this owner. What phase 1 found is decided and executed before the first
-// read.
+// read. An owner with a lease skips this round for reads in the mode "leader" (LeaseMessages.cs).
 //
 // A transaction over several objects T = {x < y < ...} is run by a replica that owns them all. It acquires them in
 // ascending order, with phase 1 where it is not the owner, and waits until their proposals in flight are decided.
@@ -151,6 +152,9 @@ public sealed record Promise(
     IReadOnlyList<Proposal> Votes) : IWireMessage
 {
     public int SizeHint => 96 + Object.Length + WPaxosWire.SizeOf(Votes);
+
+    /// <summary>The replicas that may hold a lease of the acceptor. It is encoded only if there are any.</summary>
+    internal LeaseHolders Holders { get; init; }
 }
 
 /// <summary>An acceptor does not promise <paramref name="Ballot"/>: it has promised a higher one.</summary>

@@ -1,6 +1,7 @@
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -31,6 +32,7 @@ internal static partial class WPaxosWire
     {
         RegisterPhase1(registry);
         RegisterPhase2(registry);
+        RegisterLeases(registry);
         RegisterCatchingUp(registry);
         RegisterRepair(registry);
         RegisterSync(registry);
@@ -49,8 +51,15 @@ internal static partial class WPaxosWire
             writer.VarInt(message.Truncated);
             writer.VarInt(message.Decided);
             WriteProposals(message.Votes, writer);
+            if (!message.Holders.Members.IsEmpty)
+            {
+                writer.UInt64(message.Holders.Members.Bits);
+            }
         }, static (ref reader, from) => new(from, ReadObject(ref reader), reader.Ballot(), reader.VarInt(),
-            reader.Bool(), reader.VarInt(), reader.VarInt(), ReadProposals(ref reader)));
+            reader.Bool(), reader.VarInt(), reader.VarInt(), ReadProposals(ref reader))
+        {
+            Holders = reader.End ? default : new LeaseHolders(new VoteSet(reader.UInt64())),
+        });
         registry.Register<Reject>(FirstTag + 2, WPaxosRoles.Owners, static (message, writer) =>
         {
             WriteObject(message.Object, writer);
@@ -92,6 +101,30 @@ internal static partial class WPaxosWire
         registry.Register<Confirmed>(FirstTag + 15, WPaxosRoles.Owners,
             static (message, writer) => WriteAnswer(message.Start, message.Round, message.Refused, writer),
             static (ref reader, from) => new(from, reader.UInt64(), reader.VarInt(), ReadRefused(ref reader)));
+    }
+
+    private static void RegisterLeases(WireRegistry registry)
+    {
+        registry.Register<Renew>(FirstTag + 25, WPaxosRoles.Acceptor, static (message, writer) =>
+        {
+            writer.UInt64(message.Start);
+            writer.VarInt(message.SentAt.Ticks);
+            writer.UInt64(message.Stream);
+            writer.VarInt(message.Cursor);
+        }, static (ref reader, from) =>
+            new(from, reader.UInt64(), TimeSpan.FromTicks(reader.VarInt()), reader.UInt64(), reader.VarInt()));
+        registry.Register<Renewed>(FirstTag + 26, WPaxosRoles.Owners, static (message, writer) =>
+        {
+            writer.UInt64(message.Start);
+            writer.VarInt(message.SentAt.Ticks);
+            writer.UInt64(message.Stream);
+            writer.VarInt(message.Cursor);
+            WritePlaces(message.Lost, writer);
+        }, static (ref reader, from) => new(from, reader.UInt64(), TimeSpan.FromTicks(reader.VarInt()),
+            reader.UInt64(), reader.VarInt(), ReadPlaces(ref reader)));
+        registry.Register<ReleaseLease>(FirstTag + 27, WPaxosRoles.Acceptor,
+            static (message, writer) => writer.UInt64(message.Start),
+            static (ref reader, from) => new(from, reader.UInt64()));
     }
 
     private static void RegisterCatchingUp(WireRegistry registry)

@@ -27,6 +27,8 @@ internal sealed class ObjectSplitter(
             CultureInfo.InvariantCulture,
             $"the command is too large: it has at most {LargestCommand} bytes, with the names of its objects twice"));
 
+    private static readonly byte[] s_notARead = "only a read can be answered outside the log"u8.ToArray();
+
     private readonly IObjectStateMachine _machine = machine;
     private readonly List<OwnedPart> _parts = [];
     private readonly KeyFloors _floors = new(context, machine);
@@ -38,7 +40,7 @@ internal sealed class ObjectSplitter(
     public void Split(Propose propose)
     {
         (_propose, _isStamped) = (propose, false);
-        Split(propose.Batch);
+        Split(propose.Batch, propose.Mode);
         _propose = null;
     }
 
@@ -53,6 +55,11 @@ internal sealed class ObjectSplitter(
         if (!Fits(body.Length, objects))
         {
             return (CommandStatus.Invalid, s_tooLarge);
+        }
+
+        if (Mode != ReadMode.Log && (body.IsEmpty || !_machine.IsReadOnly(body.Span)))
+        {
+            return (CommandStatus.Invalid, s_notARead);
         }
 
         if (objects.Count > 1)
@@ -94,6 +101,7 @@ internal sealed class ObjectSplitter(
                 : BatchWriter.Block(session, lowest, part.Commands);
             take(part, new OwnedRequest(own, _propose!.Asked, _propose.Hops, part.IsRead)
             {
+                Mode = Mode,
                 KeepsOwner = part.IsRead ? HasHolder(part.Object) : IsExpiry(part.Commands[0].Body.Span),
             });
         }

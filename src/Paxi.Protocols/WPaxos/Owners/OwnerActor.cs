@@ -14,7 +14,11 @@ namespace Paxi.Protocols.WPaxos;
 /// <param name="Policy">Null where the owner never gives the object away.</param>
 internal sealed record OwnerStart(
     ObjectKey Object, ReplicaContext Context, WPaxosOptions Options, bool IsPlaced, Ballot Owned, long Decided,
-    Func<IStealPolicy>? Policy);
+    Func<IStealPolicy>? Policy)
+{
+    /// <summary>When owned: as <see cref="Ownership.HasNewSlot"/>.</summary>
+    public bool HasNewSlot { get; init; }
+}
 
 /// <summary>
 /// The leader of one object (WPaxos, section 3). It steals the object with phase 1 if this replica does not own it, and
@@ -29,8 +33,10 @@ internal sealed record OwnerStart(
 /// Preparing      → Ownership        a phase-1 quorum has promised, and no state covers any slot; phase 2 begins
 /// Preparing      → FetchingState    a phase-1 quorum has promised, and a state covers the first slots
 /// FetchingState  → Ownership        the local learner has that state; phase 2 begins
-/// Preparing, FetchingState, Ownership → Idle      a higher ballot is seen, or a timeout ends
-/// Idle, Ownership                     → Retired   the router passivates the actor, and nothing is in progress
+/// either of them → AwaitingLease    instead of Ownership, if the previous owner may still read under a lease
+/// AwaitingLease  → Ownership        that replica has promised too, or its lease has expired; phase 2 begins
+/// Preparing and later states → Idle      a higher ballot is seen, or a timeout ends
+/// Idle, Ownership            → Retired   the router passivates the actor, and nothing is in progress
 /// </code>
 /// </summary>
 internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
@@ -60,7 +66,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         (Start, _policy) = (start, start.Policy?.Invoke());
         if (!start.Owned.IsZero)
         {
-            (_highest, _state) = (start.Owned, Ownership.Resume(this, start.Owned, start.Decided));
+            (_highest, _state) = (start.Owned, Ownership.Resume(this, start.Owned, start.Decided, start.HasNewSlot));
         }
     }
 
@@ -115,6 +121,12 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case Preparing.RetransmitDue when _state is Preparing preparing:
                 OnRetransmitDue(preparing);
                 break;
+            case Promise promise when _state is OwnerState.Elected elected:
+                OnLatePromise(elected, promise);
+                break;
+            case AwaitingLease.CheckDue when _state is AwaitingLease awaiting:
+                BeginPhase2OrWait(awaiting);
+                break;
             case TieKnown known:
                 OnTieKnown(known);
                 break;
@@ -136,7 +148,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
             case Rest:
                 RetireIfIdle();
                 break;
-            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put:
+            case SlotDecided or BackOffEnded or ObjectKnown or Promise or Preparing.RetransmitDue or Put
+                or AwaitingLease.CheckDue:
                 // The state that waited for it has ended.
                 break;
             default:
@@ -180,7 +193,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 FillNowOrQueue(ownership);
                 ApplyStealPolicy(serve, now);
                 break;
-            case OwnerState.FetchingState:
+            case OwnerState.Elected:
                 ApplyStealPolicy(serve, now);
                 break;
             case OwnerState.Idle:
@@ -305,30 +318,48 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
     private void OnPromise(Preparing preparing, Promise promise)
     {
         preparing.OnPromise(promise);
+        preparing.Lease.OnPromise(promise);
         if (!preparing.IsWon)
         {
             return;
         }
 
         Timers.CancelAll();
-        var (promises, covered) = (preparing.Promises, preparing.Promises.Base);
+        var (promises, lease, covered) = (preparing.Promises, preparing.Lease, preparing.Promises.Base);
+        lease.OnWon();
         TellRouter(new Won(Key, promises.Ballot, covered, promises.Knows, preparing.Previous));
         if (covered == 0)
         {
-            BeginPhase2(promises, covered, new TieKnown(Key, Executed: 0, Tie: null));
+            BeginPhase2OrWait(new AwaitingLease(this, promises, lease, covered, new(Key, Executed: 0, Tie: null)));
         }
         else
         {
-            _state = new OwnerState.FetchingState(promises, TieInquiry.Begin(this, covered));
+            _state = new OwnerState.FetchingState(promises, lease, TieInquiry.Begin(this, covered));
+        }
+    }
+
+    private void OnLatePromise(OwnerState.Elected elected, Promise promise)
+    {
+        elected.Lease.OnPromise(promise);
+        if (elected is AwaitingLease { IsOver: true } awaiting)
+        {
+            Timers.Cancel(AwaitingLease.CheckDue.Instance);
+            BeginPhase2OrWait(awaiting);
         }
     }
 
     // Phase 2.
 
-    /// <param name="covered">The last slot that is not proposed again.</param>
-    /// <param name="learned">What the learner has executed, which includes that slot.</param>
-    private void BeginPhase2(ObjectPhase1 promises, long covered, TieKnown learned)
+    private void BeginPhase2OrWait(AwaitingLease awaiting)
     {
+        if (!awaiting.IsOver)
+        {
+            _state = awaiting;
+            awaiting.AskHolder();
+            return;
+        }
+
+        var promises = awaiting.Promises;
         if (promises.Ballot != _highest)
         {
             throw new InvariantException(
@@ -336,7 +367,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
                 $"object {Key} has won {promises.Ballot} and seen {_highest}");
         }
 
-        _state = Ownership.Begin(this, promises, covered, learned);
+        _state = Ownership.Begin(this, promises, awaiting.Covered, awaiting.Learned);
     }
 
     private void OnTieKnown(TieKnown known)
@@ -345,7 +376,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         {
             case OwnerState.FetchingState fetching when known.Executed >= fetching.Inquiry.Slot:
                 fetching.Inquiry.End();
-                BeginPhase2(fetching.Promises, fetching.Inquiry.Slot, known);
+                BeginPhase2OrWait(
+                    new AwaitingLease(this, fetching.Promises, fetching.Lease, fetching.Inquiry.Slot, known));
                 break;
             case Ownership ownership when ownership.IsOvertaken(known):
                 Lose();
@@ -413,7 +445,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         }
 
         Reservation = null;
-        if (unreserve.IsStale && _state is Ownership or OwnerState.FetchingState)
+        if (unreserve.IsStale && _state is Ownership or OwnerState.Elected)
         {
             _losses++;
             BecomeIdle([]);
@@ -434,7 +466,7 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         }
 
         _highest = ballot;
-        if (_state is Preparing or OwnerState.FetchingState or Ownership)
+        if (_state is Preparing or OwnerState.Elected or Ownership)
         {
             Lose();
         }
@@ -473,7 +505,8 @@ internal sealed class OwnerActor : UntypedActor, IWithTimers, IOwnerHost
         if (Waiting.Count == 0 && Reservation is null && _state is OwnerState.Idle or Ownership { IsAtRest: true })
         {
             var slots = (_state as Ownership)?.Slots;
-            TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0));
+            var hasNewSlot = _state is Ownership { HasNewSlot: true };
+            TellRouter(new Retire(Key, slots?.Ballot ?? default, slots?.Decided ?? 0, hasNewSlot));
             _state = OwnerState.Retired.Instance;
         }
     }

@@ -38,7 +38,10 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
 
         var row = Table[key];
         var start = new OwnerStart(
-            key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided, _policy);
+            key, router.Replica, router.Options, isPlaced, row.IsOwned ? row.Ballot : default, row.Decided, _policy)
+        {
+            HasNewSlot = row.HasNewSlot,
+        };
         var actor = parent.ActorOf(OwnerActor.Props(start).WithDispatcher(Dispatchers.Roles), NameOf(key));
         var added = new ActiveOwner(key, actor) { UsedAt = now };
         Table.Add(added);
@@ -155,7 +158,7 @@ internal sealed class OwnerPool(RouterContext router, IActorContext parent, bool
     {
         var row = Table[retire.Object];
         Table[retire.Object] = row.IsOwned && row.Ballot == retire.Ballot
-            ? OwnerRow.Owned(row.Ballot, retire.Decided)
+            ? OwnerRow.Owned(row.Ballot, retire.Decided, retire.HasNewSlot)
             : OwnerRow.Seen(row.Ballot, row.SeenAt);
         Waiting -= owner.Waiting;
         Table.Remove(owner);

@@ -27,14 +27,21 @@ internal abstract class OwnerState
     /// <summary>The local acceptor is asked for the highest ballot that it knows.</summary>
     public sealed class ChoosingBallot(bool mustSteal) : Acquiring(mustSteal);
 
+    /// <summary>A state between the two phases.</summary>
+    public abstract class Elected(ObjectPhase1 promises, PreviousLease lease) : OwnerState
+    {
+        public ObjectPhase1 Promises => promises;
+
+        public PreviousLease Lease => lease;
+    }
+
     /// <summary>
     /// Phase 1 is won. Which of the reported votes may be proposed again depends on whether the last covered slot ties
     /// the object to a transaction, so the learner must have executed or fetched that slot first.
     /// </summary>
-    public sealed class FetchingState(ObjectPhase1 promises, TieInquiry inquiry) : OwnerState
+    public sealed class FetchingState(ObjectPhase1 promises, PreviousLease lease, TieInquiry inquiry)
+        : Elected(promises, lease)
     {
-        public ObjectPhase1 Promises => promises;
-
         public TieInquiry Inquiry => inquiry;
     }
 

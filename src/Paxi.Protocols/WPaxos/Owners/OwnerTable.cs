@@ -10,7 +10,7 @@ namespace Paxi.Protocols.WPaxos;
 internal readonly record struct OwnerRow
 {
     /// <summary>
-    /// A slot or a time, shifted left by one bit. The lowest bit is set if this replica owns the object.
+    /// A slot or a time, shifted left by two bits, which hold <see cref="HasNewSlot"/> and <see cref="IsOwned"/>.
     /// </summary>
     private readonly long _packed;
 
@@ -23,14 +23,18 @@ internal readonly record struct OwnerRow
     public bool IsOwned => (_packed & 1) != 0;
 
     /// <summary>The last decided slot, if the object is owned here and has no actor.</summary>
-    public long Decided => IsOwned ? _packed >> 1 : 0;
+    public long Decided => IsOwned ? _packed >> 2 : 0;
+
+    /// <summary>As <see cref="OfferRead.HasNewSlot"/>, if the object is owned here and has no actor.</summary>
+    public bool HasNewSlot => (_packed & 2) != 0;
 
     /// <summary>When this replica learned of the ballot, if another replica owns the object.</summary>
-    public TimeSpan SeenAt => IsOwned ? TimeSpan.Zero : TimeSpan.FromTicks(_packed >> 1);
+    public TimeSpan SeenAt => IsOwned ? TimeSpan.Zero : TimeSpan.FromTicks(_packed >> 2);
 
-    public static OwnerRow Owned(Ballot ballot, long decided) => new(ballot, (decided << 1) | 1);
+    public static OwnerRow Owned(Ballot ballot, long decided, bool hasNewSlot = false) =>
+        new(ballot, (decided << 2) | (hasNewSlot ? 3L : 1L));
 
-    public static OwnerRow Seen(Ballot ballot, TimeSpan at) => new(ballot, at.Ticks << 1);
+    public static OwnerRow Seen(Ballot ballot, TimeSpan at) => new(ballot, at.Ticks << 2);
 }
 
 /// <summary>An owner actor and what its parent keeps beside it.</summary>

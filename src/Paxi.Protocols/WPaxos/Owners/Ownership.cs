@@ -52,6 +52,16 @@ internal sealed class Ownership : OwnerState
     /// </summary>
     public bool CanRead => Slots.Decided >= _lastRecovered && _tie is TieState.Free && _host.Reservation is null;
 
+    /// <summary>
+    /// Whether a slot after those that phase 1 found is decided. A lease requires that, because a thief recognizes the
+    /// previous owner by such a slot. One that was only proposed again may be known to others in an earlier ballot.
+    /// </summary>
+    public bool HasNewSlot
+    {
+        get => field || Slots.Decided > _lastRecovered;
+        private init;
+    }
+
     /// <summary>Whether the ballot and the last slot are all that must be kept to <see cref="Resume"/> later.</summary>
     public bool IsAtRest => Slots.Open == 0 && _recovery is null && _tie is TieState.Free;
 
@@ -91,8 +101,8 @@ internal sealed class Ownership : OwnerState
     }
 
     /// <summary>Continues the phase 2 of an actor that was passivated while it was at rest.</summary>
-    public static Ownership Resume(IOwnerHost host, Ballot ballot, long decided) =>
-        new(host, new ObjectSlots(ballot, decided), decided, TieState.Free.Instance);
+    public static Ownership Resume(IOwnerHost host, Ballot ballot, long decided, bool hasNewSlot = false) =>
+        new(host, new ObjectSlots(ballot, decided), decided, TieState.Free.Instance) { HasNewSlot = hasNewSlot };
 
     // Proposing.
 
@@ -105,8 +115,17 @@ internal sealed class Ownership : OwnerState
         }
     }
 
-    public void OfferRead(OwnedRequest request) =>
-        _host.TellRouter(new OfferRead(new Place(Key, Slots.Ballot, Slots.Decided + 1), request));
+    /// <summary>Call this only if <see cref="CanRead"/>.</summary>
+    public void OfferRead(OwnedRequest request)
+    {
+        _host.TellRouter(new OfferRead(new Place(Key, Slots.Ballot, Slots.Decided + 1), request, HasNewSlot));
+        if (request.Mode == ReadMode.Leader && !HasNewSlot && Slots.Open == 0
+            && Options.HasLeasesIn(_host.Start.Context.Epoch))
+        {
+            // The read does not wait for this slot, which lets later ones use a lease.
+            Propose(Batch.NoOp, share: null, [], isOwn: false);
+        }
+    }
 
     /// <returns>The number of slots that are now decided in order.</returns>
     public int OnDecided(SlotDecided decided)

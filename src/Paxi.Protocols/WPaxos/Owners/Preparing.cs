@@ -22,6 +22,8 @@ internal sealed class Preparing : OwnerState
 
     public ObjectPhase1 Promises { get; }
 
+    public PreviousLease Lease => field ??= new PreviousLease(_host, Promises.Ballot);
+
     /// <summary>The highest ballot that this replica knew of when it chose its own.</summary>
     public Ballot Previous { get; }
 

@@ -4,12 +4,17 @@ using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
-/// <summary>Reads without a slot: a quorum of phase 2 confirms that this replica still owns their objects.</summary>
-internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes routes)
+/// <summary>
+/// Reads without a slot: a quorum of phase 2, or a lease, confirms that this replica still owns their objects.
+/// </summary>
+internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes routes, OwnerLeases leases)
 {
     private readonly OpenRounds<ReadRound> _rounds = new(router.Replica);
     private readonly RoundQueue<(Place Place, OwnedRequest Request)> _reads = ReadRound.CreateQueue(router);
-    private readonly List<(Place Place, Batch Reads)> _confirmed = [];
+
+    // The confirmed reads of each mode, until the next flush.
+    private readonly List<(Place Place, Batch Reads)> _logReads = [];
+    private readonly List<(Place Place, Batch Reads)> _leaderReads = [];
 
     public long Answered { get; private set; }
 
@@ -17,6 +22,13 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
     {
         var commands = offer.Request.Batch.Count;
         owners.Unload(offer.Place.Object, commands);
+        if (offer.Request.Mode == ReadMode.Leader && leases.TryRead(offer))
+        {
+            _leaderReads.Add((offer.Place, offer.Request.Batch));
+            router.Flusher.Queue();
+            return;
+        }
+
         owners.Waiting += commands;
         _reads.Add(offer.Place.Object, (offer.Place, offer.Request));
     }
@@ -45,7 +57,8 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
         {
             if (round.Take(index) is { } request)
             {
-                _confirmed.Add((round.Places[index], request.Batch));
+                (request.Mode == ReadMode.Leader ? _leaderReads : _logReads).Add((round.Places[index], request.Batch));
+                leases.OnConfirmed(round.Places[index], round.Number, round.Answered);
             }
         }
     }
@@ -53,15 +66,8 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
     /// <summary>Call this after the learner has been sent the decisions.</summary>
     public void TellLearner()
     {
-        if (_confirmed.Count > 0)
-        {
-            Answered += _confirmed.Count;
-            var reads = new ReadsConfirmed(
-                _confirmed.ConvertAll(static read => read.Place),
-                BatchWriter.Join(_confirmed.ConvertAll(static read => read.Reads)));
-            router.Tell(WPaxosRoles.Learner, reads);
-            _confirmed.Clear();
-        }
+        TellLearner(_logReads, ReadMode.Log);
+        TellLearner(_leaderReads, ReadMode.Leader);
     }
 
     /// <summary>Retransmits to all members, for as long as a client may be waiting.</summary>
@@ -74,6 +80,19 @@ internal sealed class ReadRounds(RouterContext router, OwnerPool owners, Routes 
 
         router.Counts.Resent += _rounds.AskAgain(router.Now, router.Options.RetransmitInterval).Rounds;
         routes.Absence.AskAgain();
+    }
+
+    private void TellLearner(List<(Place Place, Batch Reads)> confirmed, ReadMode mode)
+    {
+        if (confirmed.Count > 0)
+        {
+            Answered += confirmed.Count;
+            var reads = new ReadsConfirmed(
+                confirmed.ConvertAll(static read => read.Place),
+                BatchWriter.Join(confirmed.ConvertAll(static read => read.Reads)), mode);
+            router.Tell(WPaxosRoles.Learner, reads);
+            confirmed.Clear();
+        }
     }
 
     /// <returns>The round, if this answer completes its quorum.</returns>

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
@@ -22,6 +23,7 @@ internal sealed class RouterActor : RoleActor
     private readonly OwnerPool _owners;
     private readonly Routes _routes;
     private readonly Announcer _announcer;
+    private readonly OwnerLeases _leases;
     private readonly VoteRounds _votes;
     private readonly ReadRounds _reads;
     private readonly Coordinator _coordinator;
@@ -42,8 +44,9 @@ internal sealed class RouterActor : RoleActor
         _owners = new OwnerPool(_router, Context, isPlaced: map is not null);
         _routes = new Routes(_router, _owners, map);
         _announcer = new Announcer(_router);
-        _votes = new VoteRounds(_router, _owners, _announcer);
-        _reads = new ReadRounds(_router, _owners, _routes);
+        _leases = new OwnerLeases(_router, _owners);
+        _votes = new VoteRounds(_router, _owners, _announcer, _leases);
+        _reads = new ReadRounds(_router, _owners, _routes, _leases);
         _coordinator = new Coordinator(_router, _owners, _routes);
         _stop = new OrderlyStop(_router, _owners, _coordinator, _votes, _announcer, isPlaced: map is not null);
         _inheritance = map is null ? new Inheritance(_router, _owners) : null;
@@ -103,6 +106,9 @@ internal sealed class RouterActor : RoleActor
     {
         switch (message)
         {
+            case Renewed renewed:
+                _leases.OnRenewed(renewed);
+                break;
             case Reject reject:
                 _changes.OnReject(reject);
                 break;
@@ -146,6 +152,7 @@ internal sealed class RouterActor : RoleActor
                 _announcer.AnnounceAll();
                 break;
             case HandOver:
+                _leases.End();
                 _stop.Begin(Sender);
                 break;
             case OrderlyStop.Poll:
@@ -247,6 +254,7 @@ internal sealed class RouterActor : RoleActor
         _neighbours.ChooseTargets();
         _votes.SendAgain();
         _reads.AskAgain();
+        _leases.OnTick();
         _coordinator.OnTick();
         _owners.PassivateIdle();
         _inheritance?.Inherit();
@@ -264,6 +272,7 @@ internal sealed class RouterActor : RoleActor
         ("targets", _context.Quorums.Show(_neighbours.Groups[0].Targets)),
         ("proposed", _votes.Proposed),
         ("reads", _reads.Answered),
+        ("leased-reads", _leases.Reads),
         ("commands", _commands),
         ("first-touches", _router.Counts.FirstTouches),
         ("steals", _router.Counts.Steals),

@@ -199,6 +199,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         foreach (var passing in _passing)
         {
             if (passing.To == to && passing.Asked == request.Asked && passing.Hops == request.Hops
+                && passing.Mode == request.Mode
                 && passing.Bytes + request.Batch.Payload.Length <= ObjectSplitter.MaxPassedBytes)
             {
                 passing.Add(request.Batch);
@@ -206,7 +207,7 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
             }
         }
 
-        var added = new Passing(to, request.Asked, request.Hops);
+        var added = new Passing(to, request.Asked, request.Hops, request.Mode);
         added.Add(request.Batch);
         _passing.Add(added);
     }
@@ -217,13 +218,16 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         {
             router.Tell(
                 KernelRoles.Gateway,
-                new PassOn(passing.To, passing.Asked, passing.Hops, BatchWriter.Join(passing.Batches)));
+                new PassOn(passing.To, passing.Asked, passing.Hops, BatchWriter.Join(passing.Batches))
+                {
+                    Mode = passing.Mode,
+                });
         }
 
         _passing.Clear();
     }
 
-    private sealed record Passing(ReplicaId To, ReplicaId Asked, byte Hops)
+    private sealed record Passing(ReplicaId To, ReplicaId Asked, byte Hops, ReadMode Mode)
     {
         public List<Batch> Batches { get; } = [];
 

@@ -53,6 +53,9 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
         }
     }
 
+    /// <summary>The members that have voted for the proposal at this index.</summary>
+    public VoteSet VotesFor(int index) => Answered.Except(_refused?.GetValueOrDefault(index) ?? VoteSet.Empty);
+
     /// <summary>Tells the owner of each proposal that a quorum has voted for now.</summary>
     public void Decide()
     {
@@ -64,8 +67,7 @@ internal sealed class VoteRound(Accepts accepts, IActorRef[] owners, KeyVoters v
 
         for (var index = 0; index < owners.Length; index++)
         {
-            if (!_isDecided[index]
-                && (_refused is null || quorums.IsPhase2Quorum(Answered.Except(_refused.GetValueOrDefault(index)))))
+            if (!_isDecided[index] && (_refused is null || quorums.IsPhase2Quorum(VotesFor(index))))
             {
                 _isDecided[index] = true;
                 Left--;

@@ -1,12 +1,13 @@
 using Akka.Actor;
 using Paxi.Actors.Rounds;
+using Paxi.Protocols.WPaxos.Owners;
 
 namespace Paxi.Protocols.WPaxos;
 
 /// <summary>
 /// Phase 2 of all objects: what the owner actors offer goes out together in rounds, and the votes are counted.
 /// </summary>
-internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announcer announcer)
+internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announcer announcer, OwnerLeases leases)
 {
     /// <summary>The size limit of a round or an announcement.</summary>
     public const int MaxBytes = 1 << 20;
@@ -91,6 +92,7 @@ internal sealed class VoteRounds(RouterContext router, OwnerPool owners, Announc
         if (round.Left == 0)
         {
             _rounds.End(round);
+            leases.OnVoted(round);
         }
     }
 

@@ -1,4 +1,6 @@
 using Akka.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Protocols.Common;
 using static Paxi.Actors.Configuration.OptionReader;
 
 namespace Paxi.Protocols.WPaxos;
@@ -27,10 +29,18 @@ public sealed record WPaxosOptions : ProtocolOptions
         AnnounceDelay = Span(paxi, "owners.announce-delay", 1, 10_000);
         MaxOwners = Whole(paxi, "owners.max-active", 16, 1 << 22);
         ResultRetention = ResultExpiry.RetentionOf(paxi);
+        LeaseDuration = paxi.GetTimeSpan("lease.duration");
+        LeaseTerm = LeaseTerms.Of(LeaseDuration, Whole(paxi, "lease.max-drift", 0, 500_000));
     }
 
     /// <summary>The result of a write is kept for one to two times this long.</summary>
     internal TimeSpan ResultRetention { get; init; }
+
+    /// <summary>How long others honor an owner's lease, on their own clocks; zero for no leases.</summary>
+    internal TimeSpan LeaseDuration { get; }
+
+    /// <summary>How long an owner relies on a lease, on its own clock.</summary>
+    internal TimeSpan LeaseTerm { get; }
 
     /// <summary>The most slots of one object in flight at a time.</summary>
     public int Pipeline { get; init; }
@@ -72,4 +82,6 @@ public sealed record WPaxosOptions : ProtocolOptions
 
     /// <exception cref="ArgumentException">A value is out of range. The message is one line for the user.</exception>
     public static WPaxosOptions Create(Config paxi) => new(paxi);
+
+    internal bool HasLeasesIn(Epoch epoch) => epoch.HasPlacement && LeaseDuration > TimeSpan.Zero;
 }

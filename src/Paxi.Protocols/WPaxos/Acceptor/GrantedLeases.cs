@@ -1,0 +1,124 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Acceptor;
+
+/// <summary>The leases that an acceptor has granted: rules 1 and 3 in LeaseMessages.cs. Nothing is stored.</summary>
+/// <param name="startedAt">When the acceptor started. It may have granted any lease just before.</param>
+internal sealed class GrantedLeases(ReplicaContext context, TimeSpan duration, TimeSpan startedAt)
+{
+    /// <summary>
+    /// The limit for the unacknowledged losses of one holder. Beyond it the stream ends, and the holder has each of its
+    /// objects confirmed again.
+    /// </summary>
+    public const int MaxLossBytes = 64 << 10;
+
+    private readonly Grant?[] _grants = new Grant?[context.Members.Length];
+    private ulong _lastStream = (ulong)context.Random("lease streams").NextInt64();
+
+    public LeaseHolders HoldersAt(TimeSpan now)
+    {
+        if (now < startedAt + duration)
+        {
+            return LeaseHolders.Everybody;
+        }
+
+        var holders = VoteSet.Empty;
+        for (var member = 0; member < _grants.Length; member++)
+        {
+            holders = now < _grants[member]?.Until ? holders.With(member) : holders;
+        }
+
+        return new LeaseHolders(holders);
+    }
+
+    /// <param name="renew">From a member.</param>
+    public Renewed Renew(Renew renew, TimeSpan now)
+    {
+        var grant = _grants[context.Quorums.IndexOf(renew.From)] ??= new Grant();
+        if (grant.Start != renew.Start)
+        {
+            (grant.Start, grant.OtherStartsUntil) = (renew.Start, grant.Until);
+        }
+
+        grant.Until = now + duration;
+        var losses = grant.Losses ??= new LossFeed(++_lastStream);
+        if (renew.Stream == losses.Stream)
+        {
+            losses.Acknowledge(renew.Cursor);
+        }
+
+        return new Renewed(context.Self, renew.Start, renew.SentAt, losses.Stream, losses.Total, losses.ToArray());
+    }
+
+    public void Release(ReleaseLease release)
+    {
+        if (GrantOf(release.From) is { } grant && grant.Start == release.Start)
+        {
+            grant.Until = grant.OtherStartsUntil;
+        }
+    }
+
+    /// <summary>Call this whenever the ballot of an object rises.</summary>
+    public void OnRaised(ObjectKey key, Ballot from, Ballot to)
+    {
+        if (!from.IsZero && from.Owner != to.Owner && GrantOf(from.Owner) is { Losses: { } losses } grant
+            && !losses.TryAdd(new Place(key, to, 0)))
+        {
+            grant.Losses = null;
+        }
+    }
+
+    private Grant? GrantOf(ReplicaId holder) =>
+        context.Quorums.IndexOf(holder) is >= 0 and var member ? _grants[member] : null;
+
+    private sealed class Grant
+    {
+        /// <summary>The start of the holder's roles whose renewal arrived last.</summary>
+        public ulong Start { get; set; }
+
+        public TimeSpan Until { get; set; }
+
+        /// <summary>Delayed messages of an earlier start must not release the lease of the current one.</summary>
+        public TimeSpan OtherStartsUntil { get; set; }
+
+        /// <summary>Null from an overflow until the next renewal.</summary>
+        public LossFeed? Losses { get; set; }
+    }
+
+    private sealed class LossFeed(ulong stream)
+    {
+        private readonly Queue<Place> _unacknowledged = new();
+        private int _bytes;
+
+        public ulong Stream => stream;
+
+        public long Total { get; private set; }
+
+        public Place[] ToArray() => [.. _unacknowledged];
+
+        public bool TryAdd(Place loss)
+        {
+            if (_bytes + WPaxosWire.SizeOf(loss) > MaxLossBytes)
+            {
+                return false;
+            }
+
+            _unacknowledged.Enqueue(loss);
+            _bytes += WPaxosWire.SizeOf(loss);
+            Total++;
+            return true;
+        }
+
+        public void Acknowledge(long cursor)
+        {
+            while (Total - _unacknowledged.Count < cursor && _unacknowledged.TryDequeue(out var loss))
+            {
+                _bytes -= WPaxosWire.SizeOf(loss);
+            }
+        }
+    }
+}

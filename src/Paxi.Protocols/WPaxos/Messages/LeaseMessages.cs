@@ -1,0 +1,70 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.WPaxos.Messages;
+
+// Owner leases, with which an owner answers reads in the mode "leader" without asking a quorum.
+//
+//   Router (owner)                 Acceptors                       Owner (thief)
+//     | Renew, with each heartbeat -> |                                |
+//     | <---- Renewed (lost objects)  |                                |
+//     | Confirm or Accepts, once ---> |                                |
+//     |   reads locally               | <--------------------- Prepare |
+//     |                               | Promise (lease holders) -----> |
+//     |                               |                                |  waits for the owner's promise, or for D
+//
+// D is lease.duration, and L is D less the clock drift. A lease belongs to a pair of replicas, so its traffic does not
+// depend on the number of objects. Acceptors never delay a promise.
+//
+// 1. An acceptor answers a renewal with the objects whose ballot has passed from that replica to another. These reports
+//    form a stream, whose ID changes if any may be missing. Confirm records the ballot, so its loss is reported too.
+// 2. An owner reads locally if it has decided a new slot in its ballot, and each member of a phase-2 quorum has
+//    confirmed the ballot in its current stream, and has answered a renewal that was sent less than L ago.
+// 3. A promise lists the replicas that have renewed within D. For D after the acceptor's start, it lists everybody.
+// 4. The previous owner has the highest ballot among the reported votes and the last executed slot. If a promise lists
+//    it, the thief proposes and reads nothing until that replica has promised too, or D has passed since phase 1.
+//
+// Safety. The thief's phase-1 quorum and the owner's phase-2 quorum share an acceptor. After its promise, that acceptor
+// reports the loss or a new stream, so each renewal that still counts was sent before the thief won. It has expired if
+// the promise does not list the owner, and otherwise does so within D. No lower ballot can decide the owner's new slot
+// or a later one, so the thief finds the owner's ballot, or a higher one whose proposer has already waited.
+//
+// The owner's own promise ends the wait, because its acceptor puts BallotSeen into the router's mailbox first. A read
+// that begins after the promise is behind that message, whichever threads run the roles. This is why the router checks
+// the lease, and not the owner actor, which hears of the ballot later.
+//
+// Epochs. Roles restart in each epoch, and a joint epoch ends only when no old quorum remains in the epoch before it.
+// So rule 3 also covers the leases of earlier epochs. A thief that lacks rule 4 would cause stale reads, so leases
+// exist only in epochs with a placement, which no such release can enter.
+
+/// <summary>Router → acceptor: extend my lease, and report the objects that I have lost.</summary>
+/// <param name="Start">As in <see cref="Accepts"/>.</param>
+/// <param name="SentAt">On the sender's monotonic clock.</param>
+/// <param name="Cursor">The number of losses of that stream that the sender has received.</param>
+internal sealed record Renew(ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor) : IWireMessage;
+
+/// <summary>Acceptor → router: the lease is extended, except for the lost objects.</summary>
+/// <param name="SentAt">As in the <see cref="Renew"/> that it answers.</param>
+/// <param name="Cursor">The number of losses of the stream, including these.</param>
+/// <param name="Lost">Every unacknowledged loss, with the ballot that took the object. The slot is not used.</param>
+internal sealed record Renewed(
+    ReplicaId From, ulong Start, TimeSpan SentAt, ulong Stream, long Cursor, IReadOnlyList<Place> Lost) : IWireMessage
+{
+    public int SizeHint => 48 + WPaxosWire.SizeOf(Lost);
+}
+
+/// <summary>Router → acceptor: this start of my roles will not use its lease again, so nobody needs to wait.</summary>
+internal sealed record ReleaseLease(ReplicaId From, ulong Start) : IWireMessage;
+
+/// <summary>The replicas that a promise lists, by their index among the members.</summary>
+internal readonly record struct LeaseHolders(VoteSet Members)
+{
+    /// <summary>It includes the replicas that are no longer members.</summary>
+    public static readonly LeaseHolders Everybody = new(VoteSet.All(VoteSet.MaxMembers));
+
+    /// <param name="member">-1 for a replica that is not a member.</param>
+    public bool Contains(int member) => this == Everybody || Members.Contains(member);
+
+    public LeaseHolders Union(LeaseHolders other) => new(Members.Union(other.Members));
+}

@@ -1,0 +1,172 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>
+/// The leases that this replica holds, and the objects that they cover: rule 2 in LeaseMessages.cs.
+/// <code>
+/// Idle           → Renewing   a read in the mode "leader" arrives for an owned object
+/// Renewing       → Idle       none has arrived for the idle timeout
+/// Idle, Renewing → Off        the replica is about to stop; it starts here if the cluster has no leases
+/// </code>
+/// </summary>
+internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
+{
+    public static readonly TimeSpan IdleTimeout = TimeSpan.FromMinutes(5);
+
+    private readonly Lease?[] _leases = new Lease?[router.Replica.Members.Length];
+    private State _state = router.Options.HasLeasesIn(router.Replica.Epoch) ? new Idle() : new Off();
+
+    /// <summary>The number of requests that were answered under a lease.</summary>
+    public long Reads { get; private set; }
+
+    /// <summary>Whether a read in the mode "leader" may be answered now. Leases are renewed from here on.</summary>
+    public bool TryRead(OfferRead offer)
+    {
+        var now = router.Now;
+        if (_state is Idle)
+        {
+            _state = new Renewing();
+            Renew();
+        }
+
+        if (_state is not Renewing renewing)
+        {
+            return false;
+        }
+
+        renewing.ReadAt = now;
+        var isCovered = offer.HasNewSlot
+            && Covers(offer.Place, renewing.Confirmations.GetValueOrDefault(offer.Place.Object), now);
+        Reads += isCovered ? 1 : 0;
+        return isCovered;
+    }
+
+    /// <summary>Records that these members have confirmed the place's ballot in a round.</summary>
+    public void OnConfirmed(Place place, long round, VoteSet members)
+    {
+        if (_state is Renewing { Confirmations: var table } && !place.Ballot.IsZero)
+        {
+            table[table.GetOrAdd(place.Object, out _)] = new Confirmation(place.Ballot, round, members);
+        }
+    }
+
+    /// <summary>A vote confirms its ballot too, so even the first read after a write is local.</summary>
+    public void OnVoted(VoteRound round)
+    {
+        for (var index = 0; _state is Renewing && index < round.Accepts.Proposals.Count; index++)
+        {
+            OnConfirmed(round.Accepts.Proposals[index].Place, round.Number, round.VotesFor(index));
+        }
+    }
+
+    public void OnRenewed(Renewed renewed)
+    {
+        if (!router.IsFromMember(renewed.From) || renewed.Start != router.Start || renewed.SentAt > router.Now)
+        {
+            return;
+        }
+
+        foreach (var lost in renewed.Lost)
+        {
+            owners.SeeBallot(lost.Object, lost.Ballot);
+        }
+
+        ref var lease = ref _leases[router.Quorums.IndexOf(renewed.From)];
+        var until = renewed.SentAt + router.Options.LeaseTerm;
+        if (lease is null || until >= lease.Until)
+        {
+            var firstRound = lease?.Stream == renewed.Stream ? lease.FirstRound : router.NextRound();
+            lease = new Lease(renewed.Stream, firstRound, renewed.Cursor, until);
+        }
+    }
+
+    public void OnTick()
+    {
+        if (_state is not Renewing renewing)
+        {
+            return;
+        }
+
+        if (router.Now - renewing.ReadAt < IdleTimeout)
+        {
+            Renew();
+        }
+        else
+        {
+            _state = new Idle();
+        }
+    }
+
+    /// <summary>Gives up the leases until the roles restart.</summary>
+    public void End()
+    {
+        if (_state is Renewing)
+        {
+            router.Send(router.Neighbours.All, new ReleaseLease(router.Self, router.Start));
+        }
+
+        _state = new Off();
+    }
+
+    private bool Covers(Place place, Confirmation confirmation, TimeSpan now)
+    {
+        if (confirmation.Ballot != place.Ballot || owners.Table[place.Object] is not { IsOwned: true } row
+            || row.Ballot != place.Ballot)
+        {
+            return false;
+        }
+
+        var granted = VoteSet.Empty;
+        foreach (var member in confirmation.Members)
+        {
+            if (_leases[member] is { } lease && lease.FirstRound <= confirmation.Round && now < lease.Until)
+            {
+                granted = granted.With(member);
+            }
+        }
+
+        return router.VotersOf(place.Object).Quorums.IsPhase2Quorum(granted);
+    }
+
+    /// <summary>
+    /// All members are asked, because the quorums differ between objects. A replica that does not hear its peers, or
+    /// whose disk has stalled, cannot promise. It lets its leases expire, or each takeover would wait for them.
+    /// </summary>
+    private void Renew()
+    {
+        if (router.Replica.IsDiskStalled)
+        {
+            return;
+        }
+
+        foreach (var member in router.Neighbours.All.Except(router.Neighbours.Suspected))
+        {
+            var lease = _leases[member];
+            router.Replica.Links.Send(
+                router.Replica.Members[member],
+                new Renew(router.Self, router.Start, router.Now, lease?.Stream ?? 0, lease?.Cursor ?? 0));
+        }
+    }
+
+    /// <param name="FirstRound">Rounds from this one on were sent after the stream had begun.</param>
+    private sealed record Lease(ulong Stream, long FirstRound, long Cursor, TimeSpan Until);
+
+    private readonly record struct Confirmation(Ballot Ballot, long Round, VoteSet Members);
+
+    private abstract class State;
+
+    private sealed class Off : State;
+
+    private sealed class Idle : State;
+
+    private sealed class Renewing : State
+    {
+        public TimeSpan ReadAt { get; set; }
+
+        /// <summary>The last one of each object. It outlasts the passivation of the owner actor.</summary>
+        public ObjectTable<Confirmation> Confirmations { get; } = new();
+    }
+}

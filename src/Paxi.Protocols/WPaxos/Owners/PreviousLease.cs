@@ -1,0 +1,53 @@
+using Paxi.Actors;
+using Paxi.Actors.Quorums;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>What the promises of a ballot show about the previous owner's lease: rule 4 in LeaseMessages.cs.</summary>
+internal sealed class PreviousLease(IOwnerHost host, Ballot ballot)
+{
+    private LeaseHolders _listed;
+    private VoteSet _promised;
+    private Ballot _highestVote;
+
+    /// <summary>When every lease of a lower ballot has expired. Null until phase 1 is won.</summary>
+    private TimeSpan? _expiresAt;
+
+    /// <summary>The longest time for which such a lease can still be in use.</summary>
+    public TimeSpan Remaining => (_expiresAt - host.Now) ?? host.Start.Options.LeaseDuration;
+
+    private QuorumSystem Quorums => host.Start.Context.Quorums;
+
+    /// <param name="promise">From a member. It may arrive after phase 1 is won.</param>
+    public void OnPromise(Promise promise)
+    {
+        if (promise.Ballot != ballot)
+        {
+            return;
+        }
+
+        _promised = _promised.With(Quorums.IndexOf(promise.From));
+        if (_expiresAt is null)
+        {
+            _listed = _listed.Union(promise.Holders);
+            for (var index = 0; index < promise.Votes.Count; index++)
+            {
+                _highestVote = Ballot.Max(_highestVote, promise.Votes[index].Place.Ballot);
+            }
+        }
+    }
+
+    public void OnWon() => _expiresAt = host.Now + host.Start.Options.LeaseDuration;
+
+    /// <summary>The previous owner if it may still read under its lease; otherwise null.</summary>
+    /// <param name="executed">The ballot of the last executed slot, whose votes may not have been reported.</param>
+    public ReplicaId? FindHolder(Ballot executed)
+    {
+        var previous = Ballot.Max(_highestVote, executed);
+        return !previous.IsZero && Quorums.IndexOf(previous.Owner) is var member && _listed.Contains(member)
+            && !_promised.Contains(member) && Remaining > TimeSpan.Zero
+            ? previous.Owner
+            : null;
+    }
+}

@@ -1,0 +1,48 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Simulation.Runs;
+
+/// <summary>
+/// Adds the family <c>leases</c> to a plan: to every run that names it, and to some runs of the swarm if the protocol
+/// has <see cref="ProtocolPromises.OwnerLeases"/>. A lease matters only if its holder loses an object unknowingly, and
+/// before it is suspected. Other plans almost never cause that.
+/// </summary>
+/// <param name="random">A generator that nothing else uses, so that the rest of the plan does not change.</param>
+internal sealed class LeaseFaultGenerator(SeededRandom random, RunOptions options, ProtocolPromises promises)
+{
+    private const int SwarmShare = 5;
+    private const int MaxCuts = 24;
+
+    private bool IsNamed => options.Faults.Families.Contains(FaultPlan.Leases);
+
+    /// <summary>Whether the family must be left out of this run, or is added by <see cref="Extend"/>.</summary>
+    public bool Excludes(string family) => IsNamed && family is FaultPlan.Leases or FaultPlan.Suspensions;
+
+    public FaultPlan Extend(FaultPlan plan, TimeSpan electionTimeout)
+    {
+        if (!IsNamed && !JoinsSwarm(plan))
+        {
+            return plan;
+        }
+
+        // The pauses let the leases be renewed. A holder that can still send keeps its lease at the acceptors.
+        var cuts = new List<FaultEvent>();
+        for (var at = electionTimeout; at < FaultPlan.Horizon && cuts.Count < MaxCuts;)
+        {
+            var span = electionTimeout * (0.4 + random.NextDouble());
+            cuts.Add(new LeaderPartitionEvent(at, span, [], random.Next(3) == 0 ? CutDirection.In : CutDirection.Both));
+            at += span + (electionTimeout * (0.3 + random.NextDouble()));
+        }
+
+        plan = FaultPlanGenerator.With(plan, cuts);
+        var settings = FaultPlanGenerator.With(plan.Settings, "steal.adaptive", "off");
+        return promises.ReadModes.Contains(ReadMode.Leader)
+            ? plan with { Settings = FaultPlanGenerator.With(settings, "read", "leader"), StressesLeases = true }
+            : plan;
+    }
+
+    private bool JoinsSwarm(FaultPlan plan) => options.Faults.IsSwarm && promises.OwnerLeases
+        && plan.Focus == RunFocus.None && !plan.Used.Contains(FaultPlan.Suspensions) && random.Next(SwarmShare) == 0;
+}
