@@ -27,6 +27,7 @@ namespace Paxi.Actors.Replicas;
 /// AwaitingVote    an epoch in which it may act               Running; ChangingEpoch if earlier roles still stop
 /// Running         a new epoch, or the denial of its vote     ChangingEpoch, or AwaitingVote
 /// ChangingEpoch   the old roles to stop, and their writes    Running; AwaitingVote if its vote is denied
+///                 or the writes of IProtocol.PrepareJournal
 /// Stopping        all children to stop                       Stopped
 /// Stopped         the pause before a restart, if any         OpeningJournal
 /// Failed          the time to retry, if any                  OpeningJournal
@@ -154,7 +155,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 OnEpochChanged(changed);
                 break;
             case Persisted persisted when _phase is ChangingEpoch changing
-                && ReferenceEquals(persisted.Token, changing.Change):
+                && ReferenceEquals(persisted.Token, changing.Token):
                 StartRoles(changing.Journal, changing.Epochs, changing.Previous);
                 break;
             case Persisted:
@@ -345,8 +346,32 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         });
     }
 
+    /// <summary>Starts the roles, unless the protocol has to write to the journal first.</summary>
     /// <param name="previous">The context of the epoch that has just ended; null for any other start.</param>
     private void StartRoles(IActorRef journal, IActorRef epochs, ReplicaContext? previous)
+    {
+        IReadOnlyList<JournalWrite> writes;
+        try
+        {
+            writes = _start.Protocol.PrepareJournal(_start.Store, _epoch, _start.StateMachine);
+        }
+        catch (JournalException damage)
+        {
+            Fail(damage.Message);
+            return;
+        }
+
+        if (writes.Count == 0)
+        {
+            StartPreparedRoles(journal, epochs, previous);
+            return;
+        }
+
+        Enter(new ChangingEpoch(journal, epochs, previous, writes, $"epoch {_epoch.Number} begins"));
+        journal.Tell(new Persist(writes, writes));
+    }
+
+    private void StartPreparedRoles(IActorRef journal, IActorRef epochs, ReplicaContext? previous)
     {
         var (context, links) = _contexts.CreateForRoles(_epoch, journal, previous);
         Enter(new Running(journal, epochs, context));
@@ -458,7 +483,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         if (_phase is ChangingEpoch changing && _roles.Count == 0)
         {
             // The journal answers in order, so its answer means that all writes of the old roles are durable.
-            changing.Journal.Tell(new Persist([], changing.Change));
+            changing.Journal.Tell(new Persist([], changing.Token));
         }
 
         CompleteStopIfDone();
@@ -753,9 +778,9 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         : WithEpochs(Journal, Epochs, ReplicaState.Running, "");
 
     /// <param name="Previous">The context of the old roles, which holds what they keep for the new ones.</param>
-    /// <param name="Change">Also the token of the commit that ends this phase.</param>
+    /// <param name="Token">The token of the commit that ends this phase.</param>
     private sealed record ChangingEpoch(
-        IActorRef Journal, IActorRef Epochs, ReplicaContext Previous, EpochChanged Change, string Reason)
+        IActorRef Journal, IActorRef Epochs, ReplicaContext? Previous, object Token, string Reason)
         : WithEpochs(Journal, Epochs, ReplicaState.Starting, Reason);
 
     /// <param name="RestartAfter">Null if the replica stays stopped.</param>

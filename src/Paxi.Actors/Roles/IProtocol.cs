@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
@@ -88,6 +91,16 @@ public interface IProtocol
     /// The role that takes a <see cref="CheckpointRequest"/>; null if the journal has all that a replica has executed.
     /// </summary>
     string? CheckpointRole => null;
+
+    /// <summary>
+    /// Brings the journal to the epoch's <see cref="Epoch.Generation"/>. Before each start of the roles, the replica
+    /// commits the returned writes and calls this again, until it returns none. The replica may crash after any
+    /// commit, so each batch must record its own progress.
+    /// </summary>
+    /// <param name="stateMachine">Creates an empty state machine.</param>
+    /// <exception cref="JournalException">The journal is damaged.</exception>
+    IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<IStateMachine> stateMachine) =>
+        [];
 
     /// <summary>Rebuilds the keys that one replica's journal holds, for a backup without a quorum.</summary>
     /// <exception cref="Journal.JournalException">The journal is damaged.</exception>
