@@ -4,6 +4,7 @@ using System.CommandLine.Invocation;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
 using Paxi.Node.Backups;
+using Paxi.Node.Cli.Placements;
 using Paxi.Node.Cli.Shell;
 using Paxi.Node.Configuration;
 
@@ -118,7 +119,7 @@ internal static class PaxiCommandLine
             .. FaultSubcommands.Create(context),
             .. CheckSubcommands.Create(context),
             BackupSubcommands.Backup(context), BackupSubcommands.Restore(context), RevisionBump.Create(context),
-            QuotaSubcommand.Create(context),
+            QuotaSubcommand.Create(context), PlacementSubcommand.Create(context),
         ])
         {
             if (verb.InShell || !context.InShell)

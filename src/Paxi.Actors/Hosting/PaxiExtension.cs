@@ -4,6 +4,7 @@ using Akka.Actor;
 using Akka.Cluster;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
@@ -160,6 +161,11 @@ public sealed partial class PaxiExtension : IExtension
         });
         var store = options.Store?.Invoke() ?? Open(options, settings, quorums);
         _system.RegisterOnTermination(store.Dispose);
+        if (options is { Joins: false, Protocol.Promises.PlacementRules: true } && EpochJournal.Find(store) is null)
+        {
+            Checked(settings, () => ConfiguredPlacement.ForBootstrap(options.Protocol, settings.Ids, settings.Section));
+        }
+
         if (_system.HasExtension<Cluster>())
         {
             _actors.Start(MembershipActor.Props(_transport.Value), MembershipActor.Name, "paxi-membership");

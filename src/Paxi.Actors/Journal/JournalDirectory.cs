@@ -27,6 +27,9 @@ internal sealed class JournalDirectory : IDisposable
 
     public string Path { get; }
 
+    /// <summary>The error to report unless the journal has a placement; null if the grid is unchanged.</summary>
+    public string? GridMismatch { get; private set; }
+
     public string Database => System.IO.Path.Combine(Path, DatabaseDirectory);
 
     public string Synced => System.IO.Path.Combine(Path, SyncedFile);
@@ -37,13 +40,14 @@ internal sealed class JournalDirectory : IDisposable
     {
         try
         {
-            var isNew = !Check(path, identity);
+            var isNew = !Check(path, identity, out var gridMismatch);
             Directory.CreateDirectory(path);
             var directory = new JournalDirectory(path, Lock(path));
             try
             {
                 // Again under the lock: another process may have made it in between.
-                isNew = isNew && !Check(path, identity);
+                isNew = isNew && !Check(path, identity, out gridMismatch);
+                directory.GridMismatch = gridMismatch;
                 directory.Claim(identity, isNew);
                 return directory;
             }
@@ -69,8 +73,9 @@ internal sealed class JournalDirectory : IDisposable
     public void Dispose() => _lock.Dispose();
 
     /// <summary>True when the directory is the identity's; false when there is none yet.</summary>
-    private static bool Check(string path, JournalIdentity identity)
+    private static bool Check(string path, JournalIdentity identity, out string? gridMismatch)
     {
+        gridMismatch = null;
         if (File.Exists(path))
         {
             throw new JournalException($"{path} is a file, but the journal of {identity} needs a directory");
@@ -79,7 +84,7 @@ internal sealed class JournalDirectory : IDisposable
         var identityFile = System.IO.Path.Combine(path, IdentityFile);
         if (File.Exists(identityFile))
         {
-            CheckIdentity(path, identityFile, identity);
+            gridMismatch = CheckIdentity(path, identityFile, identity);
             return true;
         }
 
@@ -91,7 +96,8 @@ internal sealed class JournalDirectory : IDisposable
         return false;
     }
 
-    private static void CheckIdentity(string path, string identityFile, JournalIdentity identity)
+    /// <returns>See <see cref="GridMismatch"/>.</returns>
+    private static string? CheckIdentity(string path, string identityFile, JournalIdentity identity)
     {
         if (new FileInfo(identityFile).Length > LongestIdentity
             || !JournalIdentity.TryParse(File.ReadAllText(identityFile), out var found, out var format))
@@ -113,10 +119,16 @@ internal sealed class JournalDirectory : IDisposable
                 $"{path} has the journal format {format}; this program reads and writes format {JournalIdentity.Format}"));
         }
 
-        if (found.Difference(identity) is { } difference)
+        string? gridMismatch = null;
+        foreach (var (key, here, there) in found.Differences(identity))
         {
-            throw new JournalException($"{path} was written with {difference.Key} = {difference.Here}; it cannot be opened with {difference.There}");
+            var error = $"{path} was written with {key} = {here}; it cannot be opened with {there}";
+            gridMismatch = identity.IsPlacementSetting(key)
+                ? $"{error}. Start it with {here}, and change the running cluster with `paxi placement apply FILE`"
+                : throw new JournalException(error);
         }
+
+        return gridMismatch;
     }
 
     private static void CheckEmpty(string path, JournalIdentity identity)

@@ -23,8 +23,11 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
     internal string ToText() =>
         string.Create(CultureInfo.InvariantCulture, $"{Header} format={Format} replica={Replica} algorithm={Algorithm}{(Settings.Length > 0 ? " " : "")}{Settings}\n");
 
-    /// <summary>The first setting that another identity has with another value, with both values; null when there is none.</summary>
-    internal (string Key, string Here, string There)? Difference(JournalIdentity other)
+    /// <summary>Whether a placement in the journal's epoch replaces the setting.</summary>
+    internal bool IsPlacementSetting(string key) => Algorithm == "wpaxos" && key is "grid.fz" or "grid.fn";
+
+    /// <summary>The settings that another identity has with another value, with both values.</summary>
+    internal IEnumerable<(string Key, string Here, string There)> Differences(JournalIdentity other)
     {
         var (here, there) = (Pairs(Settings), Pairs(other.Settings));
         foreach (var key in here.Keys.Union(there.Keys))
@@ -33,11 +36,9 @@ public sealed record JournalIdentity(ReplicaId Replica, string Algorithm, string
             var (left, right) = (here.GetValueOrDefault(key, absent), there.GetValueOrDefault(key, absent));
             if (left != right)
             {
-                return (key, left, right);
+                yield return (key, left, right);
             }
         }
-
-        return null;
     }
 
     private static Dictionary<string, string> Pairs(string settings) => settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Paxi.Actors.Epochs;
 using RocksDbSharp;
 
 namespace Paxi.Actors.Journal;
@@ -54,6 +55,18 @@ public sealed class RocksDbJournalStore : IJournalStore
 
         _blobs = new BlobCollection(_database);
         _writer = new JournalWriter($"journal {identity.Replica}", Write, SyncMark);
+        try
+        {
+            if (_directory.GridMismatch is { } mismatch && EpochJournal.Find(this) is not { HasPlacement: true })
+            {
+                throw new JournalException(mismatch);
+            }
+        }
+        catch (JournalException)
+        {
+            Dispose();
+            throw;
+        }
     }
 
     public bool IsVolatile => false;

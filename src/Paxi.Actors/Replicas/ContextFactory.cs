@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Stamps;
 using Paxi.Actors.StateMachines;
@@ -30,7 +32,10 @@ internal sealed class ContextFactory(
     public (ReplicaContext Context, ReplicaLinks Links) CreateForEpochs(Startup startup, IActorRef journal)
     {
         var links = new ReplicaLinks(start.Self, linksActor, start.Registry, 0);
-        var context = Create(startup.Epoch, journal, links, Random.Fork($"epochs-{Starts + 1}")) with
+
+        // A joining replica does not know the placement yet, and the grid of its file may not fit the voters.
+        var rules = start.Protocol.Promises.PlacementRules ? static ids => QuorumSystem.Majority(ids) : start.Rules;
+        var context = Create(startup.Epoch, rules, journal, links, Random.Fork($"epochs-{Starts + 1}")) with
         {
             FirstStart = startup.FirstStart,
             Configured = start.Quorums.Members,
@@ -50,7 +55,7 @@ internal sealed class ContextFactory(
         start.Usage.RolesStart();
         HashedLogs.RolesStart();
         var links = new ReplicaLinks(start.Self, linksActor, start.Registry, Starts);
-        var context = Create(epoch, journal, links, Random.Fork($"start-{Starts}")) with
+        var context = Create(epoch, start.Rules, journal, links, Random.Fork($"start-{Starts}")) with
         {
             IsNextEpoch = previous is not null,
         };
@@ -68,7 +73,9 @@ internal sealed class ContextFactory(
         machine, start.Settings.GetTimeSpan("state-machine.compare-interval"),
         Random.Fork($"machine-{Starts}").NextUInt64(), () => scheduler.MonotonicClock);
 
-    private ReplicaContext Create(Epoch epoch, IActorRef journal, ILinks links, SeededRandom random)
+    private ReplicaContext Create(
+        Epoch epoch, Func<ImmutableArray<ReplicaId>, QuorumSystem> rules, IActorRef journal, ILinks links,
+        SeededRandom random)
     {
         var context = new ReplicaContext
         {
@@ -77,7 +84,7 @@ internal sealed class ContextFactory(
             Quorums = epoch is { IsJoint: false, Lineup: null, Placement: null }
                 && epoch.Voters.SequenceEqual(start.Quorums.Members)
                 ? start.Quorums
-                : epoch.Quorums(start.Rules),
+                : epoch.Quorums(rules),
             Links = links,
             Saturation = _saturation,
             Store = start.Store,
@@ -96,7 +103,7 @@ internal sealed class ContextFactory(
             HashedLogs = HashedLogs,
             JournalIdentified = tracked.Identify,
         };
-        context = epoch.IsJoint ? context with { OldQuorums = epoch.OldQuorums(start.Rules) } : context;
+        context = epoch.IsJoint ? context with { OldQuorums = epoch.OldQuorums(rules) } : context;
         return start.StateMachineOf is { } ofLog
             ? context with { StateMachineOf = log => start.Usage.Attach(ofLog(log)) }
             : context;

@@ -1,7 +1,6 @@
 using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.OwnMachines;
-using Paxi.Actors.Quorums;
 
 namespace Paxi.Actors.Replicas;
 
@@ -35,8 +34,12 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
     private bool CanCommit(HashSet<ReplicaId> available)
     {
         var quorums = context.Quorums;
-        var votes = quorums.Members.Where(available.Contains)
-            .Aggregate(VoteSet.Empty, (set, voter) => set.With(quorums.IndexOf(voter)));
+        var votes = quorums.SetOf(available);
+        if (context.Epoch.Placement is not null)
+        {
+            return context.KeyQuorums.Groups.Any(group => group.Quorums.IsPhase2Quorum(votes));
+        }
+
         var zone = context.Epoch.Members.Where(voter => voter.Zone == context.Self.Zone).ToList();
         return quorums.IsPhase2Quorum(votes)
             || (protocol.Promises.MovesObjects && 2 * zone.Count(available.Contains) > zone.Count)

@@ -18,6 +18,7 @@ public static class ProtocolCheck
         ArgumentNullException.ThrowIfNull(protocol);
         _ = Epochs.EpochOptions.Create(settings);
         protocol.Settings.Check(settings);
+        ConfiguredPlacement.Validate(protocol, settings);
         using var store = new MemoryJournalStore();
         protocol.Validate(new ReplicaContext
         {

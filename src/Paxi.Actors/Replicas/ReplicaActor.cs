@@ -337,7 +337,8 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     private void StartLinksWithoutRoles(DeploymentIdentity? identity, Epoch epoch)
     {
         var configured = new Epoch(1, _start.Quorums.Members);
-        _links.Tell(new LinksActor.StartRoles(0, 0, _start.Agreed.FingerprintIn(configured), epoch.Members)
+        var fingerprint = _start.Agreed.WithGridOf(_epoch).FingerprintIn(configured);
+        _links.Tell(new LinksActor.StartRoles(0, 0, fingerprint, epoch.Members)
         {
             Cluster = identity?.Id ?? 0,
             Guard = _guard,
@@ -375,6 +376,12 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     {
         var (context, links) = _contexts.CreateForRoles(_epoch, journal, previous);
         Enter(new Running(journal, epochs, context));
+        if (_contexts.Starts == 1
+            && ConfiguredPlacement.FindDifference(_start.Protocol, _start.Settings, _epoch) is { } difference)
+        {
+            _log.Warning("{0}", difference);
+        }
+
         _start.Position.Follow(context.StoreMonitor);
         _start.Observer.Began(_start.Self, _epoch, context.Quorums);
         _links.Tell(new LinksActor.StartRoles(

@@ -36,7 +36,7 @@ public sealed class AgreedSettings
     {
         ArgumentNullException.ThrowIfNull(epoch);
         return Hash(
-            $"{Show([.. All.Select(setting => InEpoch(setting, epoch))])} "
+            $"{Show([.. WithGridOf(epoch).All.Select(setting => InEpoch(setting, epoch))])} "
             + $"{epoch}{(epoch.Identity is { } identity ? $" {identity}" : "")}");
     }
 
@@ -87,6 +87,22 @@ public sealed class AgreedSettings
 
     /// <summary>Identifies the owner of the journal in a directory.</summary>
     public JournalIdentity Identity(ReplicaId self, string algorithm) => new(self, algorithm, Show(Durable));
+
+    /// <summary>The settings that the epoch's placement replaces, with its values; none if it has none.</summary>
+    internal static KeyValuePair<string, string>[] ReplacedIn(Epoch epoch) =>
+        epoch is { HasPlacement: true, Placement: { } placement }
+            ? [
+                new("grid.fz", placement.ZoneFaults.ToString(CultureInfo.InvariantCulture)),
+                new("grid.fn", (placement.NodeFaults ?? -1).ToString(CultureInfo.InvariantCulture)),
+            ]
+            : [];
+
+    /// <summary>The settings as they apply in the epoch, whatever grid the configuration has.</summary>
+    internal AgreedSettings WithGridOf(Epoch epoch)
+    {
+        var replaced = ReplacedIn(epoch);
+        return new(Durable, [.. All.Select(own => replaced.FirstOrDefault(other => other.Key == own.Key, own))]);
+    }
 
     public override string ToString() => Show(All);
 

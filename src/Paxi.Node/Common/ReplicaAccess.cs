@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
 
 namespace Paxi.Node.Rest;
 
@@ -9,4 +10,8 @@ namespace Paxi.Node.Rest;
 /// <param name="Admin">Whether faults may be injected.</param>
 internal sealed record ReplicaAccess(
     ReplicaId Self, string Algorithm, bool ProposesAnywhere, ImmutableArray<ReplicaId> Members, bool Admin,
-    IActorRef Replica, IActorRef Membership);
+    IActorRef Replica, IActorRef Membership)
+{
+    /// <summary>The epoch of the replica's roles; null until they have started.</summary>
+    public Func<Epoch?> Epoch { get; init; } = static () => null;
+}

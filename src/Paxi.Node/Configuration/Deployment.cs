@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Node.Configuration;
 
@@ -35,13 +37,22 @@ internal sealed class Deployment
 
     /// <summary>With the quorums of other voters than the settings have addresses of.</summary>
     /// <inheritdoc cref="Of(PaxiSettings)"/>
-    public static Deployment Of(PaxiSettings settings, ImmutableArray<ReplicaId> voters)
+    public static Deployment Of(PaxiSettings settings, ImmutableArray<ReplicaId> voters) =>
+        Of(settings, voters, settings.Section);
+
+    /// <summary>For replicas whose epoch has a placement, and which so use only the members of the quorums.</summary>
+    /// <inheritdoc cref="Of(PaxiSettings)"/>
+    public static Deployment IgnoringGrid(PaxiSettings settings) => Of(
+        settings, settings.Ids,
+        ConfigurationFactory.ParseString("grid { fz = 0, fn = -1 }").WithFallback(settings.Section));
+
+    private static Deployment Of(PaxiSettings settings, ImmutableArray<ReplicaId> voters, Config quorumSettings)
     {
         SystemConfiguration.Check(settings);
         var protocol = Checked(
             settings.Overrides.Algorithm is null ? settings.Source : "--algorithm",
             () => KnownProtocols.Find(settings.Algorithm));
-        var quorums = Checked(settings.Source, () => protocol.CreateQuorums(voters, settings.Section));
+        var quorums = Checked(settings.Source, () => protocol.CreateQuorums(voters, quorumSettings));
         var deployment = new Deployment(settings, protocol, quorums);
         Checked(settings.Source, () =>
         {
@@ -76,6 +87,10 @@ internal sealed class Deployment
         regions?.Check(Settings);
         return new Deployment(Settings, Protocol, Quorums) { Regions = regions };
     }
+
+    /// <exception cref="ConfigurationException">The voters cannot satisfy a placement rule.</exception>
+    public void CheckForBootstrap() =>
+        Checked(Settings.Source, () => ConfiguredPlacement.ForBootstrap(Protocol, Quorums.Members, Settings.Section));
 
     public IStateMachine StateMachine() => new KeyValueStore(Settings.Section.GetInt("store.max-versions"));
 

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
+using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 
 namespace Paxi.Node.Hosting;
@@ -50,7 +51,12 @@ internal sealed class AddressBook
 
     public ClusterInfo Now => _now;
 
-    public void Begin(Epoch epoch) => Publish(_now with { Epoch = epoch, Deployment = epoch.Identity?.Id ?? 0 });
+    public void Begin(Epoch epoch) => Publish(_now with
+    {
+        Epoch = epoch,
+        Deployment = epoch.Identity?.Id ?? 0,
+        Settings = _now.Settings.SetItems(AgreedSettings.ReplacedIn(epoch)),
+    });
 
     public void See(MembershipView view)
     {

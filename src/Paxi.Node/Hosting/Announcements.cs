@@ -1,5 +1,8 @@
 using System.Globalization;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Node.Configuration;
 
@@ -15,7 +18,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
 
     private bool IsSingle => replicas.Count == 1;
 
-    public void Starting()
+    public void Starting(IJournalStore journalStore)
     {
         var zones = replicas.Select(replica => replica.Id.Zone).Distinct().Count();
         var who = IsSingle
@@ -26,6 +29,7 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
             : $"journal in {(IsSingle ? NodeStores.DirectoryOf(_settings, replicas[0]) : _settings.DataDirectory)}";
         var quorums = deployment.Protocol.Promises switch
         {
+            { PlacementRules: true } when HasPlacement(journalStore) => "quorums by key prefix; see paxi placement",
             { Siblings: true } => "sloppy quorums; not linearizable",
             { MovesObjects: true } => $"a majority within a zone; above the zones {deployment.Quorums.Name}",
             _ when _settings.Algorithm is "epaxos" or "hpaxos" =>
@@ -179,4 +183,8 @@ internal sealed class Announcements(Deployment deployment, IReadOnlyList<Replica
     private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture);
 
     private static string Text(ReplicaAddress replica) => replica.Rest!.GetLeftPart(UriPartial.Authority);
+
+    private bool HasPlacement(IJournalStore store) =>
+        (Epoch.StoredIn(store) ?? ReplicaStart.ConfiguredEpoch(deployment.Protocol, _settings.Ids, _settings.Section))
+        .HasPlacement;
 }

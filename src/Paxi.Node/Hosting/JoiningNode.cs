@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
@@ -64,6 +65,13 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
 
         cancellation.ThrowIfCancellationRequested();
         var (deployment, arrival) = Plan(told, source, isRestart: kept is not null);
+        if (kept is not null && !GridOf(kept).SequenceEqual(GridOf(told)) && !CanOpenJournal(deployment))
+        {
+            // The replica has missed the first placement, and needs its old grid until it has learned that epoch.
+            var settings = told.Settings.RemoveRange(GridOf(told).Select(static pair => pair.Key));
+            (deployment, arrival) = Plan(told with { Settings = settings.AddRange(GridOf(kept)) }, source, true);
+        }
+
         output.Line($"configuration of {source}{(deployment.Settings.Admin ? ", with admin = on" : "")}");
         return await NodeHost.RunAsync(deployment, [self], arrival, output, cancellation);
     }
@@ -126,6 +134,22 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
                     .DistinctBy(static replica => replica.Id),
             ],
         };
+    }
+
+    private static IEnumerable<KeyValuePair<string, string>> GridOf(ClusterInfo info) =>
+        info.Settings.Where(static pair => pair.Key is "grid.fz" or "grid.fn");
+
+    private bool CanOpenJournal(Deployment deployment)
+    {
+        try
+        {
+            _ = NodeStores.FindEpoch(deployment, self);
+            return true;
+        }
+        catch (JournalException)
+        {
+            return false;
+        }
     }
 
     private async Task<(ClusterInfo, string)?> AskAgainAsync(

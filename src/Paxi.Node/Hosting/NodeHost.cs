@@ -34,7 +34,7 @@ public static class NodeHost
         PaxiSettings settings, ReplicaAddress self, JoinTarget? join, NodeConsole output,
         CancellationToken cancellation)
     {
-        var deployment = Deployment.Of(settings);
+        var deployment = StartingDeployment.Of(settings, [self], joins: join is not null);
         await PortCheck.CheckAsync(settings, self, output.Error, cancellation);
         var arrival = join is null ? null : await join.ArriveAsync(deployment, self, output, cancellation);
         return await RunAsync(deployment, [self], arrival, output, cancellation);
@@ -48,7 +48,7 @@ public static class NodeHost
     internal static async Task<int> RunUpAsync(
         PaxiSettings settings, Regions? regions, NodeConsole output, CancellationToken cancellation)
     {
-        var deployment = Deployment.Of(settings).In(regions);
+        var deployment = StartingDeployment.Of(settings, settings.Replicas, joins: false).In(regions);
         PortCheck.Check(settings, settings.Replicas);
         return await RunAsync(deployment, settings.Replicas, null, output, cancellation);
     }
@@ -66,7 +66,7 @@ public static class NodeHost
         deployment.Settings.Tls?.Unusable += line => output.Error($"warning: {line}");
         var stores = NodeStores.Open(deployment, replicas);
         var announce = new Announcements(deployment, replicas, output);
-        announce.Starting();
+        announce.Starting(stores[0]);
         await using var watch = CertificateWatch.Start(deployment.Settings.Tls, replicas, line => output.Error($"warning: {line}"));
         await using var supervisor = new Supervisor(output);
         cancellation = supervisor.Until(cancellation);

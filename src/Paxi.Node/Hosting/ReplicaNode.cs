@@ -381,7 +381,11 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var client = Client(system, toReplicas, "client", settings.IdsFrom(_self.Id), own);
         var local = Client(system, transport, "local-client", [_self.Id], own: null);
         var access = new ReplicaAccess(
-            _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin, _replica, _membership);
+            _self.Id, settings.Algorithm, !_deployment.Protocol.NeedsLeader, _deployment.Quorums.Members, settings.Admin,
+            _replica, _membership)
+        {
+            Epoch = () => _observer.Epoch,
+        };
         var metrics = new ReplicaMetrics(
             access, _deployment.Protocol.Promises, _requests, _store.IsVolatile ? null : NodeStores.DirectoryOf(settings, _self))
         {

@@ -22,6 +22,9 @@ internal sealed record RestAnswer(ReplicaId Id, string? Body, string? Problem)
     /// <summary>The caller lacks the permission that <see cref="Problem"/> names. Nothing was done.</summary>
     public bool IsDenied { get; init; }
 
+    /// <summary>The replica refuses the request in the cluster's current state. Nothing was done.</summary>
+    public bool IsConflict { get; init; }
+
     /// <summary>The request timed out.</summary>
     public bool IsLate { get; init; }
 
@@ -51,8 +54,23 @@ internal sealed class ReplicaApi : IDisposable
     private readonly HttpClient _client;
 
     /// <param name="client">An unused client, which this instance then owns.</param>
-    public ReplicaApi(HttpClient client) =>
-        (_client, client.Timeout, client.MaxResponseContentBufferSize) = (client, CallTimeout, MaxBodyBytes);
+    /// <param name="timeout">Null for <see cref="CallTimeout"/>.</param>
+    public ReplicaApi(HttpClient client, TimeSpan? timeout = null) =>
+        (_client, client.Timeout, client.MaxResponseContentBufferSize) = (client, timeout ?? CallTimeout, MaxBodyBytes);
+
+    /// <summary>Asks one replica after another, until one does not forbid the request.</summary>
+    public static async Task<RestAnswer> AskUntilAllowedAsync(
+        IReadOnlyList<ReplicaId> replicas, Func<ReplicaId, Task<RestAnswer>> ask)
+    {
+        for (var index = 0; ; index++)
+        {
+            var answer = await ask(replicas[index]);
+            if (!answer.IsForbidden || index == replicas.Count - 1)
+            {
+                return answer;
+            }
+        }
+    }
 
     /// <summary>Queries all replicas concurrently. The answers are in the order of the replicas.</summary>
     /// <exception cref="DeniedException">All reachable replicas deny the request.</exception>
@@ -68,7 +86,20 @@ internal sealed class ReplicaApi : IDisposable
     /// <param name="replica">The replica to query.</param>
     /// <param name="path">Path and query, escaped.</param>
     /// <exception cref="OperationCanceledException">The caller's own cancellation.</exception>
-    public async Task<RestAnswer> GetAsync(ReplicaAddress replica, string path, CancellationToken cancellation)
+    public Task<RestAnswer> GetAsync(ReplicaAddress replica, string path, CancellationToken cancellation) =>
+        SendAsync(replica, rest => _client.GetAsync(new Uri(rest, path), cancellation), cancellation);
+
+    /// <inheritdoc cref="GetAsync"/>
+    public async Task<RestAnswer> PostAsync(
+        ReplicaAddress replica, string path, string json, CancellationToken cancellation)
+    {
+        using var body = new StringContent(json, Encoding.UTF8, "application/json");
+        return await SendAsync(
+            replica, rest => _client.PostAsync(new Uri(rest, path), body, cancellation), cancellation);
+    }
+
+    private async Task<RestAnswer> SendAsync(
+        ReplicaAddress replica, Func<Uri, Task<HttpResponseMessage>> send, CancellationToken cancellation)
     {
         if (replica.Rest is null)
         {
@@ -77,7 +108,7 @@ internal sealed class ReplicaApi : IDisposable
 
         try
         {
-            using var response = await _client.GetAsync(new Uri(replica.Rest, path), cancellation);
+            using var response = await send(replica.Rest);
             var body = await response.Content.ReadAsStringAsync(cancellation);
             return response.IsSuccessStatusCode
                 ? new RestAnswer(replica.Id, body, null)
@@ -88,13 +119,14 @@ internal sealed class ReplicaApi : IDisposable
                 : new RestAnswer(replica.Id, null, Refusal(response.StatusCode, body))
                 {
                     IsForbidden = response.StatusCode == HttpStatusCode.Forbidden,
+                    IsConflict = response.StatusCode == HttpStatusCode.Conflict,
                     IsUndecided = response.StatusCode >= HttpStatusCode.InternalServerError,
                 };
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             return new RestAnswer(replica.Id, null, string.Create(
-                CultureInfo.InvariantCulture, $"no answer within {CallTimeout.TotalSeconds} s"))
+                CultureInfo.InvariantCulture, $"no answer within {_client.Timeout.TotalSeconds} s"))
             {
                 IsLate = true,
                 IsUndecided = true,
@@ -117,7 +149,7 @@ internal sealed class ReplicaApi : IDisposable
     {
         var line = body.Split('\n', 2)[0].Trim();
         return line.Length > 0
-            ? ValueText.Show(Encoding.UTF8.GetBytes(line), 200)
+            ? ValueText.Show(Encoding.UTF8.GetBytes(line), status == HttpStatusCode.Conflict ? 1000 : 200)
             : string.Create(CultureInfo.InvariantCulture, $"HTTP status {(int)status}");
     }
 

@@ -21,9 +21,10 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
     public static bool Serves(string segment) => segment is "members";
 
-    /// <summary>Whether a request for it changes the voters or the leader.</summary>
+    /// <summary>Whether a request for it changes the voters, the leader or the placement.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment)
-        && (path.Parameter("add") ?? path.Parameter("remove") ?? path.Parameter(LeaderTransfer.Parameter)) is not null;
+        && (path.Parameter("add") ?? path.Parameter("remove") ?? path.Parameter(LeaderTransfer.Parameter)
+            ?? path.Parameter(PlacementEndpoint.Parameter)) is not null;
 
     /// <summary>Why <c>paxi.epochs.changes</c> forbids changes by this caller; null if it allows them.</summary>
     public static string? WhyForbidden(HttpContext context, MemberChangeAccess changes) =>

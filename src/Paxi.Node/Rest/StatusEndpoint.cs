@@ -110,6 +110,7 @@ internal sealed class StatusEndpoint(ReplicaAccess access, ReplicaMetrics? metri
                 role => (IReadOnlyDictionary<string, string>)role.Values.ToDictionary(StringComparer.Ordinal)))
         {
             Leaderless = ClusterOrder.IsLeaderless(access.Algorithm),
+            Placement = access.Epoch()?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
         };
     }
 }
@@ -130,6 +131,10 @@ internal sealed record NodeStatus(
     /// <summary>Whether the protocol has no leader, for clients that do not know the protocol.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Leaderless { get; init; }
+
+    /// <summary>Null unless the epoch has one. In a joint epoch, this is the new placement.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public PlacementDocument? Placement { get; init; }
 }
 
 internal sealed record MemberStatus(string Id, string Cluster, bool Reachable);

@@ -15,7 +15,8 @@ namespace Paxi.Node.Rest;
 /// <param name="accessGuard">Null if access control is off.</param>
 internal sealed class RestHandler(
     KeyValueEndpoint store, AdminEndpoint admin, MembersEndpoint members, OwnerEndpoint owner, StatusEndpoint status,
-    BrowserGuard browserGuard, KeysEndpoint lists, QuotaEndpoint quota, AccessGuard? accessGuard)
+    BrowserGuard browserGuard, KeysEndpoint lists, QuotaEndpoint quota, PlacementEndpoint placement,
+    AccessGuard? accessGuard)
 {
     /// <param name="access">The replica that serves the requests.</param>
     /// <param name="settings">The settings of the cluster.</param>
@@ -38,6 +39,7 @@ internal sealed class RestHandler(
         BrowserGuard.Of(settings),
         new KeysEndpoint(access),
         new QuotaEndpoint(access, MemberChanges.Read(settings.Section)),
+        new PlacementEndpoint(access, settings.Section),
         security.Guard);
 
     /// <summary>Set by a node before the first request.</summary>
@@ -128,6 +130,8 @@ internal sealed class RestHandler(
             Route.Health or Route.Status => status.HandleAsync(context, path),
             Route.Members when ClusterInfo is not null && ClusterInfoEndpoint.Serves(context.Request, path) =>
                 ClusterInfo.HandleAsync(context),
+            Route.Members or Route.ChangeMembers when PlacementEndpoint.Serves(path) =>
+                placement.HandleAsync(context, path),
             Route.Members or Route.ChangeMembers => members.HandleAsync(context, path),
             Route.ChangeQuota => quota.HandleAsync(context, path),
             Route.Keys => lists.HandleAsync(context, path),

@@ -85,7 +85,8 @@ internal static class SettingsCheck
                 return Unknown($"paxi.{prefix}", key, reference.Items.Keys);
             }
 
-            if (ReplicaSections.Contains(path) && HoconValues.IsNull(value))
+            // PlacementSettings checks the list of rules.
+            if (path == "placement" || (ReplicaSections.Contains(path) && HoconValues.IsNull(value)))
             {
                 continue;
             }

@@ -171,18 +171,10 @@ internal static class MemberSubcommands
     /// Sends the request to one replica after another until one does not forbid it. Each accepts it from its own
     /// machine, and only the replicas know which of them is local.
     /// </summary>
-    public static async Task<RestAnswer> AskAsync(
-        IClusterAccess cluster, IReadOnlyList<ReplicaId> replicas, string path, CancellationToken cancellation)
-    {
-        for (var index = 0; ; index++)
-        {
-            var answer = await cluster.Rest.GetAsync(cluster.Settings.Find(replicas[index]), path, cancellation);
-            if (!answer.IsForbidden || index == replicas.Count - 1)
-            {
-                return answer;
-            }
-        }
-    }
+    public static Task<RestAnswer> AskAsync(
+        IClusterAccess cluster, IReadOnlyList<ReplicaId> replicas, string path, CancellationToken cancellation) =>
+        ReplicaApi.AskUntilAllowedAsync(
+            replicas, replica => cluster.Rest.GetAsync(cluster.Settings.Find(replica), path, cancellation));
 
     private static async Task<int> WaitAsync(
         CliContext context, Verb verb, IClusterAccess cluster, ReplicaId driver, ReplicaId[] removed, bool isJson,

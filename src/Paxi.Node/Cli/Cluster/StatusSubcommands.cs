@@ -61,6 +61,10 @@ internal static class StatusSubcommands
             else
             {
                 StatusScreen.Print(context, status);
+                if (quorum is null && QuorumCheck.Of(all, cluster.Settings.Section) is { Prefixes.Count: > 0 } lacking)
+                {
+                    context.Out.WriteLine($"\n{Styled.Wrap(context, lacking.Summary)}");
+                }
             }
 
             if (quorum is null)

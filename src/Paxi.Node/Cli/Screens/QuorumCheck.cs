@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors;
+using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 
 namespace Paxi.Node.Cli;
@@ -10,12 +11,19 @@ namespace Paxi.Node.Cli;
 /// <param name="Summary">One line for the user.</param>
 internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
 {
+    /// <summary>The prefixes of the rules that lack a quorum. That of the default rule is empty.</summary>
+    public IReadOnlyList<string> Prefixes { get; init; } = [];
+
     public int Status => HasQuorum switch
     {
         true => ExitStatus.Good,
         false => ExitStatus.Failed,
         null => ExitStatus.Undecided,
     };
+
+    /// <summary>How messages refer to the keys of a rule.</summary>
+    public static string NameOf(string prefix) =>
+        prefix.Length == 0 ? "keys without a rule" : $"keys under \"{ValueText.Escape(prefix)}\"";
 
     /// <param name="settings">The section <c>paxi</c>, which has the quorum settings.</param>
     public static QuorumCheck Of(ClusterStatus status, Config settings)
@@ -48,6 +56,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
     private static QuorumCheck Of(ClusterStatus status, ReplicaLine newest, IProtocol protocol, Config settings)
     {
         var (voters, inSync) = (Ids(newest.Voters), Ids(newest.Needed));
+        var placement = newest.Status?.Placement?.ToPlacement();
+        var rules = placement?.Rules.Add(placement.Default)
+            .Select(rule => (rule.Prefix, Quorums: placement.QuorumsOf(rule, voters))).ToArray() ?? [];
         var running = status.Replicas.Where(replica => replica.IsIntact && voters.Contains(replica.Id)).ToArray();
 
         // This command may reach both sides of a partition, so two voters count together only if each hears the other.
@@ -70,12 +81,26 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
         var unasked = voters.Except(asked).ToArray();
         return unasked.Length > 0 && IsEnough([.. available, .. unasked])
             ? Unknown($"the configuration has no http-address for {string.Join(", ", unasked)}")
+            : rules.Length > 1 ? Lacking(rules, views, count)
             : new(false, $"no quorum: {count}");
 
         // A majority of all voters maintains the in-sync replica set, and the protocol runs on that set.
-        bool IsEnough(HashSet<ReplicaId> replicas) => inSync.IsEmpty
-            ? protocol.HasQuorum(voters, replicas, settings)
+        bool IsEnough(HashSet<ReplicaId> replicas) =>
+            placement is not null ? rules.All(rule => rule.Quorums.HasBothQuorums(replicas))
+            : inSync.IsEmpty ? protocol.HasQuorum(voters, replicas, settings)
             : 2 * replicas.Count > voters.Length && protocol.HasQuorum(inSync, replicas, settings);
+    }
+
+    /// <summary>A rule whose quorum is on any side of a partition still serves the clients on that side.</summary>
+    private static QuorumCheck Lacking(
+        (string Prefix, QuorumSystem Quorums)[] rules, HashSet<ReplicaId>[] views, string count)
+    {
+        var prefixes = rules.Where(rule => !views.Any(rule.Quorums.HasBothQuorums))
+            .Select(static rule => rule.Prefix).ToArray();
+        var affected = prefixes.Length == 0
+            ? "every prefix has a quorum, but not on the same side of the partition"
+            : $"affected: {string.Join(", ", prefixes.Select(NameOf))}";
+        return new(false, $"no quorum: {count}; {affected}") { Prefixes = prefixes };
     }
 
     private static bool Hears(ReplicaLine replica, ReplicaLine peer) =>

@@ -147,6 +147,11 @@ internal static class StatusScreen
             {
                 json.WritePropertyName("quorum");
                 System.Text.Json.JsonSerializer.Serialize(json, check.HasQuorum);
+                if (status.NewestEpoch?.Status?.Placement is { Rules.Length: > 0 })
+                {
+                    json.WritePropertyName("prefixes_without_quorum");
+                    System.Text.Json.JsonSerializer.Serialize(json, check.Prefixes);
+                }
             }
 
             json.WriteStartArray("replicas");

@@ -112,7 +112,8 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
         Argument { Name: "KEY" } => _keys.Select(ShellWords.Quote),
         Argument argument when argument.ValueType == typeof(ReplicaId) || argument.ValueType == typeof(ReplicaId[]) => Ids,
         Option { Name: "--id" } => Ids,
-        Option option => option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty).Select(item => item.Label),
+        Option or Argument { Name: "ACTION" } =>
+            symbol.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty).Select(item => item.Label),
         _ => [],
     };
 

@@ -1,0 +1,67 @@
+using System.Text.Json;
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Node.Configuration;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Cli.Placements;
+
+/// <summary>The placement of a running cluster, as its replicas report it.</summary>
+/// <param name="Status">The answer with the newest epoch.</param>
+/// <param name="Drivers">The voters that gave this answer, and so can drive a change.</param>
+/// <param name="Outdated">The voters that run a release without placement rules.</param>
+internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Drivers, ReplicaId[] Outdated)
+{
+    /// <exception cref="NoAnswerException">No replica reports a placement. The message says why.</exception>
+    public static async Task<ClusterPlacement> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
+    {
+        var answers = await cluster.Rest.GetAllAsync(
+            cluster.Settings.Replicas, static _ => PlacementEndpoint.ReadPath, cancellation);
+
+        // Earlier releases ignore the parameter, and list the voters.
+        var outdated = answers
+            .Where(static answer => answer.Body?.StartsWith("epoch ", StringComparison.Ordinal) == true)
+            .Select(static answer => answer.Id).ToArray();
+        var reports = answers.Where(static answer => answer.Body is not null)
+            .Select(static answer => (answer.Id, Status: PlacementStatus.Parse(answer.Body!)))
+            .Where(static report => report.Status is not null)
+            .ToDictionary(static report => report.Id, static report => report.Status!);
+        if (reports.Values.MaxBy(static status => status.Epoch) is not { } newest)
+        {
+            throw new NoAnswerException(answers.FirstOrDefault(static answer => answer.IsConflict)?.Problem
+                ?? (outdated.Length > 0 ? UpgradeFirst(outdated)
+                    : $"no replica answers ({answers[0].Id}: {answers[0].Problem ?? "not a Paxi replica"})"));
+        }
+
+        if (reports.Values.Select(static status => status.ClusterId).OfType<string>().Distinct().Count() > 1)
+        {
+            throw new NoAnswerException("the replicas belong to more than one cluster; run `paxi status`");
+        }
+
+        var voters = newest.Current.Read().Voters;
+        return new ClusterPlacement(
+            newest, [.. voters.Where(voter => reports.GetValueOrDefault(voter)?.Epoch == newest.Epoch)],
+            [.. outdated.Intersect(voters)]);
+    }
+
+    /// <summary>Why no change can begin now; null if one can be requested.</summary>
+    public string? FindObstacle() => Outdated.Length > 0 ? UpgradeFirst(Outdated)
+        : Status.Next is not null ? "another change is in progress; try again when `paxi placement` no longer shows it"
+        : Drivers.Length == 0 ? "no voter answers; run `paxi status`"
+        : null;
+
+    /// <summary>Waits for the outcome. A replica may accept the request only from its own machine.</summary>
+    public async Task<RestAnswer> ChangeAsync(IClusterAccess cluster, Placement wanted, CancellationToken cancellation)
+    {
+        var timeout = PlacementEndpoint.TimeoutOf(cluster.Settings.Section) + ReplicaApi.CallTimeout;
+        using var api = new ReplicaApi(cluster.CreateHttpClient(), timeout);
+        var path = $"/members?{PlacementEndpoint.Parameter}={Answers.Number(Status.Epoch)}";
+        var body = JsonSerializer.Serialize(PlacementDocument.Of(wanted), PlacementDocument.Json);
+        return await ReplicaApi.AskUntilAllowedAsync(
+            Drivers, driver => api.PostAsync(cluster.Settings.Find(driver), path, body, cancellation));
+    }
+
+    private static string UpgradeFirst(ReplicaId[] outdated) =>
+        $"{string.Join(", ", outdated)} {(outdated.Length == 1 ? "runs" : "run")} an earlier release without placement "
+        + "rules; upgrade every replica first";
+}

@@ -1,0 +1,128 @@
+using System.Text.Json;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Cli.Placements;
+
+/// <summary>One run of <c>paxi placement apply</c>.</summary>
+internal sealed class PlacementApply(CliContext context, IClusterAccess cluster, PlacementFile file)
+{
+    public const string WeakerOption = "--allow-weaker";
+
+    private const string MayComplete = "the change may still complete; run `paxi placement` to check";
+
+    public bool IsDryRun { get; init; }
+
+    public bool AllowsWeaker { get; init; }
+
+    public bool IsJson { get; init; }
+
+    public async Task<int> RunAsync(CancellationToken cancellation)
+    {
+        var found = await ClusterPlacement.ReadAsync(cluster, cancellation);
+        var (voters, current) = found.Status.Current.Read();
+        var wanted = file.ApplyTo(current, voters);
+        if (wanted != current && found.Status.Next?.Read().Placement == wanted)
+        {
+            return Fail(ExitStatus.Undecided, $"this placement is already being applied; {MayComplete}");
+        }
+
+        if (found.FindObstacle() is { } obstacle)
+        {
+            return Fail(ExitStatus.Failed, obstacle);
+        }
+
+        var changes = Describe(current, wanted, found.Status.Stored);
+        if (IsDryRun || changes.Count == 0)
+        {
+            return Report(found.Status, changes, IsDryRun ? PlacedVoters.Of(voters, wanted) : null);
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        try
+        {
+            var answer = await found.ChangeAsync(cluster, wanted, cancellation);
+            return answer.Body is { } body && PlacementStatus.Parse(body) is { } status ? Report(status, changes, null)
+                : answer is { Problem: { } refusal, IsUndecided: false } ? Fail(ExitStatus.Failed, refusal)
+                : Fail(ExitStatus.Undecided, $"{answer.Problem ?? "the answer cannot be read"}; {MayComplete}");
+        }
+        catch (OperationCanceledException)
+        {
+            return Fail(ExitStatus.Undecided, $"interrupted; {MayComplete}");
+        }
+    }
+
+    /// <summary>A line for each difference; none if the cluster already has this placement.</summary>
+    private List<string> Describe(Placement current, Placement wanted, bool isStored)
+    {
+        var changes = PrefixChange.Between(current, wanted);
+        CheckDurability([.. changes.Where(static change => change.Weakens)]);
+        List<string> lines = [.. changes.Select(static change => change.ToString())];
+        if (current.NodeFaults != wanted.NodeFaults)
+        {
+            lines.Add($"all keys: fn = {current.NodeFaults ?? -1} -> fn = {wanted.NodeFaults ?? -1}");
+        }
+
+        if (!isStored)
+        {
+            lines.Add("first placement: afterwards, replicas of release 0.3.0 or earlier cannot take part");
+        }
+
+        return lines;
+    }
+
+    private void CheckDurability(PrefixChange[] weaker)
+    {
+        if (!AllowsWeaker && Array.Find(weaker, change => !file.StatesZoneFaults(change.Prefix)) is { } omitted)
+        {
+            throw new ConfigurationException(
+                $"the file gives no fz for {omitted.Keys}, which would lower it from {omitted.Old.ZoneFaults} to "
+                + $"{omitted.New.ZoneFaults}; list that prefix with its fz, or add {WeakerOption}");
+        }
+
+        foreach (var change in weaker)
+        {
+            context.Error.WriteLine($"warning: the file lowers the fz of {change.Keys} from {change.Old.ZoneFaults} "
+                + $"to {change.New.ZoneFaults}, so their writes survive the loss of fewer zones");
+        }
+    }
+
+    private int Report(PlacementStatus status, List<string> changes, PlacedVoters? proposal)
+    {
+        if (IsJson)
+        {
+            JsonLine.Print(context.Out, json =>
+            {
+                PlacementScreen.WriteJson(json, status);
+                PlacementScreen.WriteJson(json, "proposed", proposal);
+                json.WriteBoolean("changed", !IsDryRun && changes.Count > 0);
+                json.WritePropertyName("changes");
+                JsonSerializer.Serialize(json, changes);
+            });
+            return ExitStatus.Good;
+        }
+
+        foreach (var line in changes.DefaultIfEmpty("The cluster already has this placement.").Append(""))
+        {
+            context.Out.WriteLine(Styled.Wrap(context, line));
+        }
+
+        if (proposal is null)
+        {
+            PlacementScreen.Print(context, status);
+        }
+        else
+        {
+            PlacementScreen.PrintProposal(context, proposal);
+        }
+
+        return ExitStatus.Good;
+    }
+
+    private int Fail(int status, string reason)
+    {
+        context.Error.WriteLine($"{context.NameOf(PlacementSubcommand.Name)}: {reason}");
+        return status;
+    }
+}

@@ -1,0 +1,25 @@
+using Paxi.Actors.Epochs;
+
+namespace Paxi.Node.Cli.Placements;
+
+/// <summary>The keys with a prefix get another rule. Either rule may belong to a shorter prefix.</summary>
+internal sealed record PrefixChange(string Prefix, PlacementRule Old, PlacementRule New)
+{
+    /// <summary>Whether their writes survive the loss of fewer zones afterwards.</summary>
+    public bool Weakens => New.ZoneFaults < Old.ZoneFaults;
+
+    public string Keys => QuorumCheck.NameOf(Prefix);
+
+    public static PrefixChange[] Between(Placement old, Placement @new) =>
+    [
+        .. old.Rules.Concat(@new.Rules).Select(static rule => rule.Prefix).Distinct().Order(StringComparer.Ordinal)
+            .Append("").Select(prefix => new PrefixChange(prefix, old.RuleOf(prefix), @new.RuleOf(prefix)))
+            .Where(static change => change.Old != change.New),
+    ];
+
+    public override string ToString() => $"{Keys}: {Show(Old)} -> {Show(New)}"
+        + (Old.Prefix != Prefix ? " (rule added)" : New.Prefix != Prefix ? " (rule removed)" : "");
+
+    private static string Show(PlacementRule rule) =>
+        $"{(rule.Zones.IsEmpty ? "all zones" : $"zones = [{string.Join(", ", rule.Zones)}]")}, fz = {rule.ZoneFaults}";
+}

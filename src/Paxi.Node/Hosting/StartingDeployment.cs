@@ -1,0 +1,37 @@
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Quorums;
+using Paxi.Node.Configuration;
+
+namespace Paxi.Node.Hosting;
+
+/// <summary>Checks the configuration file of replicas that are about to start.</summary>
+internal static class StartingDeployment
+{
+    /// <summary>Accepts an impossible grid or rule only if the journals have a placement that replaces it.</summary>
+    /// <param name="joins">Whether the replicas get their rules from a running cluster.</param>
+    /// <inheritdoc cref="Deployment.Of(PaxiSettings)" path="/exception"/>
+    public static Deployment Of(PaxiSettings settings, IEnumerable<ReplicaAddress> replicas, bool joins)
+    {
+        try
+        {
+            var deployment = Deployment.Of(settings);
+            if (!joins)
+            {
+                deployment.CheckForBootstrap();
+            }
+
+            return deployment;
+        }
+        catch (ConfigurationException fault) when (fault.InnerException is QuorumException
+            && KnownProtocols.Named(settings.Algorithm) is { Promises.PlacementRules: true })
+        {
+            var deployment = Deployment.IgnoringGrid(settings);
+            if (replicas.All(replica => NodeStores.FindEpoch(deployment, replica) is { HasPlacement: true }))
+            {
+                return deployment;
+            }
+
+            throw;
+        }
+    }
+}

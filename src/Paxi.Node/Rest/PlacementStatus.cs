@@ -1,0 +1,63 @@
+using System.Text.Json;
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+
+namespace Paxi.Node.Rest;
+
+/// <summary>A <see cref="PlacementRule"/> as JSON.</summary>
+internal sealed record RuleDocument(string Prefix, ushort[] Zones, int Fz);
+
+/// <summary>A <see cref="Placement"/> as JSON. The values have the same meaning as in the configuration.</summary>
+internal sealed record PlacementDocument(int Fz, int Fn, RuleDocument?[] Rules)
+{
+    public static readonly JsonSerializerOptions Json = new()
+    {
+        PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+        RespectNullableAnnotations = true,
+        RespectRequiredConstructorParameters = true,
+    };
+
+    public static PlacementDocument Of(Placement placement) => new(
+        placement.ZoneFaults, placement.NodeFaults ?? -1,
+        [.. placement.Rules.Select(static rule => new RuleDocument(rule.Prefix, [.. rule.Zones], rule.ZoneFaults))]);
+
+    /// <exception cref="ArgumentException">The rules are invalid.</exception>
+    public Placement ToPlacement() => new(Fz, Fn == -1 ? null : Fn, Rules.Select(static rule => rule is null
+        ? throw new ArgumentException("a rule is null")
+        : new PlacementRule(rule.Prefix, rule.Zones, rule.Fz)));
+}
+
+/// <summary>The answer of <see cref="PlacementEndpoint.ReadPath"/>.</summary>
+/// <param name="Current">What the cluster guarantees now. In a joint epoch, this is the old side.</param>
+/// <param name="Next">The new side of a joint epoch; otherwise null.</param>
+/// <param name="Stored">Whether the epoch has the placement. Otherwise it is the grid of the configuration.</param>
+/// <param name="OwnerLeases">Whether owners serve reads in the mode <c>leader</c> under a lease.</param>
+internal sealed record PlacementStatus(
+    long Epoch, string? ClusterId, PlacedVoters Current, PlacedVoters? Next, bool Stored, bool OwnerLeases)
+{
+    /// <summary>Null if the text is not a valid status.</summary>
+    public static PlacementStatus? Parse(string text)
+    {
+        try
+        {
+            var status = JsonSerializer.Deserialize<PlacementStatus>(text, PlacementDocument.Json);
+            _ = status?.Current.Read();
+            _ = status?.Next?.Read();
+            return status;
+        }
+        catch (Exception fault) when (fault is JsonException or ArgumentException or FormatException)
+        {
+            return null;
+        }
+    }
+}
+
+/// <summary>One side of an epoch as JSON.</summary>
+internal sealed record PlacedVoters(string[] Voters, PlacementDocument Placement)
+{
+    public static PlacedVoters Of(IEnumerable<ReplicaId> voters, Placement placement) =>
+        new([.. voters.Select(static voter => voter.ToString())], PlacementDocument.Of(placement));
+
+    public (ReplicaId[] Voters, Placement Placement) Read() =>
+        ([.. Voters.Select(static voter => ReplicaId.Parse(voter))], Placement.ToPlacement());
+}
