@@ -10,7 +10,7 @@ internal static class Responses
 {
     public static ByteString Bytes(string key) => UnsafeByteOperations.UnsafeWrap(Encoding.UTF8.GetBytes(key));
 
-    public static KeyValue Of(StoreEntry entry) => new()
+    public static Messages.KeyValue Of(StoreEntry entry) => new()
     {
         Key = Bytes(entry.Key),
         Value = UnsafeByteOperations.UnsafeWrap(entry.Value),
@@ -39,7 +39,8 @@ internal static class Responses
     public static WatchEvent Of(KeyChange change) => new()
     {
         Kind = change.Entry is null ? WatchEvent.Types.Kind.Delete : WatchEvent.Types.Kind.Put,
-        Kv = change.Entry is { } entry ? Of(entry) : new KeyValue { Key = Bytes(change.Key), ModRevision = change.Revision },
+        Kv = change.Entry is { } entry ? Of(entry)
+            : new() { Key = Bytes(change.Key), ModRevision = change.Revision },
         PrevKv = change.Previous is { } previous ? Of(previous) : null,
     };
 

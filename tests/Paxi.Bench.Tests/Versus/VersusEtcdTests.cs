@@ -94,7 +94,7 @@ public sealed class VersusEtcdTests
         var watcher = new WatchPart.Watcher(10, Turns.NewHistogram());
         foreach (var revision in (long[])[11, 12, 12, 15])
         {
-            var change = new WatchEvent { Kv = new KeyValue { ModRevision = revision, Value = value } };
+            var change = new WatchEvent { Kv = new() { ModRevision = revision, Value = value } };
             watcher.Receive(new WatchResponse { Events = { change } });
         }
 

@@ -6,7 +6,6 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
 using Paxi.TestKit;
 using Xunit;
@@ -18,18 +17,22 @@ internal sealed class TestCluster : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    private readonly SortedDictionary<ReplicaId, ReplicaNode> _nodes = [];
+    private readonly SortedDictionary<int, ReplicaNode> _nodes = [];
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(15) };
 
-    public TestCluster(int nodes, string paxi = "", string akka = "", string host = "127.0.0.1", int? lastPort = null)
+    /// <param name="zoneSize">The nodes fill one zone after another.</param>
+    public TestCluster(
+        int nodes, string paxi = "", string akka = "", string host = "127.0.0.1", int? lastPort = null,
+        int zoneSize = int.MaxValue)
     {
         int[] ports = [.. FreePorts.Take(2 * nodes)];
         ports[nodes - 1] = lastPort ?? ports[nodes - 1];
         var text = new StringBuilder("paxi {\n admin = on\n").AppendLine(paxi);
         for (var node = 1; node <= nodes; node++)
         {
-            text.AppendLine(CultureInfo.InvariantCulture, $" address.\"1.{node}\" = \"akka.tcp://paxi@{host}:{ports[node - 1]}\"");
-            text.AppendLine(CultureInfo.InvariantCulture, $" http-address.\"1.{node}\" = \"http://{host}:{ports[nodes + node - 1]}\"");
+            var id = $"{((node - 1) / zoneSize) + 1}.{((node - 1) % zoneSize) + 1}";
+            text.AppendLine(CultureInfo.InvariantCulture, $" address.\"{id}\" = \"akka.tcp://paxi@{host}:{ports[node - 1]}\"");
+            text.AppendLine(CultureInfo.InvariantCulture, $" http-address.\"{id}\" = \"http://{host}:{ports[nodes + node - 1]}\"");
         }
 
         File.WriteAllText(ConfigurationFile, text.AppendLine("}").AppendLine(akka).ToString());
@@ -48,7 +51,7 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public ConnectionBudget? Budget { get; init; }
 
-    public ReplicaNode this[int node] => _nodes[Id(node)];
+    public ReplicaNode this[int node] => _nodes[node];
 
     public static ReplicaId Id(int node) => new(1, (ushort)node);
 
@@ -57,11 +60,11 @@ internal sealed class TestCluster : IAsyncDisposable
     /// <summary>Nodes whose file differs from that of the others.</summary>
     public async Task StartAsync(PaxiSettings settings, params int[] nodes)
     {
-        var deployment = Deployment.Of(settings);
-        foreach (var id in nodes.Select(Id))
+        var deployment = StartingDeployment.Of(settings, nodes.Select(AddressOf), joins: false);
+        foreach (var node in nodes)
         {
-            var self = Settings.Find(id);
-            _nodes[id] = new ReplicaNode(
+            var self = AddressOf(node);
+            _nodes[node] = new ReplicaNode(
                 deployment, self, NodeStores.Open(deployment, [self])[0], null, Console, Budget);
         }
 
@@ -72,7 +75,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task AbortAsync(int node)
     {
         var gone = this[node];
-        _nodes.Remove(Id(node));
+        _nodes.Remove(node);
         ((Akka.Actor.ExtendedActorSystem)gone.System).Abort();
         await gone.System.WhenTerminated;
         await gone.DisposeAsync();
@@ -81,7 +84,7 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task StopAsync(int node)
     {
         var gone = this[node];
-        _nodes.Remove(Id(node));
+        _nodes.Remove(node);
         await gone.StopAsync();
         await gone.DisposeAsync();
     }
@@ -104,7 +107,7 @@ internal sealed class TestCluster : IAsyncDisposable
         {
             if (clock.Elapsed >= Patience)
             {
-                var views = await Task.WhenAll(_nodes.Keys.Select(id => DescribeAsync(id.Node)));
+                var views = await Task.WhenAll(_nodes.Keys.Select(DescribeAsync));
                 Assert.Fail($"not within {Patience.TotalSeconds} s: {what}\n{string.Join('\n', views)}\n{Console}");
             }
 
@@ -166,7 +169,9 @@ internal sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    private Uri Place(int node, string path) => new(Settings.Find(Id(node)).Rest!, "/" + path);
+    private ReplicaAddress AddressOf(int node) => Settings.Find(Settings.Ids.Order().ElementAt(node - 1));
+
+    private Uri Place(int node, string path) => new(AddressOf(node).Rest!, "/" + path);
 }
 
 /// <summary>Remembers what was said.</summary>

@@ -111,7 +111,8 @@ public sealed class RestFixture : IAsyncLifetime
         var handler = new RestHandler(
             new KeyValueEndpoint(client, read, hasSlots: true), new AdminEndpoint(access, client), new MembersEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Local), new OwnerEndpoint(access),
             new StatusEndpoint(access), new BrowserGuard(["replica-1.example"]), new KeysEndpoint(access),
-            new QuotaEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Off), security.Guard)
+            new QuotaEndpoint(access, admin ? MemberChangeAccess.On : MemberChangeAccess.Off),
+            new PlacementEndpoint(access, Actors.Configuration.Reference.Section()), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),
             Journal = new JournalEndpoint(_system, _replica!, new MemoryJournalStore(), new(access.Self, "paxos")),

@@ -198,7 +198,7 @@ public sealed class EtcdLimitsTests(EtcdCluster cluster) : IDisposable
     private static ByteString Value(int first, int bytes) => ByteString.CopyFrom([(byte)first, .. new byte[bytes - 1]]);
 
     /// <summary>The first byte of each value.</summary>
-    private static string Show(IEnumerable<KeyValue> entries) =>
+    private static string Show(IEnumerable<Mvccpb.KeyValue> entries) =>
         string.Join(' ', entries.Select(static entry => entry.Value[0]));
 
     private static RangeRequest Prefix(string prefix) =>
