@@ -45,7 +45,7 @@ export function simulate(directory, signal) {
   return Promise.all([
     dotnet('test', TESTS, '--filter', 'StepExportTests.A_run_that_fails'),
     ...RUNS.map(run => dotnet(PAXI, 'simulate', '--algorithm', run.algorithm, '--zones', run.zones, '--nodes', run.nodes,
-      '--seeds', `${run.first}..${run.last}`, '--ops', 100, '--clients', 6, '--steps', directory)),
+      '--seeds', `${run.first}..${run.last}`, '--ops', 100, '--clients', 6, '--set', 'placement = []', '--steps', directory)),
   ]).then(problems => problems.flat())
 }
 

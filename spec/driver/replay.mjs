@@ -55,6 +55,7 @@ export function read(path) {
   })
   if (!WORDS[run.algorithm]) throw new Error(`${path}: the algorithm is ${run.algorithm}; it may be paxos or wpaxos`)
   if (run.replicas < run.zones * run.nodes) throw new Error(`${path}: zones of unequal size are not specified; write --nodes 3,3,3`)
+  if (run.placement) throw new Error(`${path}: runs with placement rules are not replayed; add --set 'placement = []'`)
   const odd = all.find(s => !FIELDS[s.step]?.every(field => field in s))
   if (odd) throw new Error(`${path}:${odd.line}: an unknown step, or one that lacks a field; see spec/README.md`)
   const cut = all.find(s => s.step === 'lose disk' || s.epoch > 1)

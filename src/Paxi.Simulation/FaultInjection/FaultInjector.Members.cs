@@ -4,7 +4,7 @@ using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
 
-/// <content>Replicas that join and leave.</content>
+/// <content>Replicas that join and leave, and placement rules that change.</content>
 public sealed partial class FaultInjector
 {
     /// <summary>
@@ -46,6 +46,25 @@ public sealed partial class FaultInjector
         }
 
         Leave(fault, [fault.Replica]);
+    }
+
+    private void Apply(Placement placement, TimeSpan until)
+    {
+        var voters = _cluster.Epochs.Newest.Voters
+            .Where(voter => _cluster.Node(voter) is { IsUp: true, System.IsPaused: false }).ToArray();
+        if (voters.Length == 0 || World.Now > until)
+        {
+            return;
+        }
+
+        _cluster.AskToChange(voters[_members.Next(voters.Length)], placement, answer =>
+        {
+            _cluster.Coverage[answer.Error is null ? "placements applied" : "placements refused or rolled back"]++;
+            if (answer.Error is not null)
+            {
+                After(s_again, () => Apply(placement, until));
+            }
+        });
     }
 
     private void Swap(MembersEvent fault, ReplicaId[] add, ReplicaId[] remove)

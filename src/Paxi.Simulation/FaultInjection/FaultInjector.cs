@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.FaultPlans;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -144,6 +145,10 @@ public sealed partial class FaultInjector
                 break;
             case TransferEvent transfers:
                 TransferRepeatedly(transfers);
+                break;
+            case PlacementEvent change:
+                Count(change);
+                Apply(change.Placement, World.Now + change.For);
                 break;
             case MembersEvent change:
                 ChangeMembers(change);

@@ -76,6 +76,9 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The family in which leaders transfer their leadership, or stop in an orderly way.</summary>
     internal const string Transfers = "transfer";
 
+    /// <summary>The family in which keys have placement rules, and the rules change.</summary>
+    internal const string Placements = "placement";
+
     /// <summary>The family in which owners are cut off again and again, while clients read under leases.</summary>
     internal const string Leases = "leases";
 
@@ -84,7 +87,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     [
         "loss", "duplication", "reordering", "crash", "pause", Suspensions, "partition", "oneway", "clog", "slowdisk",
         "diskfail", LostDisks, "clock", Members, LastingFaults, Swaps, Corruption, OldDisks, DuplicateDisks,
-        Degraded, LargeValues, Transfers, Leases,
+        Degraded, LargeValues, Transfers, Placements, Leases,
     ];
 
     /// <summary>Faults start within this time. Then the run heals and must become quiescent.</summary>

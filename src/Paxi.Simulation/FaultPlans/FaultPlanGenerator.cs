@@ -61,7 +61,7 @@ internal sealed class FaultPlanGenerator(
         var active = FaultPlan.Families.Where(family =>
             family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Suspensions or FaultPlan.LastingFaults
                 or FaultPlan.Swaps or FaultPlan.Corruption or FaultPlan.OldDisks or FaultPlan.DuplicateDisks
-                or FaultPlan.Transfers)
+                or FaultPlan.Transfers or FaultPlan.Placements)
             && families.Contains(family) && (!swarm || random.Next(2) == 0)).ToImmutableArray();
         var conditions = SampleConditions(active, swarm);
         var events = new List<FaultEvent>();

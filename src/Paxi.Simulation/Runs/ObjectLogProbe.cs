@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Simulation;
@@ -109,10 +108,8 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
             return;
         }
 
-        var quorums = run.Cluster.Epochs.QuorumsOf(run.Cluster.Epochs.Newest.Number);
         run.Broken = [.. run.Cluster.Replicas.Where(replica => replica.Zone == any.Zone)];
-        if (!quorums.IsPhase2Quorum(
-            run.Healthy.Aggregate(VoteSet.Empty, (votes, replica) => votes.With(quorums.IndexOf(replica)))))
+        if (!Keys.Any(HasPhase2Quorum))
         {
             return;
         }
@@ -128,11 +125,15 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
 
         // Until its silence is noticed an object may be handed over, which cannot end.
         run.Advance(static () => false, 3 * run.Cluster.Settings.GetTimeSpan("election-timeout"));
-        var owned = Keys.Where(HasLivingOwner).ToArray();
+        var owned = Keys.Where(HasPhase2Quorum).Where(HasLivingOwner).ToArray();
         run.Cluster.Coverage["fault lasting"]++;
         run.Cluster.Coverage["to the end: zone"]++;
         run.Cluster.Coverage["objects that outlived a zone"] += !run.IsOver && Write(owned) ? owned.Length : 0;
     }
+
+    private bool HasPhase2Quorum(string key) =>
+        run.Cluster.Epochs.QuorumsOf(run.Cluster.Epochs.Newest.Number, key) is var quorums
+        && quorums.IsPhase2Quorum(quorums.SetOf(run.Healthy));
 
     /// <summary>Whether the replica that last won the object lives, and all that live know it for the owner.</summary>
     private bool HasLivingOwner(string key) =>

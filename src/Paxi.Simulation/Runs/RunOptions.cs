@@ -15,7 +15,7 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
     private static readonly string[] s_onlyWhenNamed =
     [
         FaultPlan.LastingFaults, FaultPlan.Swaps, FaultPlan.Corruption, FaultPlan.OldDisks, FaultPlan.DuplicateDisks,
-        FaultPlan.Degraded, FaultPlan.LargeValues, FaultPlan.Transfers, FaultPlan.Leases,
+        FaultPlan.Degraded, FaultPlan.LargeValues, FaultPlan.Transfers, FaultPlan.Placements, FaultPlan.Leases,
     ];
 
     /// <summary>Everything but swaps, corrupted records, copies of disks and what stays broken to the end.</summary>
@@ -27,7 +27,7 @@ public sealed record FaultChoice(ImmutableArray<string> Families, bool IsSwarm)
     /// <summary>
     /// As <c>--faults</c> says it: <c>none</c>, <c>swarm</c>, <c>swarm,lasting</c>, <c>swarm,swap</c>,
     /// <c>swarm,corrupt</c>, <c>swarm,olddisk</c>, <c>swarm,dupdisk</c>, <c>swarm,degraded</c>, <c>swarm,large</c>,
-    /// <c>swarm,transfer</c>, <c>swarm,leases</c>, or names of families with commas between.
+    /// <c>swarm,transfer</c>, <c>swarm,placement</c>, <c>swarm,leases</c>, or a comma-separated list of families.
     /// </summary>
     /// <exception cref="ArgumentException">A name is unknown; one line that lists those there are.</exception>
     public static FaultChoice Parse(string text)

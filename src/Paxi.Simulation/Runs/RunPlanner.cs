@@ -83,6 +83,7 @@ internal static class RunPlanner
             .Generate([.. families], options.Faults.IsSwarm, settings);
         plan = objects?.Extend(plan with { ZoneSizes = sampled }, sizes, timeout) ?? plan;
         plan = degradations.Extend(plan, replicas);
+        plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
         plan = leases.Extend(plan, timeout);
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
+using Paxi.Remoting.Configuration;
 using Paxi.TestKit.Checks;
 
 namespace Paxi.TestKit.Simulation;
@@ -32,6 +33,7 @@ internal sealed class StepWriter(TextWriter output) : Check
         fz = cluster.Settings.GetInt("grid.fz"),
         fn = cluster.Settings.GetInt("grid.fn"),
         rows = cluster.Settings.GetBoolean("grid.rows"),
+        placement = PlacementSettings.ForBootstrap(cluster.Settings) is { Rules.IsEmpty: false },
         transactions = workload.Transactions > 0,
     });
 

@@ -1,8 +1,10 @@
 using System.Globalization;
 using System.Text;
+using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
+using Paxi.Remoting.Configuration;
 using Paxi.TestKit.Simulation;
 using Paxi.TestKit.World;
 using Envelope = Paxi.Actors.Links.Envelope;
@@ -126,6 +128,9 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
             case "join" or "leave":
                 ChangeMembers(words);
                 break;
+            case "apply":
+                Apply(words);
+                break;
             case "deliver" or "drop":
                 Move(words);
                 break;
@@ -155,7 +160,7 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
                     $"'{words[0]}' is not a command; the commands are start, "
                     + $"{TranscriptRequest.CommandNames}, deliver, "
                     + "drop, hide, crash, "
-                    + "restart, pause, resume, advance, run, join, leave, state");
+                    + "restart, pause, resume, advance, run, join, leave, apply, state");
         }
 
         Cluster.World.Settle();
@@ -203,6 +208,15 @@ internal sealed class TranscriptInterpreter(Func<string, IProtocol> find) : IDis
 
         Cluster.AskToChange(Cluster.Replicas[0], joins ? nodes : [], joins ? [] : nodes, ended => _answers.Add(
             $"{words[0]} {zone} -> {ended.Error ?? $"done: {ended.Epoch.ToEpoch()}"}"));
+    }
+
+    /// <summary>Asks the first voter to apply <c>grid.fz</c> and <c>placement</c>, which follow as HOCON.</summary>
+    private void Apply(string[] words)
+    {
+        var settings = ConfigurationFactory.ParseString(GivenSettings.Lines(string.Join(' ', words.Skip(1))));
+        Cluster.AskToChange(
+            Cluster.Replicas[0], PlacementSettings.Read(settings.WithFallback(Cluster.Settings)),
+            ended => _answers.Add($"apply -> {ended.Error ?? $"done: {ended.Epoch.ToEpoch()}"}"));
     }
 
     private SimulatedClient Client(string? via)

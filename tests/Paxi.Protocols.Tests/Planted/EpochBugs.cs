@@ -68,7 +68,7 @@ internal static class EpochBugs
     }
 
     /// <summary>Says at once that everything is there.</summary>
-    private sealed class HastySync(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
+    internal sealed class HastySync(RoleDefinition right, ReplicaContext context) : Interposer(right, context)
     {
         protected override void OnReceive(object message)
         {

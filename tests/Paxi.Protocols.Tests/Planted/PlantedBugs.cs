@@ -18,6 +18,7 @@ internal static class PlantedBugs
         .. LockBugs.All,
         .. RaftBugs.All,
         .. DegradationBugs.All,
+        .. PlacementBugs.All,
     ];
 
     public static PlantedBug Find(string name) => All.Single(bug => bug.Name == name);

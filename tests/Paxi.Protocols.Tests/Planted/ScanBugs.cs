@@ -22,7 +22,7 @@ internal static class ScanBugs
             Plants = new Dictionary<string, Plant>
             {
                 [WPaxosRoles.Learner] = Seams.Hands(static context =>
-                    context with { Quorums = new UncheckedQuorums(context.Quorums, static _ => true, null) }),
+                    context with { KeyQuorums = new(new UncheckedQuorums(context.Quorums, static _ => true, null)) }),
             },
         },
     ];

@@ -95,9 +95,10 @@ public sealed class SyncTests() : RoleSpec("sync", protocol: WPaxosProtocol.WPax
     private void Give(ReplicaId from, ulong start, long index, long next, bool isLast, long truncated = 0) =>
         Receive(new Holdings(from, Round(), start, index, 0, next, 0, isLast, [new Holding(s_key, Ballot(2, Second), truncated, [])]));
 
-    private static ReplicaContext Join(ReplicaContext context) => context with
+    private static ReplicaContext Join(ReplicaContext context)
     {
-        Epoch = new Epoch(1, [Second, Third, s_fourth]).ToJoint([First, Second, Third]),
-        OldQuorums = QuorumSystem.Majority([Second, Third, s_fourth]),
-    };
+        var epoch = new Epoch(1, [Second, Third, s_fourth]).ToJoint([First, Second, Third]);
+        var keys = epoch.KeyQuorums(static voters => QuorumSystem.Majority(voters));
+        return context with { Epoch = epoch, Quorums = keys.Groups[0].Quorums, KeyQuorums = keys };
+    }
 }

@@ -6,6 +6,7 @@ using CsCheck;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Quotas;
@@ -147,6 +148,8 @@ public sealed class WPaxosWireTests : IDisposable
             new ObjectState(s_from, places[0], new byte[] { 4, 5 }),
             new Beat(s_from, 8, ulong.MaxValue),
             new NoQuorum(s_from, HearsYou: true),
+            new PartialBeat(new Beat(s_from, 3, ulong.MaxValue), new(5)),
+            new PlacementSupported(s_from, WantsReply: true),
             new Demand(s_from, PerSecond: 70_000),
             new LockUsageNote(s_from, 1L << 40),
             new RangeQuestion(s_from, ulong.MaxValue, new ScanKeys(KeyRange.Prefix("x")) { Limit = 7, KeysOnly = true }),

@@ -1,0 +1,65 @@
+using System.Collections.Immutable;
+using Akka.Configuration;
+using Paxi.Actors;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Replicas;
+using Paxi.Simulation.FaultPlans;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Simulation.Runs;
+
+/// <summary>Gives a run random placement rules, and changes them while the other faults happen.</summary>
+/// <param name="random">A generator that nothing else uses.</param>
+/// <param name="sizes">The replicas of each zone.</param>
+internal sealed class PlacementGenerator(SeededRandom random, ImmutableArray<int> sizes)
+{
+    /// <summary>One in this many runs of the default swarm has placement rules.</summary>
+    private const int Share = 4;
+
+    /// <summary>The prefixes of the workloads' keys. Some are nested, and some split a transaction's keys.</summary>
+    private static readonly string[] s_prefixes = ["k", "k0", "k1", "k10", "rev", "ttl", "fresh", "degraded"];
+
+    public FaultPlan Extend(FaultPlan plan, IProtocol protocol, RunOptions options)
+    {
+        var given = ConfigurationFactory.ParseString(options.Settings);
+        var isWanted = options.Faults.Families.Contains(FaultPlan.Placements)
+            || (options is { Faults.IsSwarm: true, StateMachine: null } && protocol.ChangesMembers
+                && !given.HasPath("grid") && !given.HasPath("placement") && random.Next(Share) == 0);
+        if (!isWanted || !protocol.Promises.PlacementRules || given.GetBoolean("grid.rows"))
+        {
+            return plan;
+        }
+
+        var settings = FaultPlanGenerator.With(plan.Settings, "grid.rows", "off");
+
+        // The victims of these faults are chosen so that the quorums of that moment survive them.
+        var mayChange = plan is { Lasting: null, Degradation: null }
+            && !plan.Events.Any(static fault => fault is LostDiskEvent or DiskCopyEvent);
+        if (!mayChange || random.Next(3) > 0)
+        {
+            var rules = string.Join(", ", SampleRules().Select(Show));
+            settings = FaultPlanGenerator.With(settings, "placement", $"[{rules}]");
+        }
+
+        var nodeFaults = Reference.Section(given.WithFallback(settings)).GetInt("grid.fn");
+        var changes = Enumerable.Range(0, mayChange ? 1 + random.Next(4) : 0).Select(_ => new PlacementEvent(
+            FaultPlan.Horizon * (0.7 * random.NextDouble()),
+            TimeSpan.FromSeconds(2),
+            new Placement(random.Next(sizes.Length), nodeFaults < 0 ? null : nodeFaults, SampleRules())));
+        return FaultPlanGenerator.With(plan with { Settings = settings }, [.. changes]);
+    }
+
+    private static string Show(PlacementRule rule) => $"{{ prefix = \"{rule.Prefix}\", "
+        + (rule.Zones.IsEmpty ? "" : $"zones = [{string.Join(", ", rule.Zones)}], ")
+        + FormattableString.Invariant($"fz = {rule.ZoneFaults} }}");
+
+    private PlacementRule[] SampleRules() => [.. s_prefixes.Where(_ => random.Next(2) == 0).Select(SampleRule)];
+
+    private PlacementRule SampleRule(string prefix)
+    {
+        ushort[] zones =
+            [.. Enumerable.Range(1, sizes.Length).Where(_ => random.Next(2) == 0).Select(static zone => (ushort)zone)];
+        return new PlacementRule(prefix, zones, random.Next(zones.Length > 0 ? zones.Length : sizes.Length));
+    }
+}

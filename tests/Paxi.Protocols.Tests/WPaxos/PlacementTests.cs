@@ -1,0 +1,175 @@
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Protocols.WPaxos;
+using Paxi.TestKit.Simulation;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Placement rules in <see cref="Regions"/>. All times are virtual.</summary>
+public sealed class PlacementTests
+{
+    private const string Rules = """
+        grid.fz = 1
+        steal.policy = immediate
+        placement = [{ prefix = "one/", zones = [1], fz = 0 }, { prefix = "three/", zones = [3], fz = 0 }]
+        """;
+
+    private static readonly byte[] s_value = [7];
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_zone_creates_reads_and_scans_its_own_keys_without_the_others(bool isCutOff)
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        if (isCutOff)
+        {
+            CutOffZoneOne(cluster);
+        }
+
+        var (client, start) = (cluster.ClientAt("1.2"), cluster.World.Now);
+        Assert.Null(Done(client, new Get("one/a")).Value);
+        Done(client, new Set("one/a", s_value));
+        Done(client, new Transact([new Set("one/b", s_value), new Set("one/c", s_value)]));
+        Done(client, new ScanKeys(KeyRange.Prefix("one/")));
+        Done(cluster.ClientAt("1.3"), new Get("one/a"));
+
+        Assert.InRange((cluster.World.Now - start).TotalMilliseconds, 0, 30);
+        Assert.Equal("1.2", cluster.LeaderOf("one/a").ToString());
+        cluster.ThrowIfFailed();
+    }
+
+    [Fact]
+    public void Both_sides_of_a_partition_take_over_the_keys_for_which_they_have_quorums()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        Done(cluster.ClientAt("1.1"), new Set("one/a", s_value));
+        Done(cluster.ClientAt("1.2"), new Set("account", s_value));
+
+        cluster.Node("1.1").Crash();
+        CutOffZoneOne(cluster);
+
+        AssertStored(cluster, "1.3", "one/a");
+        AssertStored(cluster, "2.1", "account");
+        Assert.NotEqual(Outcome.Done, cluster.ClientAt("2.1").Execute(new Get("one/a")).Outcome);
+    }
+
+    [Fact]
+    public void A_key_stays_in_its_zones_whoever_uses_it()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        var client = cluster.ClientAt("2.1");
+        for (byte value = 0; value < 20; value++)
+        {
+            Done(client, new Set("one/a", new[] { value }));
+            Assert.Equal(1, cluster.LeaderOf("one/a")!.Value.Zone);
+        }
+    }
+
+    [Fact]
+    public void Raising_fz_protects_the_writes_that_were_in_one_zone()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, "owners.announce-delay = 10s");
+        Done(cluster.ClientAt("1.1"), new Set("a", s_value));
+
+        Assert.Null(Apply(cluster, new Placement(1, null, [])));
+        cluster.CrashZone(1);
+
+        AssertStored(cluster, "3.1", "a");
+    }
+
+    [Fact]
+    public void A_prefix_moves_to_another_zone_while_a_third_one_is_down()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        Done(cluster.ClientAt("1.1"), new Set("one/a", s_value));
+        cluster.CrashZone(3);
+
+        Assert.Contains("for the prefix \"three/\"", Apply(cluster, new Placement(1, null, [])));
+        var moved = new Placement(1, null, [new("one/", [2], 0), new("three/", [3], 0)]);
+        Assert.Null(Apply(cluster, moved));
+        Assert.Null(Apply(cluster, moved));
+        cluster.CrashZone(1);
+
+        Assert.Equal(3, cluster.Epochs.Newest.Number);
+        AssertStored(cluster, "2.2", "one/a");
+    }
+
+    [Fact]
+    public void The_first_placement_needs_every_voter()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos);
+        cluster.Node("3.2").Crash();
+
+        Assert.Contains("there is none from 3.2", Apply(cluster, new Placement(1, null, [])));
+        Assert.Equal(1, cluster.Epochs.Newest.Number);
+    }
+
+    [Fact]
+    public void Impossible_changes_are_refused_with_their_reason()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+
+        Assert.Contains("names zone 4", Apply(cluster, new Placement(1, null, [new("x", [1, 4], 0)])));
+        Assert.Contains("at least 4", Apply(cluster, new Placement(3, null, [])));
+        var left = cluster.ChangeMembers(cluster.Replicas[0], [], cluster.Replicas[6..]);
+        Assert.Contains("the rule for \"three/\"", Assert.Single(left).Error);
+    }
+
+    [Fact]
+    public void Other_protocols_refuse_a_placement()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.M2Paxos);
+
+        Assert.Contains("need algorithm = wpaxos", Apply(cluster, new Placement(1, null, [])));
+    }
+
+    [Theory]
+    [InlineData(WorkloadKind.Keys)]
+    [InlineData(WorkloadKind.Scans)]
+    [Trait("Category", "swarm")]
+    public void Rules_change_under_the_faults_of_the_swarm(WorkloadKind workload)
+    {
+        var options = new RunOptions { Zones = 3, Nodes = 1, Operations = 200, Clients = 6, Workload = workload };
+        var reports = Enumerable.Range(1, 8).Select(seed => SimulationRun.Run(
+            WPaxosProtocol.WPaxos, options with { Seed = (ulong)seed, Faults = FaultChoice.Parse("swarm,placement") }))
+            .ToList();
+
+        Assert.All(reports, static report => Assert.Null(report.Violation));
+        Assert.Contains(reports, static report => report.Coverage["placements applied"] > 0);
+    }
+
+    private static void CutOffZoneOne(SimulatedCluster cluster)
+    {
+        string[] names = [.. cluster.Replicas.Select(static id => id.ToString())];
+        cluster.Network.CutOneWay(names[..3], names[3..]);
+        cluster.Network.CutOneWay(names[3..], names[..3]);
+        cluster.World.Advance(TimeSpan.FromSeconds(2));
+    }
+
+    private static string? Apply(SimulatedCluster cluster, Placement placement)
+    {
+        var answers = cluster.ChangePlacement(new ReplicaId(2, 1), placement);
+        cluster.World.Advance(TimeSpan.FromSeconds(5));
+        return Assert.Single(answers).Error;
+    }
+
+    private static void AssertStored(SimulatedCluster cluster, string replica, string key)
+    {
+        Assert.Equal(s_value, Done(cluster.ClientAt(replica), new Get(key)).Value?.ToArray());
+        cluster.ThrowIfFailed();
+    }
+
+    private static Reply Done(SimulatedClient client, Command command)
+    {
+        var reply = client.Execute(command);
+        Assert.True(reply.Outcome == Outcome.Done, $"{command}: {reply.Error}");
+        return reply;
+    }
+}
