@@ -53,6 +53,7 @@ internal static class GivenSettings
             var section = Reference.Section(ConfigurationFactory.ParseString(settings));
             var quorums = protocol.CreateQuorums([.. SimulatedCluster.Ids(sizes)], section);
             ProtocolCheck.Run(protocol, quorums.Members[0], quorums, section, static () => new KeyValueStore());
+            ReplicaStart.ConfiguredEpoch(protocol, quorums.Members, section).Placement?.Check(quorums.Members);
         }
         catch (ArgumentException fault)
         {

@@ -107,7 +107,9 @@ internal sealed class SyncActor : RoleActor
     private VoteSet Fewest(KeyGroup group, int self)
     {
         var count = _sessions.Length;
-        var first = group.OldVoters.Contains(self) ? self : (int)(_round % count);
+        var first = group.OldVoters.Contains(self) ? self
+            : Enumerable.Range(0, count).Where(group.OldVoters.Contains)
+                .ElementAt((int)(_round % group.OldVoters.Count));
         var some = group.Old.SmallestPhase1(first);
         for (var next = 0; next < count && !group.Old.BlocksPhase1(some); next++)
         {
