@@ -50,7 +50,9 @@ internal sealed class EpochComponents
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
         Voter = new(host, state, acceptor, Proposer, Peers, Heartbeats, Bootstrap, Leases);
-        Planner = new(state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap);
+        Sweep = new(state);
+        Planner = new(
+            state, options, acceptor, Proposer, Journals, Liveness, InSync, Changer, Replacement, Bootstrap, Sweep);
         Learner = new(
             host, state, store, changesMembers, Journal, Peers, acceptor, Proposer, Liveness, Leases, Heartbeats, roles,
             Conflicts, Removal, Changer, Replacement);
@@ -91,6 +93,8 @@ internal sealed class EpochComponents
     public VoterEviction Eviction { get; }
 
     public EpochVoter Voter { get; }
+
+    public SweepEnding Sweep { get; }
 
     public EpochPlanner Planner { get; }
 

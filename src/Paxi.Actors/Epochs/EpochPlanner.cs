@@ -7,7 +7,7 @@ namespace Paxi.Actors.Epochs;
 internal sealed class EpochPlanner(
     IEpochState state, EpochOptions options, EpochAcceptor acceptor, EpochProposer proposer, MemberJournals journals,
     VoterLiveness liveness, InSyncSet inSync, MembershipChanger changer, VoterReplacement replacement,
-    ClusterBootstrap bootstrap)
+    ClusterBootstrap bootstrap, SweepEnding sweep)
 {
     /// <summary>
     /// A replica that has voted for an epoch grants no leases to the replicas that it drops, so it must be decided.
@@ -38,7 +38,7 @@ internal sealed class EpochPlanner(
                 ProposeOrSchedule(isFirst: changer.IsActive);
             }
         }
-        else if (changer.IsActive)
+        else if (changer.IsActive || sweep.NextEpoch() is not null)
         {
             Propose();
         }
@@ -77,7 +77,9 @@ internal sealed class EpochPlanner(
     private void Propose()
     {
         changer.BeforeProposal();
-        if (NextEpoch() is { } wanted)
+
+        // Frozen keys wait for the end of their sweep, so it does not wait for a membership change.
+        if ((sweep.NextEpoch() ?? NextEpoch()) is { } wanted)
         {
             proposer.Propose(wanted);
         }

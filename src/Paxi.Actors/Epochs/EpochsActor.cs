@@ -73,6 +73,10 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
                 _parts.Learner.OnSynced(synced.Number);
                 _parts.Planner.Advance();
                 break;
+            case EndSweep end:
+                _parts.Sweep.OnRequest(end);
+                _parts.Planner.Advance();
+                break;
             case LeaseWanted wanted:
                 _parts.Leases.Acquire(wanted.Number, ReplyToSender());
                 break;

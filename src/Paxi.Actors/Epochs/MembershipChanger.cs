@@ -146,6 +146,14 @@ internal sealed class MembershipChanger(
             // Only the in-sync set has changed, so the change starts over.
             (change.IsProposed, change.IsReady) = (false, false);
         }
+        else if (epoch.Number == change.Before.Number + 1 && epoch.Generation.SweptEpoch == epoch.Number)
+        {
+            // A sweep came first, so the change starts over. The first sweep also gives the cluster a placement.
+            _change = new Change(change.Reply, epoch, change.Voters, change.Placement ?? epoch.Placement)
+            {
+                Since = host.Now,
+            };
+        }
         else if (!epoch.Voters.SequenceEqual(change.Voters) || epoch.Placement != change.Placement)
         {
             End(change, change.HasTimedOut && !epoch.IsJoint

@@ -52,6 +52,7 @@ internal sealed class ClusterQuota
         _listeners = [.. context.Epoch.Members.Remove(context.Self)];
         _change = Read(context.Store);
         _durableVersion = _change.Version;
+        context.Usage.QuotaBytes = QuotaBytes;
     }
 
     /// <summary>The replica with the least room among those that take part in the protocol.</summary>
@@ -176,6 +177,7 @@ internal sealed class ClusterQuota
         }
 
         _change = change;
+        _context.Usage.QuotaBytes = QuotaBytes;
         _reports.Clear();
         var row = new WireWriter(20);
         row.VarInt(change.Version);

@@ -173,7 +173,8 @@ internal sealed class QuotaAdmission : AdmissionFilter
             : $"{StoreQuota.Refusal}: replica {fullest.Replica} uses {StoreQuota.Format(fullest.UsedBytes)} "
                 + $"of its quota of {StoreQuota.Format(fullest.QuotaBytes)}"
                 + (pending > 0 ? $", and {StoreQuota.Format(pending)} are being written" : "")
-                + $"{detail}; delete keys, or raise the quota with `paxi quota SIZE`";
+                + $"{detail}; delete keys, or raise the quota with `paxi quota SIZE`"
+                + (_context.Usage.ReclaimingWaitsFor is { } wait ? $"; reclaiming deleted keys waits for {wait}" : "");
         if (Time.MonotonicClock >= _nextWarning)
         {
             _nextWarning = Time.MonotonicClock + WarningInterval;

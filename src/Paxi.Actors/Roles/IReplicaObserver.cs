@@ -46,6 +46,9 @@ public interface IReplicaObserver
     /// <summary>The replica has dropped this many bytes of results from the sessions of its objects.</summary>
     void ResultsExpired(ReplicaId replica, long bytes) { }
 
+    /// <summary>The replica proposes that this epoch erases the logs of these objects.</summary>
+    void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) { }
+
     /// <summary>
     /// A role's state may have changed. The simulator keeps the object, and checks the <see cref="ReplicaInvariant"/>s
     /// of its type.

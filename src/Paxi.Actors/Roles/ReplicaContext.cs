@@ -209,6 +209,15 @@ public sealed record ReplicaContext
     /// </param>
     public void CountTowardsQuota(Func<long> bytes) => Usage.Attach(bytes);
 
+    /// <summary>False if the replica has a custom state machine.</summary>
+    public bool HasKeyValueStore => StoreMonitor is { IsStore: not false };
+
+    /// <summary>The bytes that count towards this replica's quota, and that quota if it has one.</summary>
+    public (long Used, long? Quota) QuotaUsage => (Usage.Bytes, Usage.QuotaBytes > 0 ? Usage.QuotaBytes : DefaultQuota);
+
+    /// <summary>Completes "reclaiming deleted keys waits for" in the error of a full store. Null omits that.</summary>
+    public void ReportReclaiming(string? waitsFor) => Usage.ReclaimingWaitsFor = waitsFor;
+
     /// <summary>
     /// Reports a term or ballot number for the response headers of the etcd API, which show the highest one.
     /// <see cref="LeaderChanged"/> does this too. Call it with the term in the journal when the roles start, so that
@@ -256,6 +265,9 @@ public sealed record ReplicaContext
         }
     }
 
+    /// <summary>The next roles use the same <see cref="OwnStateMachine"/> if their epoch meets the condition.</summary>
+    public void KeepStateMachineIf(Func<Epoch, bool> condition) => Kept[nameof(KeepStateMachineIf)] = condition;
+
     /// <summary>What was kept under that name when the epoch before ended; null when there is none.</summary>
     public T? KeptFromLastEpoch<T>(string name)
         where T : class => KeptBefore?.GetValueOrDefault(name) as T;
@@ -264,6 +276,11 @@ public sealed record ReplicaContext
     internal ReplicaContext WithKept(ReplicaContext next)
     {
         KeptBefore?.Clear();
+        if (Kept.GetValueOrDefault(nameof(KeepStateMachineIf)) is Func<Epoch, bool> condition && condition(next.Epoch))
+        {
+            Kept[nameof(OwnStateMachine)] = OwnMachine;
+        }
+
         return next with
         {
             KeptBefore = Kept,

@@ -20,6 +20,12 @@ internal sealed class StoreUsage
     /// <summary>The stores of the replica's current roles. Only the thread of the roles may read their keys.</summary>
     public IEnumerable<KeyValueStore> Stores => _stores;
 
+    /// <summary>The quota in force; 0 if the replica has none.</summary>
+    internal long QuotaBytes { get; set; }
+
+    /// <summary>What must happen before deleted keys stop counting; null if none count.</summary>
+    internal string? ReclaimingWaitsFor { get; set; }
+
     internal bool HasStore => !_stores.IsEmpty;
 
     internal long Keys => _stores.Sum(static store => (long)store.Count);

@@ -38,6 +38,10 @@ internal sealed class ObjectSessions(int maxSessions)
     public int Bytes =>
         _heldBytes + (_entries * SessionCodec.MinEntryBytes) + (_sessions.Count * SessionCodec.MinSessionBytes);
 
+    /// <summary>For each session, the highest sequence number that would not be executed any more.</summary>
+    public List<KeyValuePair<ulong, long>> HighestNumbers() => _sessions.ConvertAll(static session =>
+        KeyValuePair.Create(session.Id, session.Count > 0 ? session[session.Count - 1].Sequence : session.Lowest - 1));
+
     /// <summary>Finds or creates the session. Returns null if it is unknown and below the floor.</summary>
     public Session? Use(ulong id, long lowest)
     {

@@ -128,6 +128,18 @@ public abstract class ObjectStates
     /// </summary>
     public virtual bool LoadsEagerly(ObjectKey key) => false;
 
+    /// <summary>
+    /// About what an absent key or a released lock counts towards the quota, without its results. Null for every other
+    /// object, which must not be erased.
+    /// </summary>
+    public virtual int? ErasableBytes(ObjectKey key) => null;
+
+    /// <summary>What must outlast an object that has <see cref="ErasableBytes"/>.</summary>
+    public virtual ObjectRemains RemainsOf(ObjectKey key) => throw new NotSupportedException("no object can be erased");
+
+    /// <summary>Removes the object's state and sessions, as if it had never been written.</summary>
+    public virtual void Erase(ObjectKey key) => throw new NotSupportedException("no object can be erased");
+
     /// <summary>Adds what the protocol itself holds of objects to <see cref="KeyValueStore.HeldBytes"/>.</summary>
     /// <param name="change">In bytes; negative when they are released.</param>
     public virtual void CountBytes(long change)

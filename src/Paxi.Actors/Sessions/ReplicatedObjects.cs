@@ -256,6 +256,41 @@ public sealed class ReplicatedObjects : ObjectStates
     /// <inheritdoc/>
     public override bool LoadsEagerly(ObjectKey key) => _store is not null && LockWrites.IsLockKey(key.Span, lease: 0);
 
+    public override int? ErasableBytes(ObjectKey key)
+    {
+        var versions = _store is null ? default : _store.VersionsOf(key);
+        if (_store is null || !(versions.IsAbsent || LockOf(key, state: null) is { IsHeld: false }))
+        {
+            return null;
+        }
+
+        // An object that has evicted sessions cannot tell which of their commands it has executed.
+        var sessions = _objects.GetValueOrDefault(key);
+        return ((sessions as ObjectSessions)?.Floor ?? PackedSessions.Find(PackedOf(key), 0).Floor) > 0 ? null
+            : BytesOf(key, sessions) - ResultBytes(key) + (versions.IsAbsent ? 0 : key.Length + versions.Size)
+                + (_store.RecordOf(key).Facts.Mod > 0 ? KeyRevisions.RecordBytes + key.Length : 0);
+    }
+
+    public override ObjectRemains RemainsOf(ObjectKey key)
+    {
+        if (_objects.GetValueOrDefault(key) is not ObjectSessions sessions)
+        {
+            var reader = new WireReader(PackedOf(key));
+            sessions = ObjectSessions.Read(ref reader, _maxSessions);
+        }
+
+        // To a watch, the erasure of a released lock is a delete with the next revision.
+        var facts = RecordOf(key, state: null).Facts;
+        return new ObjectRemains(
+            facts.Mod + (facts.Version > 0 ? 1 : 0), LockOf(key, state: null)?.Fence ?? 0, sessions.HighestNumbers());
+    }
+
+    public override void Erase(ObjectKey key)
+    {
+        _machine.ReadObject(key, default);
+        Replace(key, sessions: null);
+    }
+
     internal override KeyRecord RecordOf(ObjectKey key, byte[]? state) =>
         state is null ? _store?.RecordOf(key) ?? default : RecordIn(state, out _);
 

@@ -14,6 +14,9 @@ public sealed record KeyGeneration
     /// <summary>From 0, without gaps.</summary>
     public long Number { get; init; }
 
+    /// <summary>The last epoch that erased deleted keys; 0 if there was none.</summary>
+    public long SweptEpoch { get; init; }
+
     /// <summary>The revisions of a new key are above this one.</summary>
     public long RevisionFloor { get; init; }
 
@@ -23,6 +26,7 @@ public sealed record KeyGeneration
     internal void Write(WireWriter writer)
     {
         writer.VarInt(Number);
+        writer.VarInt(SweptEpoch);
         writer.VarInt(RevisionFloor);
         writer.VarInt(FenceFloor);
     }
@@ -30,6 +34,7 @@ public sealed record KeyGeneration
     internal static KeyGeneration Read(ref WireReader reader) => new()
     {
         Number = reader.VarInt(),
+        SweptEpoch = reader.VarInt(),
         RevisionFloor = reader.VarInt(),
         FenceFloor = reader.VarInt(),
     };

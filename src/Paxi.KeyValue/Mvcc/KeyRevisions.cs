@@ -22,7 +22,7 @@ internal sealed class KeyRevisions
     private const byte Form = 1;
 
     /// <summary>About what a record takes in memory, in addition to its key.</summary>
-    private const int RecordBytes = 96;
+    public const int RecordBytes = 96;
 
     private readonly Dictionary<byte[], KeyRecord> _records = new(ByteComparer.Instance);
     private readonly List<(byte[] Key, KeyRecord Before)> _undo = [];

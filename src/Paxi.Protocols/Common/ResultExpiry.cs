@@ -44,6 +44,9 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
     private long _bytes;
     private long _largeBytes;
 
+    /// <summary>A role that takes this instance over from an earlier epoch replaces the callback.</summary>
+    public Func<ObjectKey, ResultMark, int> Expire { private get; set; } = expire;
+
     public bool IsFull => _bytes > MaxBytes;
 
     /// <summary>Whether <see cref="Run"/> has work to do.</summary>
@@ -83,7 +86,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
             if (IsFull && _largeBytes > MaxBytes / 2)
             {
                 var (large, all) = (_large.First!.Value, new ResultMark { CoversAll = true });
-                work += BytesPerVisit + _held[large] + expire(large, all);
+                work += BytesPerVisit + _held[large] + Expire(large, all);
                 dropped += all.DroppedBytes;
                 Note(large, 0);
                 continue;
@@ -93,7 +96,7 @@ internal sealed class ResultExpiry(TimeSpan retention, Func<TimeSpan> now, Func<
             var mark = IsFull ? new ResultMark { CoversAll = true } : last ?? new ResultMark();
             _held.Remove(key, out var held);
             Count(key, held, 0);
-            work += BytesPerVisit + held + expire(key, mark);
+            work += BytesPerVisit + held + Expire(key, mark);
             dropped += mark.DroppedBytes;
             if (mark.KeptBytes > 0)
             {

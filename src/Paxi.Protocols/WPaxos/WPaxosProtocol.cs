@@ -3,10 +3,15 @@ using Akka.Actor;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Policies;
+using Paxi.Protocols.WPaxos.Shared;
+using Paxi.Protocols.WPaxos.Sweeps;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -35,6 +40,15 @@ public sealed class WPaxosProtocol : IProtocol
             Role(WPaxosRoles.Peers, static (context, options) => Props.Create(() => new PeersActor(context, options))),
             Role(WPaxosRoles.Sync, static (context, options) => Props.Create(() => new SyncActor(context, options))),
         ];
+        if (Sweeps)
+        {
+            Roles =
+            [
+                .. Roles,
+                Role(WPaxosRoles.Sweeper,
+                    static (context, options) => Props.Create(() => new SweeperActor(context, options))),
+            ];
+        }
     }
 
     /// <summary>Owners anywhere, stolen by policy; the flexible grid.</summary>
@@ -74,9 +88,21 @@ public sealed class WPaxosProtocol : IProtocol
 
     public string CheckpointRole => WPaxosRoles.Learner;
 
+    private bool Sweeps => Name == "wpaxos";
+
     public QuorumSystem CreateQuorums(ImmutableArray<ReplicaId> members, Config settings) => _quorums(members, WPaxosOptions.Create(settings));
 
-    public void RegisterMessages(WireRegistry registry) => WPaxosWire.Register(registry);
+    public void RegisterMessages(WireRegistry registry)
+    {
+        WPaxosWire.Register(registry);
+        if (Sweeps)
+        {
+            WPaxosWire.RegisterSweep(registry);
+        }
+    }
+
+    IReadOnlyList<JournalWrite> IProtocol.PrepareJournal(
+        IJournalStore store, Epoch epoch, Func<IStateMachine> stateMachine) => SweepJournal.Prepare(store, epoch);
 
     public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);
 
@@ -88,8 +114,15 @@ public sealed class WPaxosProtocol : IProtocol
         ProtocolCheck.RequireObjects(this, context);
     }
 
-    private static RoleDefinition Role(string name, Func<ReplicaContext, WPaxosOptions, Props> props) =>
-        new(name, context => props(context, WPaxosOptions.Create(context.Settings)));
+    private RoleDefinition Role(string name, Func<ReplicaContext, WPaxosOptions, Props> props) =>
+        new(name, context => props(context, OptionsOf(context)));
+
+    /// <summary>The objects of a custom state machine are never erased.</summary>
+    private WPaxosOptions OptionsOf(ReplicaContext context)
+    {
+        var options = WPaxosOptions.Create(context.Settings);
+        return Sweeps && context.HasKeyValueStore ? options : options with { Reclaims = false };
+    }
 
     private PartitionMap? Map(ReplicaContext context, WPaxosOptions options) => _isPlaced ? new PartitionMap(context.Members, options.Partition) : null;
 

@@ -135,7 +135,7 @@ internal sealed partial class SettingKind
     private static readonly string[] MayBeZero =
     [
         "lease.duration", "batch.pace", "snapshot.retain-bytes", "snapshot.verify-interval",
-        "state-machine.compare-interval",
+        "state-machine.compare-interval", "store.reclaim-bytes",
     ];
 
     /// <summary>Keys whose value is one of a few words.</summary>

@@ -2,8 +2,11 @@ using System.Collections.Immutable;
 using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Tests.Planted;
@@ -68,6 +71,10 @@ internal sealed class PlantedProtocol : IProtocol
     }
 
     public void RegisterMessages(WireRegistry registry) => _right.RegisterMessages(registry);
+
+    public IReadOnlyList<JournalWrite> PrepareJournal(
+        IJournalStore store, Epoch epoch, Func<IStateMachine> stateMachine) =>
+        _right.PrepareJournal(store, epoch, stateMachine);
 
     public void Validate(ReplicaContext context) => _right.Validate(context);
 }

@@ -52,6 +52,7 @@ internal sealed class AcceptorActor : RoleActor
     private readonly AcceptorTable _table = new();
     private readonly UndecidedVotes _undecided;
     private readonly TableReader _reader;
+    private readonly AcceptorSweep _sweep;
     private readonly AnnouncementCheck _announcements;
 
     /// <summary>Null if the cluster has no leases.</summary>
@@ -70,6 +71,7 @@ internal sealed class AcceptorActor : RoleActor
         _announcements = new AnnouncementCheck(context);
         _undecided = new UndecidedVotes(context, options, _table, this, Context.System.Scheduler);
         _reader = new TableReader(context, _table);
+        _sweep = new AcceptorSweep(context, _table);
         _leases = options.HasLeasesIn(context.Epoch) ? new GrantedLeases(context, options.LeaseDuration, Now) : null;
         _isObserved = context.Observer.Watches;
         context.CountTowardsQuota(() => _table.UndecidedRowBytes);
@@ -77,15 +79,13 @@ internal sealed class AcceptorActor : RoleActor
 
     protected override void PreStart()
     {
-        foreach (var (place, _) in WPaxosJournal.ReadStates(_context.Store))
+        var hasRows = _sweep.TryResumeRows();
+        foreach (var (place, _) in hasRows ? [] : WPaxosJournal.ReadStates(_context.Store))
         {
-            ref var row = ref _table.Row(place.Object);
-            row.See(place.Ballot);
-            _table.Decide(ref row, place);
-            row.Truncated = place.Slot;
+            _table.Restore(place);
         }
 
-        foreach (var (key, ballot) in WPaxosJournal.ReadPromises(_context.Store))
+        foreach (var (key, ballot) in hasRows ? [] : WPaxosJournal.ReadPromises(_context.Store))
         {
             ref var row = ref _table.Row(key);
             if (ballot >= row.Ballot)
@@ -120,6 +120,8 @@ internal sealed class AcceptorActor : RoleActor
         }
     }
 
+    protected override void PostStop() => _sweep.KeepRows();
+
     protected override void OnReceive(object message)
     {
         OnMessage(message);
@@ -148,6 +150,8 @@ internal sealed class AcceptorActor : RoleActor
                 break;
             case Confirm confirm when IsMember(confirm.From):
                 OnConfirm(confirm);
+                break;
+            case Prepare prepare when _sweep.Frozen.Contains(prepare.Object):
                 break;
             case Prepare prepare:
                 OnPrepare(prepare);
@@ -182,6 +186,12 @@ internal sealed class AcceptorActor : RoleActor
                 break;
             case Adopt adopt:
                 OnAdopt(adopt);
+                break;
+            case DeadKeysQuery query:
+                _sweep.OnQuery(query);
+                break;
+            case Freeze freeze:
+                _sweep.OnFreeze(freeze);
                 break;
             case Announced:
                 break;
@@ -270,6 +280,12 @@ internal sealed class AcceptorActor : RoleActor
             {
                 _rejected++;
                 (refused ??= []).Add(new Refused(index, proposal.Place.Object, row.Ballot));
+            }
+            else if (_sweep.Frozen.AreNamedBy(proposal))
+            {
+                // A higher ballot of its own makes the owner start over, and the rest of the round need not wait.
+                var higher = proposal.Place.Ballot.Next(accepts.From);
+                (refused ??= []).Add(new Refused(index, proposal.Place.Object, higher));
             }
             else
             {

@@ -48,6 +48,35 @@ internal sealed class AcceptorTable
     /// <summary>The objects in the order in which their rows were made; each keeps its index.</summary>
     public ObjectKey KeyAt(int index) => _rows.KeyAt(index);
 
+    public AcceptorRow RowAt(int index) => _rows[index];
+
+    /// <summary>Creates the row of an object whose checkpoint is at this place.</summary>
+    public void Restore(Place checkpoint)
+    {
+        ref var row = ref Row(checkpoint.Object);
+        row.See(checkpoint.Ballot);
+        Decide(ref row, checkpoint);
+        row.Truncated = checkpoint.Slot;
+    }
+
+    /// <summary>All votes for holds and commits.</summary>
+    public List<Proposal> TyingVotes()
+    {
+        var tying = new List<Proposal>();
+        foreach (var votes in _voted)
+        {
+            for (var index = 0; index < votes.Count; index++)
+            {
+                if (votes[index].Proposal is { Share.Ties: true } proposal)
+                {
+                    tying.Add(proposal);
+                }
+            }
+        }
+
+        return tying;
+    }
+
     /// <summary>
     /// Returns the proposal with the name instance from the object's row, if there is one. The learner keeps the name
     /// of the first proposal that it executes, so the replica then holds one copy of it instead of two.

@@ -134,6 +134,15 @@ internal sealed class Checkpointer(
         }
     }
 
+    /// <summary>Writes every changed state. The next acceptor deletes the votes that they cover.</summary>
+    public void WriteAllAtEnd()
+    {
+        while (_dirty.Count > 0)
+        {
+            context.Journal.Tell(new Persist(TakeDirty(_dirty.Count).Writes, this), self);
+        }
+    }
+
     private void MarkDirty(Place place)
     {
         if (table.Advance(place, isDirty: true))

@@ -10,6 +10,8 @@ using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Learner;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 using Paxi.Shared;
 
 namespace Paxi.Protocols.WPaxos;
@@ -42,12 +44,18 @@ internal sealed class LearnerActor : RoleActor
     private readonly ObjectResults _retained;
     private readonly SlotExecutor _executor;
     private readonly StateReader _reader;
+    private readonly DeadKeys _dead;
+    private readonly LearnerSweep _sweep;
     private readonly Queue<ObjectKey> _toDrain = new();
 
     /// <summary>The places reached by queued proposals and fetched states, unknown to the acceptor.</summary>
     private readonly List<Place> _caughtUpTo = [];
     private readonly bool _isObserved;
     private readonly ILoggingAdapter _log = Context.GetLogger();
+
+    /// <summary>What the last epoch has left, until the start.</summary>
+    private (KeptLearner Table, IReadOnlySet<ObjectKey> Erased)? _kept;
+
     private ResultBlocks? _results;
     private Place _answered;
     private int _expectedResults;
@@ -60,7 +68,9 @@ internal sealed class LearnerActor : RoleActor
     public LearnerActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _self) = (context, options, context.Self);
-        _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
+        _kept = KeptForSweep.Take<KeptLearner>(context, WPaxosRoles.Learner);
+        var kept = _kept?.Table;
+        _states = kept?.States ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
         _fetch = new StateFetch(context, options.RetransmitInterval);
         _comparer = new TableComparer(context, options, _table, _fetch, Context.System.Scheduler);
@@ -68,7 +78,10 @@ internal sealed class LearnerActor : RoleActor
         _recovered = new RecoveredVotes(context, options, _table);
         _ties = new Ties(context, options, _table, this, Context.System.Scheduler);
         _checkpointer = new Checkpointer(context, options, _table, _states, _ties, Self);
-        _retained = new ObjectResults(context, options, _states, _checkpointer, this, Context.System.Scheduler);
+        _retained = new ObjectResults(
+            context, options, _states, _checkpointer, this, Context.System.Scheduler, kept?.Expiry);
+        _dead = kept?.DeadKeys ?? new DeadKeys(options, _states);
+        _sweep = new LearnerSweep(context, _states, _table, _ties, _dead);
         _executor = new SlotExecutor(_states, Complete);
         _reader = new StateReader(context, _table, _states, _ties, _executor, _retained);
         _isObserved = context.Observer.Watches;
@@ -81,6 +94,26 @@ internal sealed class LearnerActor : RoleActor
     private IActorRef Gateway => _context.Role(KernelRoles.Gateway);
 
     protected override void PreStart()
+    {
+        if (_kept is var (kept, erased))
+        {
+            _sweep.Resume(kept, erased);
+            _kept = null;
+        }
+        else
+        {
+            ReadCheckpoints();
+        }
+
+        if (!_hasCaughtUp)
+        {
+            _recovered.Load();
+        }
+
+        _retained.Start();
+    }
+
+    private void ReadCheckpoints()
     {
         foreach (var (place, state) in WPaxosJournal.ReadStates(_context.Store))
         {
@@ -98,15 +131,9 @@ internal sealed class LearnerActor : RoleActor
             ObserveRestored(place);
             _retained.Note(place.Object);
             _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, Now);
+            _dead.Note(place.Object, Now);
             _retained.Limit();
         }
-
-        if (!_hasCaughtUp)
-        {
-            _recovered.Load();
-        }
-
-        _retained.Start();
     }
 
     protected override void OnReceive(object message)
@@ -160,6 +187,12 @@ internal sealed class LearnerActor : RoleActor
             case StatesQuery query:
                 _reader.OnStatesQuery(query, Sender, Self);
                 break;
+            case DeadKeysQuery query:
+                _sweep.OnQuery(query, Now);
+                break;
+            case Freeze freeze:
+                _sweep.OnFreeze(freeze);
+                break;
             case Ties.CheckDue:
                 _ties.CheckDeadlines();
                 break;
@@ -210,7 +243,17 @@ internal sealed class LearnerActor : RoleActor
     protected override void PostStop()
     {
         // If handling a message failed, the state may be partially updated.
-        if (_context.EndsEpoch && !_isHandlingMessage)
+        if (!_context.EndsEpoch || _isHandlingMessage)
+        {
+            return;
+        }
+
+        if (_sweep.IsSealed)
+        {
+            _checkpointer.WriteAllAtEnd();
+            _sweep.Keep(_retained.Expiry);
+        }
+        else
         {
             _checkpointer.WriteAtEnd();
         }
@@ -283,6 +326,7 @@ internal sealed class LearnerActor : RoleActor
     {
         _commands += proposal.Batch.Count;
         Advance(proposal.Place, proposal.Size);
+        _dead.Note(proposal.Batch);
         if (_isObserved)
         {
             var log = _context.Observer.LogOf(proposal.Place.Object);
@@ -298,6 +342,7 @@ internal sealed class LearnerActor : RoleActor
         _retained.Note(place.Object);
         _states.ReportDecided(place.Object, state: null, place.Ballot.Owner, now);
         _recent.Add(place, now);
+        _dead.Note(place.Object, now);
         _fetch.Reached(place.Object, place.Slot);
         _ties.OnExecuted(place);
         if (_waiting.Count > 0 && _waiting.IsWaiting(place.Object))

@@ -75,6 +75,10 @@ internal sealed class LearnerTable
         return new Place(key, row.Ballot, row.Slot);
     }
 
+    /// <summary>Every object with its last executed slot.</summary>
+    public IEnumerable<Place> Places() => Enumerable.Range(0, _rows.Count)
+        .Select(number => new Place(_rows.KeyAt(number), _rows[number].Ballot, _rows[number].Slot));
+
     public ulong[] Digests() => [.. _digests];
 
     /// <summary>

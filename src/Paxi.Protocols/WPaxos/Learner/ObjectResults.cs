@@ -13,26 +13,31 @@ internal sealed class ObjectResults
     private readonly Checkpointer _checkpointer;
     private readonly IWithTimers _role;
     private readonly ITimeProvider _clock;
-    private readonly ResultExpiry _expiry;
+    private readonly TimeSpan _firstDelay;
 
+    /// <param name="kept">That of the last epoch, if its states were kept.</param>
     public ObjectResults(ReplicaContext context, WPaxosOptions options, ObjectStates states, Checkpointer checkpointer,
-        IWithTimers role, ITimeProvider clock)
+        IWithTimers role, ITimeProvider clock, ResultExpiry? kept)
     {
         (_context, _retention, _states) = (context, options.ResultRetention, states);
         (_checkpointer, _role, _clock) = (checkpointer, role, clock);
-        _expiry = new ResultExpiry(_retention, () => clock.MonotonicClock, Expire);
+        Expiry = kept ?? new ResultExpiry(_retention, () => clock.MonotonicClock, Expire);
+        Expiry.Expire = Expire;
+        _firstDelay = kept is null ? _retention : ResultExpiry.IntervalOf(_retention);
     }
 
-    public void Start() => _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, _retention);
+    public ResultExpiry Expiry { get; }
+
+    public void Start() => _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, _firstDelay);
 
     /// <summary>Call this after each change of the object's state.</summary>
-    public void Note(ObjectKey key) => _expiry.Note(key, _states.ResultBytes(key));
+    public void Note(ObjectKey key) => Expiry.Note(key, _states.ResultBytes(key));
 
     public void OnExpiryDue()
     {
         RunExpiry();
         _checkpointer.RewriteIfDue(_clock.MonotonicClock);
-        var pause = _expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_retention);
+        var pause = Expiry.IsDue ? TimeSpan.FromMilliseconds(1) : ResultExpiry.IntervalOf(_retention);
         _role.Timers.StartSingleTimer(ExpiryDue.Instance, ExpiryDue.Instance, pause);
     }
 
@@ -42,7 +47,7 @@ internal sealed class ObjectResults
     /// </summary>
     public void Limit()
     {
-        if (_expiry.IsFull)
+        if (Expiry.IsFull)
         {
             RunExpiry();
         }
@@ -52,7 +57,7 @@ internal sealed class ObjectResults
 
     private void RunExpiry()
     {
-        if (_expiry.Run() is > 0 and var bytes)
+        if (Expiry.Run() is > 0 and var bytes)
         {
             _context.Observer.ResultsExpired(_context.Self, bytes);
         }

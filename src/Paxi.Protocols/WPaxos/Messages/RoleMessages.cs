@@ -26,6 +26,9 @@ internal static class WPaxosRoles
 
     /// <summary>Lets a replica catch up before it votes.</summary>
     public const string Sync = "sync";
+
+    /// <summary>Reclaims deleted keys. Only <c>wpaxos</c> has it.</summary>
+    public const string Sweeper = "sweeper";
 }
 
 /// <summary>Router → acceptor: what do you know of this object? Asked before phase 1, to choose a ballot.</summary>

@@ -19,6 +19,7 @@ internal sealed class RouterActor : RoleActor
     private readonly WPaxosOptions _options;
     private readonly RouterContext _router;
     private readonly Neighbours _neighbours;
+    private readonly SweepFilter _filter;
     private readonly ObjectSplitter _splitter;
     private readonly OwnerPool _owners;
     private readonly Routes _routes;
@@ -40,6 +41,7 @@ internal sealed class RouterActor : RoleActor
         (_context, _options) = (context, options);
         _router = new RouterContext(context, options, Context, this);
         _neighbours = _router.Neighbours;
+        _filter = new SweepFilter(context);
         _splitter = new ObjectSplitter(context, (IObjectStateMachine)context.OwnStateMachine, Route);
         _owners = new OwnerPool(_router, Context, isPlaced: map is not null);
         _routes = new Routes(_router, _owners, map);
@@ -133,6 +135,12 @@ internal sealed class RouterActor : RoleActor
             case OrphansKnown known:
                 _inheritance?.OnOrphans(known);
                 break;
+            case Freeze freeze:
+                _filter.OnFreeze(freeze);
+                break;
+            case ErasedSessionsKnown known:
+                _filter.Sessions = known.Sessions;
+                break;
             case OlderObjectsKnown:
                 _routes.Absence.KnowsOlderObjects = true;
                 break;
@@ -192,7 +200,10 @@ internal sealed class RouterActor : RoleActor
         }
 
         _commands += propose.Batch.Count;
-        _splitter.Split(propose);
+        if (_filter.Admit(propose) is { } admitted)
+        {
+            _splitter.Split(admitted);
+        }
     }
 
     private void Route(OwnedPart part, OwnedRequest request)
@@ -202,7 +213,11 @@ internal sealed class RouterActor : RoleActor
             _router.Demand?.Count();
         }
 
-        if (part.Transaction is not { } objects)
+        if (_filter.IsFrozen(part))
+        {
+            _router.Counts.Dropped.Add(request.Batch.Count);
+        }
+        else if (part.Transaction is not { } objects)
         {
             _routes.Route(part.Object, request, hasLost: false);
         }

@@ -14,6 +14,7 @@ namespace Paxi.Protocols.WPaxos;
 /// table 3   object                         slot u64, ballot u64, state   the learner's checkpoint: the object and its
 ///                                                                        sessions after that slot, and its ballot
 /// table 4   (empty)                        epoch u64                     the last epoch in which the sync completed
+/// tables 5 and 6 are described in SweepJournal.cs
 /// </code>
 /// The keys of table 2 use big-endian numbers, so that the votes of one object's log are adjacent and sorted by slot. A
 /// vote is deleted only when its object's checkpoint covers it, so after a restart the checkpoints show which votes
@@ -70,6 +71,10 @@ internal static class WPaxosJournal
     /// <summary>Deletes all votes in the object's log up to and including the slot.</summary>
     public static JournalWrite DeleteVotes(ObjectKey key, long slot) =>
         JournalWrite.DeleteRange(VoteTable, VoteKey(key, 0), VoteKey(key, slot + 1));
+
+    /// <summary>Deletes all records of the key-value store's keys. They are UTF-8, so none begins with 0xFF.</summary>
+    public static IEnumerable<JournalWrite> EraseAll() => new[] { PromiseTable, VoteTable, StateTable, SyncTable }
+        .Select(static table => JournalWrite.DeleteRange(table, default, new[] { byte.MaxValue }));
 
     /// <summary>A checkpoint of the object as it is.</summary>
     public static JournalWrite State(Place place, ObjectStates states, Share? tie)

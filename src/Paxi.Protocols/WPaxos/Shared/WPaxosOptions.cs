@@ -29,12 +29,20 @@ public sealed record WPaxosOptions : ProtocolOptions
         AnnounceDelay = Span(paxi, "owners.announce-delay", 1, 10_000);
         MaxOwners = Whole(paxi, "owners.max-active", 16, 1 << 22);
         ResultRetention = ResultExpiry.RetentionOf(paxi);
+        Reclaims = paxi.GetBoolean("store.reclaim");
+        ReclaimBytes = Size(paxi, "store.reclaim-bytes", 0, 1 << 30);
         LeaseDuration = paxi.GetTimeSpan("lease.duration");
         LeaseTerm = LeaseTerms.Of(LeaseDuration, Whole(paxi, "lease.max-drift", 0, 500_000));
     }
 
     /// <summary>The result of a write is kept for one to two times this long.</summary>
     internal TimeSpan ResultRetention { get; init; }
+
+    /// <summary>Whether the replica takes part in sweeps of deleted keys.</summary>
+    internal bool Reclaims { get; init; }
+
+    /// <summary>What those keys must take before a sweep begins; 0 if that follows from the quota.</summary>
+    internal long ReclaimBytes { get; init; }
 
     /// <summary>How long others honor an owner's lease, on their own clocks; zero for no leases.</summary>
     internal TimeSpan LeaseDuration { get; }

@@ -5,6 +5,8 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -46,7 +48,10 @@ internal sealed class SyncActor : RoleActor
     {
         switch (message)
         {
-            case RolesStarted:
+            case RolesStarted when SweepJournal.ReadSessions(_context.Store, _context.Epoch) is null:
+                // The sweeper fetches them first. Otherwise all replicas that have them could leave.
+                break;
+            case RolesStarted or ErasedSessionsKnown:
                 OnStarted();
                 break;
             case Persisted:

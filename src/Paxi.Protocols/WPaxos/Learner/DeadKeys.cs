@@ -1,0 +1,71 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Learner;
+
+/// <summary>Tracks the executed keys that a sweep could erase, and since when each has been unchanged.</summary>
+internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
+{
+    private const int MaxSessions = 1 << 15;
+
+    private readonly Dictionary<ObjectKey, (TimeSpan Since, int Bytes)> _keys = [];
+
+    /// <summary>The number up to which each session has finished its commands. A full table replaces the older.</summary>
+    private Dictionary<ulong, long> _finished = [];
+
+    private Dictionary<ulong, long> _finishedBefore = [];
+
+    public long Bytes { get; private set; }
+
+    /// <summary>The sessions that have written recently, with their last finished commands.</summary>
+    public IEnumerable<KeyValuePair<ulong, long>> Sessions => _finishedBefore.Concat(_finished);
+
+    /// <summary>Call this after each change of the key's state.</summary>
+    public void Note(ObjectKey key, TimeSpan now)
+    {
+        Remove(key);
+        if (options.Reclaims && states.ErasableBytes(key) + ObjectRows.Bytes is { } bytes)
+        {
+            _keys.Add(key, (now, bytes));
+            Bytes += bytes;
+        }
+    }
+
+    public void Note(Batch executed)
+    {
+        for (var reader = new BatchReader(executed); _keys.Count > 0 && reader.NextBlock();)
+        {
+            if (_finished.Count == MaxSessions)
+            {
+                (_finishedBefore, _finished) = (_finished, []);
+            }
+
+            _finished[reader.Session] = Math.Max(reader.Lowest - 1, FinishedBy(reader.Session));
+        }
+    }
+
+    public void Remove(ObjectKey key) => Bytes -= _keys.Count > 0 && _keys.Remove(key, out var dead) ? dead.Bytes : 0;
+
+    /// <summary>
+    /// After a key is erased, its sessions' commands up to the last one in that key have an unknown outcome. So a key
+    /// is listed only when no client waits for any of them.
+    /// </summary>
+    public IEnumerable<DeadKey> List(DeadKeyAge wanted, LearnerTable table, TimeSpan now)
+    {
+        foreach (var (key, (since, bytes)) in wanted == DeadKeyAge.None ? [] : _keys)
+        {
+            if (now - since >= options.ElectionTimeout
+                && (now - since >= options.ResultRetention || (wanted == DeadKeyAge.Acknowledged && IsFinished(key))))
+            {
+                yield return new DeadKey(key, table.Executed(key), bytes);
+            }
+        }
+    }
+
+    private bool IsFinished(ObjectKey key) =>
+        states.RemainsOf(key).Sessions.All(session => session.Value <= FinishedBy(session.Key));
+
+    private long FinishedBy(ulong session) =>
+        _finished.TryGetValue(session, out var sequence) ? sequence : _finishedBefore.GetValueOrDefault(session);
+}

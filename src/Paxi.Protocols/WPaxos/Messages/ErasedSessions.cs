@@ -1,0 +1,91 @@
+using Paxi.Actors.Wire;
+
+namespace Paxi.Protocols.WPaxos.Messages;
+
+/// <summary>
+/// The highest sequence number that each session had in any erased key. Such a key no longer recognizes a late copy of
+/// a command, so no replica proposes a write at or below that number. Execution does not depend on this table, so it
+/// may differ between replicas. It is immutable.
+/// <code>
+/// sessions := floor u64, count varint, (session u64, sequence varint, epoch varint){count}
+/// </code>
+/// </summary>
+internal sealed class ErasedSessions
+{
+    /// <summary>The table must fit into one message.</summary>
+    private const int MaxCount = 1 << 16;
+
+    private const int MinEntryBytes = 10;
+
+    private readonly Dictionary<ulong, (long Sequence, long Epoch)> _sessions;
+
+    private ErasedSessions(ulong floor, Dictionary<ulong, (long Sequence, long Epoch)> sessions) =>
+        (Floor, _sessions) = (floor, sessions);
+
+    public static ErasedSessions None { get; } = new(0, []);
+
+    /// <summary>Unknown sessions below this ID may have been evicted.</summary>
+    public ulong Floor { get; }
+
+    public int Count => _sessions.Count;
+
+    /// <exception cref="WireFormatException">The bytes are not such a table.</exception>
+    public static ErasedSessions Read(ref WireReader reader)
+    {
+        var read = new ErasedSessions(reader.UInt64(), []);
+        for (var left = reader.Count(MinEntryBytes); left > 0; left--)
+        {
+            if (!read._sessions.TryAdd(reader.UInt64(), (reader.VarInt(), reader.VarInt())))
+            {
+                throw new WireFormatException("a session of the erased keys is listed twice");
+            }
+        }
+
+        return read;
+    }
+
+    /// <summary>0 if no command of the session was erased; null if that is no longer known.</summary>
+    public long? HighestOf(ulong session) =>
+        _sessions.TryGetValue(session, out var known) ? known.Sequence : session < Floor ? null : 0;
+
+    /// <summary>The table after a sweep. It evicts the sessions that have been unused for the most sweeps.</summary>
+    /// <param name="active">Sessions that must not fall below a rising floor, with their last finished commands.</param>
+    public ErasedSessions With(
+        IEnumerable<KeyValuePair<ulong, long>> erased, IEnumerable<KeyValuePair<ulong, long>> active, long epoch,
+        int maxCount)
+    {
+        var (floor, sessions) = (Floor, new Dictionary<ulong, (long Sequence, long Epoch)>(_sessions));
+        maxCount = Math.Min(maxCount, MaxCount);
+        Add(erased);
+        Add(sessions.Count > maxCount ? active : []);
+        foreach (var (session, _) in sessions.OrderBy(static pair => (pair.Value.Epoch, pair.Value.Sequence, pair.Key))
+            .Take(sessions.Count - maxCount).ToList())
+        {
+            sessions.Remove(session);
+            floor = Math.Max(floor, session + 1);
+        }
+
+        return new ErasedSessions(floor, sessions);
+
+        void Add(IEnumerable<KeyValuePair<ulong, long>> numbers)
+        {
+            // An evicted session must not return, because it may have had a higher number.
+            foreach (var (session, sequence) in numbers.Where(pair => HighestOf(pair.Key) is not null))
+            {
+                sessions[session] = (Math.Max(sequence, sessions.GetValueOrDefault(session).Sequence), epoch);
+            }
+        }
+    }
+
+    public void Write(WireWriter writer)
+    {
+        writer.UInt64(Floor);
+        writer.VarInt(Count);
+        foreach (var (session, (sequence, epoch)) in _sessions)
+        {
+            writer.UInt64(session);
+            writer.VarInt(sequence);
+            writer.VarInt(epoch);
+        }
+    }
+}

@@ -1,0 +1,47 @@
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>The messages of a sweep.</summary>
+internal static partial class WPaxosWire
+{
+    public static void RegisterSweep(WireRegistry registry)
+    {
+        registry.Register<SweepStep>(FirstTag + 33, WPaxosRoles.Sweeper,
+            static (message, writer) =>
+            {
+                WriteStep(message.Sweep, message.Number, message.Staying, writer);
+                WritePlaces(message.Candidates, writer);
+            },
+            static (ref reader, from) => new(
+                from, reader.UInt64(), ReadIndex(ref reader), ReadList(ref reader, 1, ReadIndex),
+                ReadPlaces(ref reader)));
+        registry.Register<SweepAnswer>(FirstTag + 34, WPaxosRoles.Sweeper,
+            static (message, writer) => WriteStep(message.Sweep, message.Number, message.Staying, writer),
+            static (ref reader, from) =>
+                new(from, reader.UInt64(), ReadIndex(ref reader), ReadList(ref reader, 1, ReadIndex)));
+        registry.Register<SweepCancelled>(FirstTag + 35, WPaxosRoles.Sweeper,
+            static (message, writer) =>
+            {
+                writer.UInt64(message.Sweep);
+                writer.UInt64(message.Silent.Bits);
+            },
+            static (ref reader, from) => new(from, reader.UInt64(), new VoteSet(reader.UInt64())));
+        registry.Register<ErasedSessionsRequest>(FirstTag + 36, WPaxosRoles.Sweeper,
+            static (_, _) => { }, static (ref _, from) => new(from));
+        registry.Register<ErasedSessionsKnown>(FirstTag + 37, WPaxosRoles.Sweeper,
+            static (message, writer) => message.Sessions.Write(writer),
+            static (ref reader, from) => new(from, ErasedSessions.Read(ref reader)));
+    }
+
+    private static void WriteStep(ulong sweep, int number, IReadOnlyList<int> staying, WireWriter writer)
+    {
+        writer.UInt64(sweep);
+        writer.VarInt(number);
+        WriteList(staying, writer, static (index, writer) => writer.VarInt(index));
+    }
+
+    private static int ReadIndex(ref WireReader reader) => Number(ref reader, int.MaxValue);
+}

@@ -1,0 +1,101 @@
+using System.Buffers.Binary;
+using Akka.Actor;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
+
+namespace Paxi.Protocols.WPaxos.Owners;
+
+/// <summary>Keeps requests for frozen keys, and late copies of erased commands, away from the owners.</summary>
+internal sealed class SweepFilter(ReplicaContext context)
+{
+    private readonly FrozenKeys _frozen = new(context);
+
+    /// <summary>Null until a replica that has joined gets them. It proposes nothing until then.</summary>
+    public ErasedSessions? Sessions { get; set; } = SweepJournal.ReadSessions(context.Store, context.Epoch);
+
+    public void OnFreeze(Freeze freeze)
+    {
+        _frozen.Apply(freeze);
+        context.Role(WPaxosRoles.Acceptor).Tell(freeze, ActorRefs.NoSender);
+    }
+
+    /// <summary>Such a request is dropped. Its client retries, and does so at once when the epoch ends.</summary>
+    public bool IsFrozen(OwnedPart part) => part.Transaction?.Any(_frozen.Contains) ?? _frozen.Contains(part.Object);
+
+    /// <summary>Answers the writes that may have been executed in a key that is erased.</summary>
+    /// <returns>The other commands; null if there are none.</returns>
+    public Propose? Admit(Propose propose)
+    {
+        if (Sessions is not { } sessions)
+        {
+            TellGateway(new ProposalRefused(propose.Batch, RefusalReason.Overloaded, Leader: null));
+            return null;
+        }
+
+        for (var reader = new BatchReader(propose.Batch); sessions.Count > 0 && reader.NextBlock();)
+        {
+            if (!(reader.Lowest > sessions.HighestOf(reader.Session)))
+            {
+                var blocks = WithoutLateWrites(propose.Batch, sessions);
+                return blocks.Count == 0 ? null : propose with { Batch = BatchWriter.Join(blocks) };
+            }
+        }
+
+        return propose;
+    }
+
+    private List<Batch> WithoutLateWrites(Batch batch, ErasedSessions sessions)
+    {
+        var (blocks, answers, floor) = (new List<Batch>(), default(ResultBlocks), new byte[sizeof(ulong)]);
+        BinaryPrimitives.WriteUInt64LittleEndian(floor, sessions.Floor);
+        for (var reader = new BatchReader(batch); reader.NextBlock();)
+        {
+            var (highest, commands) = (sessions.HighestOf(reader.Session), new List<(long, ReadOnlyMemory<byte>)>());
+            while (reader.NextCommand())
+            {
+                // A new client below the floor must learn that when it opens its session, and not at its first write.
+                if (reader.Sequence > highest || (reader.Body.IsEmpty ? highest is not null : IsRead(reader.Body.Span)))
+                {
+                    commands.Add((reader.Sequence, reader.Body));
+                    continue;
+                }
+
+                var status = highest is null ? CommandStatus.SessionExpired : CommandStatus.AlreadyAnswered;
+                answers ??= new ResultBlocks(1);
+                answers.Begin(reader.Session);
+                answers.Add(reader.Sequence, status, highest is null ? floor : []);
+            }
+
+            if (commands.Count > 0)
+            {
+                blocks.Add(BatchWriter.Block(reader.Session, reader.Lowest, commands));
+            }
+        }
+
+        if (answers is not null)
+        {
+            TellGateway(new Executed(0, Ballot.Zero, 0, answers.ToBlocks()));
+        }
+
+        return blocks;
+    }
+
+    private bool IsRead(ReadOnlySpan<byte> command)
+    {
+        try
+        {
+            return context.OwnStateMachine.IsReadOnly(command);
+        }
+        catch (InvalidCommandException)
+        {
+            return false;
+        }
+    }
+
+    private void TellGateway(object message) => context.Role(KernelRoles.Gateway).Tell(message, ActorRefs.NoSender);
+}

@@ -1,0 +1,37 @@
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Shared;
+
+/// <summary>The keys that one role has frozen for a sweep. Once sealed, they are exactly the keys to erase.</summary>
+internal sealed class FrozenKeys
+{
+    private HashSet<ObjectKey> _keys = [];
+
+    public FrozenKeys(ReplicaContext context)
+    {
+        if (SweepJournal.ReadSeal(context.Store).Epoch > 0)
+        {
+            (IsSealed, _keys) = (true, [.. SweepJournal.ReadList(context.Store).Select(static log => log.Key)]);
+        }
+    }
+
+    public bool IsSealed { get; private set; }
+
+    public IReadOnlySet<ObjectKey> Keys => _keys;
+
+    public bool Contains(ObjectKey key) => _keys.Count > 0 && _keys.Contains(key);
+
+    /// <summary>Whether the proposal is for a frozen key, or would tie its own key to one.</summary>
+    public bool AreNamedBy(Proposal proposal) => _keys.Count > 0
+        && (Contains(proposal.Place.Object) || (proposal.Share is { Ties: true } tie && _keys.Overlaps(tie.Objects())));
+
+    public void Apply(Freeze freeze)
+    {
+        IsSealed = freeze.Kind == FreezeKind.Seal;
+        _keys = freeze.Kind == FreezeKind.ThawAll ? [] : _keys;
+        _keys.ExceptWith(freeze.Thawed);
+        _keys.UnionWith(freeze.Candidates.Select(static log => log.Key));
+    }
+}

@@ -1,0 +1,34 @@
+using Paxi.Protocols.WPaxos.Messages;
+
+namespace Paxi.Protocols.WPaxos.Sweeps;
+
+/// <summary>Decides when dead keys are worth the pause of a sweep.</summary>
+/// <param name="Used">The bytes that count towards the quota, including those of dead keys.</param>
+/// <param name="Quota">Null if the replica has none.</param>
+/// <param name="Configured">The setting <c>store.reclaim-bytes</c>.</param>
+internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, long Configured)
+{
+    /// <summary>An almost full store would otherwise pause for every few deletes.</summary>
+    private const int MaxSweepsPerQuota = 32;
+
+    /// <summary>Under a large quota, a sweep of this size is worthwhile unless the live keys take even more.</summary>
+    private const long LargeBytes = 128 << 20;
+
+    /// <summary>By default, a quarter of the room that the live keys leave.</summary>
+    public long Threshold => Configured > 0 ? Configured
+        : Quota is not { } quota ? long.MaxValue
+        : Math.Clamp(Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, Math.Max(LargeBytes, Live));
+
+    /// <summary>Young keys are left alone unless the store fills faster than they age.</summary>
+    public DeadKeyAge Wanted => Dead < Threshold ? DeadKeyAge.None
+        : Dead / 2 >= Threshold || Dead >= Quota - Used ? DeadKeyAge.Acknowledged
+        : DeadKeyAge.Old;
+
+    /// <summary>A sweep that would free less is cancelled.</summary>
+    public long MinBytes => (Threshold / 2) + 1;
+
+    /// <summary>Only an urgent sweep begins without a margin for the keys that voters refuse.</summary>
+    public long MinListedBytes => Wanted == DeadKeyAge.Acknowledged ? MinBytes : Threshold;
+
+    private long Live => Math.Max(0, Used - Dead);
+}
