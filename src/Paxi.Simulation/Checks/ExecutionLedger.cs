@@ -60,7 +60,7 @@ public sealed class ExecutionLedger
     internal SortedDictionary<ReplicaId, Func<IStateMachine>> Machines { get; } = [];
 
     /// <summary>Whether the protocol reports what it executes.</summary>
-    public bool IsFollowed => _positions.Count > 0;
+    public bool IsFollowed => _slots.Count + _instances.Count > 0;
 
     /// <summary>
     /// Whether every multi-object command that took effect on one of its objects has taken effect on all of them.
@@ -171,9 +171,27 @@ public sealed class ExecutionLedger
         OrdersEachObject = null;
     }
 
-    /// <summary>The replica has executed the slot.</summary>
-    internal SlotEffects Executed(ReplicaId replica, string log, long slot)
+    /// <summary>An epoch has erased the key.</summary>
+    internal void Erase(string key)
     {
+        _positions.Remove(key);
+        IWrappedMachine.StoreWithin(Reference)!.ReadObject(new ObjectKey(key), default);
+    }
+
+    /// <summary>The replica may keep its state machine, but not its positions in the logs of these keys.</summary>
+    internal void Forget(ReplicaId replica, IEnumerable<string> keys)
+    {
+        foreach (var key in keys)
+        {
+            _replicas.GetValueOrDefault(replica)?.Positions.Remove(key);
+        }
+    }
+
+    /// <summary>The replica has executed the slot.</summary>
+    /// <param name="life">The name of the log, if it has started again after an erasure.</param>
+    internal SlotEffects Executed(ReplicaId replica, string log, long slot, string? life = null)
+    {
+        life ??= log;
         var execution = Of(replica, log);
 
         // Where objects move a log is no object's, also if one has its name.
@@ -182,16 +200,16 @@ public sealed class ExecutionLedger
         UInt128[] chained = [.. effects.Select(effect => effect.Effect.Digest)];
         execution.Advance(log, slot, Histories is null ? chained : []);
         Histories?.Follow(replica, log, slot, effects.Select(static effect => effect.Effect),
-            isFirst: !_slots.ContainsKey((log, slot)));
-        if (_slots.TryGetValue((log, slot), out var known))
+            isFirst: !_slots.ContainsKey((life, slot)));
+        if (_slots.TryGetValue((life, slot), out var known))
         {
             return new SlotEffects(bodies, known.Bodies, IsFirst: false);
         }
 
         _positions[log] = Math.Max(slot, _positions.GetValueOrDefault(log));
-        var chain = Chain(_chains.GetValueOrDefault(log), chained);
-        _chains[log] = chain;
-        _slots.Add((log, slot), (bodies, chain));
+        var chain = Chain(_chains.GetValueOrDefault(life), chained);
+        _chains[life] = chain;
+        _slots.Add((life, slot), (bodies, chain));
         if (effects.Count == 0 && _halves.Any(half => half.Log == log)
             && StateOf(execution.Machine.Inner, log).SequenceEqual(StateOf(Reference, log)))
         {
@@ -273,12 +291,14 @@ public sealed class ExecutionLedger
     }
 
     /// <summary>The replica's state machine was restored from a snapshot that covers the slot.</summary>
-    internal RestoredState Restored(ReplicaId replica, string log, long slot)
+    /// <param name="life">The name of the log, if it has started again after an erasure.</param>
+    internal RestoredState Restored(ReplicaId replica, string log, long slot, string? life = null)
     {
+        life ??= log;
         var execution = Of(replica, log);
         execution.Pending.Clear();
         execution.Positions[log] = slot;
-        UInt128? expected = _slots.TryGetValue((log, slot), out var known) ? known.Chain : null;
+        UInt128? expected = _slots.TryGetValue((life, slot), out var known) ? known.Chain : null;
         if (Histories is not null)
         {
             // Its snapshot has objects alone; whether they are right shows at their next write.

@@ -3,6 +3,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.TestKit.World;
 
 namespace Paxi.TestKit.Simulation;
@@ -24,6 +25,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
     private static readonly TimeSpan Late = TimeSpan.FromMilliseconds(500);
 
     private bool _hasExecuted;
+    private long _epoch;
 
     public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
     {
@@ -31,9 +33,16 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         {
             cluster.World.RecordNumbers(EpochRecord, replica.Packed, (ulong)epoch.Number, []);
             cluster.Checks.Began(replica, epoch, quorums);
+            _epoch = epoch.Number;
+            cluster.Lives.OnBegan(replica, epoch);
             cluster.ReportEpoch(replica, epoch);
         }
     }
+
+    public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
+        cluster.Lives.OnProposed(epoch, objects);
+
+    private string LifeOf(string log) => cluster.Lives.LogOf(log, _epoch);
 
     public void Removed(ReplicaId replica, ReplicaId voter)
     {
@@ -87,7 +96,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         if (!system.IsDead)
         {
             cluster.World.RecordNumbers((ulong)Moment.Promise, replica.Packed, ballot.Packed, []);
-            cluster.Checks.Promised(replica, log, ballot);
+            cluster.Checks.Promised(replica, LifeOf(log), ballot);
             cluster.Coverage.Promises++;
             cluster.Report(Moment.Promise, replica);
         }
@@ -101,7 +110,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         if (!system.IsDead)
         {
             cluster.World.RecordNumbers((ulong)Moment.Vote, replica.Packed, (ulong)slot, []);
-            cluster.Checks.Accepted(replica, log, slot, ballot, batch, share);
+            cluster.Checks.Accepted(replica, LifeOf(log), slot, ballot, batch, share);
             cluster.Coverage.Votes++;
             cluster.Report(Moment.Vote, replica);
         }
@@ -120,7 +129,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         if (!system.IsDead)
         {
             cluster.World.RecordNumbers((ulong)Moment.Lead, replica.Packed, ballot.Packed, []);
-            cluster.Checks.Led(replica, log, ballot);
+            cluster.Checks.Led(replica, LifeOf(log), ballot);
             cluster.Coverage.Elections++;
             if (log.Length > 0 && cluster.LeaderOf(log) is { } before
                 && !cluster.Epochs.Newest.Members.Contains(before))
@@ -150,7 +159,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         if (!system.IsDead)
         {
             cluster.World.RecordNumbers((ulong)Moment.Decide, replica.Packed, (ulong)slot, []);
-            cluster.Checks.Decided(replica, log, slot, batch, share);
+            cluster.Checks.Decided(replica, LifeOf(log), slot, batch, share);
             cluster.Coverage.Decisions++;
             cluster.Report(Moment.Decide, replica);
         }
@@ -167,9 +176,14 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
 
         cluster.World.RecordNumbers((ulong)Moment.Execute, replica.Packed, (ulong)slot, []);
-        var effects = cluster.Ledger.Executed(replica, log, slot);
-        cluster.Checks.Executed(replica, log, slot, batch, share);
-        cluster.Checks.TookEffect(replica, log, slot, batch, effects);
+        var effects = cluster.Ledger.Executed(replica, log, slot, LifeOf(log));
+        if (effects.IsFirst)
+        {
+            cluster.Lives.OnFirstExecuted(log, slot, _epoch);
+        }
+
+        cluster.Checks.Executed(replica, LifeOf(log), slot, batch, share);
+        cluster.Checks.TookEffect(replica, LifeOf(log), slot, batch, effects);
         cluster.Coverage.Execute(log, slot, batch.IsNoOp && share is null, effects.IsFirst, cluster.World.Now, Late);
         _hasExecuted = true;
         cluster.Report(Moment.Execute, replica);
@@ -207,7 +221,7 @@ internal sealed partial class NodeObserver(SimulatedCluster cluster, SimulatedSy
         }
 
         cluster.World.RecordNumbers((ulong)Moment.Restore, replica.Packed, (ulong)slot, []);
-        cluster.Checks.Restored(replica, log, slot, cluster.Ledger.Restored(replica, log, slot));
+        cluster.Checks.Restored(replica, LifeOf(log), slot, cluster.Ledger.Restored(replica, log, slot, LifeOf(log)));
         if (_hasExecuted)
         {
             cluster.Coverage.SnapshotsFromPeers++;

@@ -10,6 +10,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Shared;
+using Paxi.Simulation.Cluster;
 using Paxi.TestKit.Checks;
 using Paxi.TestKit.Histories;
 using Paxi.TestKit.StoreRuns;
@@ -100,6 +101,8 @@ public sealed class SimulatedCluster : IDisposable
             InfersPaxosVotes = protocol.Promises.PaxosVotes is null,
         };
         Ledger.Restarted += Checks.Restarted;
+        Lives = new KeyLives(this);
+        Lives.Erased += ForgetBallot;
         Nodes =
         [
             .. Replicas.Concat(Spares)
@@ -162,6 +165,8 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>The record of which commands took effect on which replicas.</summary>
     public ExecutionLedger Ledger { get; }
+
+    internal KeyLives Lives { get; }
 
     /// <summary>The model of the key-value store, which follows the commands as they take effect.</summary>
     public StoreModel Model { get; } = new();
@@ -554,6 +559,15 @@ public sealed class SimulatedCluster : IDisposable
 
         _leaders[log] = (ballot, replica, deposed);
         (Leader, Deposed) = (replica, deposed);
+    }
+
+    /// <summary>The ballots of an erased key start again.</summary>
+    private void ForgetBallot(string log)
+    {
+        if (_leaders.TryGetValue(log, out var leader))
+        {
+            _leaders[log] = leader with { Ballot = default };
+        }
     }
 
     /// <summary>What a gateway makes or marks, no client has issued.</summary>

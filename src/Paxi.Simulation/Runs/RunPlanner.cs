@@ -11,6 +11,10 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>Checks the options of a run against its protocol, and generates the fault plan of its seed.</summary>
 internal static class RunPlanner
 {
+    private const string ReclaimBytes = "store.reclaim-bytes";
+
+    public static bool Sweeps(FaultPlan plan) => ConfigurationFactory.ParseString(plan.Settings).HasPath(ReclaimBytes);
+
     /// <exception cref="ArgumentException">
     /// The protocol has nothing of the workload; the message is one line.
     /// </exception>
@@ -85,8 +89,16 @@ internal static class RunPlanner
         plan = degradations.Extend(plan, replicas);
         plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
         plan = leases.Extend(plan, timeout);
+        plan = options.Faults.IsSwarm ? WithSweeps(plan, protocol, random.Fork("sweeps")) : plan;
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }
+
+    /// <summary>Lets some runs sweep as soon as any key is dead.</summary>
+    private static FaultPlan WithSweeps(FaultPlan plan, IProtocol protocol, SeededRandom random) =>
+        protocol is { Promises.PlacementRules: true, ChangesMembers: true }
+        && plan is { Focus: RunFocus.None, StressesLeases: false } && random.Next(4) == 0
+            ? plan with { Settings = FaultPlanGenerator.With(plan.Settings, ReclaimBytes, "1") }
+            : plan;
 
     /// <summary>Gives some runs a bandwidth at which one of their largest values takes 0.1 to 1 s to spread.</summary>
     private static FaultPlan LimitBandwidth(FaultPlan plan, int replicas, SeededRandom random)

@@ -103,6 +103,9 @@ public sealed record Workload
     /// <summary>A copy whose values are large enough to saturate a link at times.</summary>
     internal Workload OverLimitedLinks() => this with { LargeValue = 30_000 };
 
+    /// <summary>A copy in which many keys stay deleted for long enough to be swept, and are then used again.</summary>
+    internal Workload WithDeadKeys() => this with { Keys = 20 + (2 * Keys), Reads = 25, Deletes = 35 };
+
     /// <summary>A copy in which clients at different replicas keep reading keys that the others write.</summary>
     internal Workload WithLeasedReads() => this with
     {

@@ -237,7 +237,7 @@ internal sealed class SweeperActor : RoleActor
     {
         if (_voter is not { IsSealed: true } voter || voter.Id != sweep)
         {
-            throw new InvariantException("every voter seals a sweep before it ends", $"its driver {_context.Self} has not");
+            throw new InvariantException("a sweep ends after all seals", $"its driver {_context.Self} has none");
         }
 
         _driver = null;

@@ -1,0 +1,94 @@
+using Paxi.Actors;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.TestKit.Simulation;
+
+namespace Paxi.Simulation.Cluster;
+
+/// <summary>
+/// Follows the keys that epochs erase. The log of such a key starts again, so the checks of logs see it under a new
+/// name, such as <c>k1#2</c>. The checks of what clients see continue across an erasure.
+/// </summary>
+internal sealed class KeyLives(SimulatedCluster cluster)
+{
+    public const string Title = "only dead keys are erased";
+
+    private readonly Dictionary<long, string[]> _proposed = [];
+
+    /// <summary>The epochs that have erased each key.</summary>
+    private readonly Dictionary<string, List<long>> _erasedIn = [];
+
+    private long _swept;
+
+    /// <summary>Raised when the first replica enters an epoch without the key.</summary>
+    public event Action<string>? Erased;
+
+    /// <summary>The name of the key's log for a replica in that epoch.</summary>
+    public string LogOf(string key, long epoch) =>
+        _erasedIn.TryGetValue(key, out var epochs) && epochs.Count(erased => erased <= epoch) is > 0 and var count
+            ? FormattableString.Invariant($"{key}#{count + 1}")
+            : key;
+
+    public void OnProposed(long epoch, IEnumerable<ObjectKey> keys) =>
+        _proposed[epoch] = [.. keys.Select(static key => key.ToString())];
+
+    public void OnBegan(ReplicaId replica, Epoch epoch)
+    {
+        if (!_proposed.TryGetValue(epoch.Generation.SweptEpoch, out var keys))
+        {
+            return;
+        }
+
+        cluster.Ledger.Forget(replica, epoch.Number == epoch.Generation.SweptEpoch ? keys : []);
+        if (epoch.Generation.SweptEpoch <= _swept)
+        {
+            return;
+        }
+
+        _swept = epoch.Generation.SweptEpoch;
+        cluster.Coverage["sweeps"]++;
+        cluster.Coverage["keys swept"] += keys.Length;
+        foreach (var key in keys)
+        {
+            CheckDead(new ObjectKey(key), epoch.Generation);
+            Erase(key, _swept);
+        }
+    }
+
+    /// <summary>A replica in that epoch is the first to execute a slot of the key.</summary>
+    public void OnFirstExecuted(string key, long slot, long epoch)
+    {
+        if (_erasedIn.TryGetValue(key, out var epochs) && epochs[^1] > epoch)
+        {
+            Violate($"slot {slot} of {key} is decided in epoch {epoch}, after epoch {epochs[^1]} has erased the key");
+        }
+    }
+
+    /// <summary>The key has a new log from this epoch on.</summary>
+    public void Erase(string key, long epoch)
+    {
+        _erasedIn.TryAdd(key, []);
+        _erasedIn[key].Add(epoch);
+        cluster.Ledger.Erase(key);
+        Erased?.Invoke(key);
+    }
+
+    private void CheckDead(ObjectKey key, KeyGeneration generation)
+    {
+        var store = IWrappedMachine.StoreWithin(cluster.Ledger.Reference)!;
+        var versions = store.VersionsOf(key);
+        var record = versions.IsAbsent ? null : LockRecord.ParseHeader(versions.Newest, out _);
+        if (!versions.IsAbsent && record is not { IsHeld: false })
+        {
+            Violate($"epoch {_swept} erases {key}, which has a value");
+        }
+        else if (store.RevisionOf(key).Mod > generation.RevisionFloor || record?.Fence > generation.FenceFloor)
+        {
+            Violate($"epoch {_swept} erases {key}, whose revision or fencing token is above the floor");
+        }
+    }
+
+    private void Violate(FormattableString message) => cluster.Checks.Report(
+        Title, "docs/concepts/per-object-store.md, Reclaiming deleted keys", FormattableString.Invariant(message));
+}
