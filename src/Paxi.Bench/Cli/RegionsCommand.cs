@@ -14,15 +14,17 @@ internal static class RegionsCommand
 {
     private const string ResultFile = "regions.json";
 
-    private static readonly string s_systems = string.Join(',', RegionSystem.All.Select(static system => system.Name));
+    private static readonly string s_systems = Names(RegionSystem.All);
+    private static readonly string s_defaultSystems = Names(RegionSystem.Default);
 
     public static Command Create()
     {
         var regions = BenchOptions.Text(
             "--regions", "R,R", $"the regions to emulate, from {Regions.Choices} (default: C,O,V)");
-        var systems = BenchOptions.Text("--systems", "S,S", $"the systems to measure (default: {s_systems})");
+        var systems = BenchOptions.Text(
+            "--systems", "S,S", $"the systems to measure, from {s_systems} (default: {s_defaultSystems})");
         var localities = BenchOptions.Text(
-            "--localities", "P,P", "the percentages of operations that use the region's own keys (default: 95,70)");
+            "--localities", "P,P", "the percentages of operations that use the region's own keys (default: 95)");
         var leader = BenchOptions.Text(
             "--leader", "R", "the region of the leaders of etcd and paxos (default: the one nearest to the others)");
         var nodes = BenchOptions.Whole("--nodes", "the number of wpaxos replicas in each region", 3, 1, 5);
@@ -33,6 +35,7 @@ internal static class RegionsCommand
         var warmUp = BenchOptions.Real("--warm-up", "seconds of load on Paxi to warm up the JIT compiler", 60, 0, 3600);
         var settle = BenchOptions.Real("--settle", "seconds of load before each measurement", 10, 0, 3600);
         var seconds = BenchOptions.Real("--seconds", "the duration of each measurement", 30, 0.1, 3600);
+        var runs = BenchOptions.Whole("--runs", "run the comparison this many times, and report medians", 1, 1, 100);
         var program = BenchOptions.Text("--program", "FILE", "the etcd executable (default: etcd)");
         var data = BenchOptions.Text(
             "--data", "DIR", "the parent directory for temporary data (default: the system's temporary directory)");
@@ -44,7 +47,7 @@ internal static class RegionsCommand
             "regions", "Measure the latency of etcd, paxos and wpaxos processes in emulated regions")
         {
             regions, systems, localities, leader, nodes, clients, rate, keys, valueBytes, warmUp, settle, seconds,
-            program, data, set, folder, json,
+            runs, program, data, set, folder, json,
         };
         command.SetAction((parsed, cancellation) =>
         {
@@ -52,8 +55,8 @@ internal static class RegionsCommand
             var spec = new RegionSpec
             {
                 Regions = chosen,
-                Systems = Systems(parsed.GetValue(systems) ?? s_systems),
-                Localities = Percentages(parsed.GetValue(localities) ?? "95,70"),
+                Systems = Systems(parsed.GetValue(systems) ?? s_defaultSystems),
+                Localities = Percentages(parsed.GetValue(localities) ?? "95"),
                 Leader = parsed.GetValue(leader) is not { } name ? RegionSpec.Center(chosen)
                     : chosen.ZoneOf(name) ?? throw new UsageException(
                         $"--leader is '{name}'; expected one of {string.Join(", ", chosen.Names)}, or its letter"),
@@ -65,6 +68,7 @@ internal static class RegionsCommand
                 WarmUp = TimeSpan.FromSeconds(parsed.GetValue(warmUp)),
                 Settle = TimeSpan.FromSeconds(parsed.GetValue(settle)),
                 Length = TimeSpan.FromSeconds(parsed.GetValue(seconds)),
+                Runs = (int)parsed.GetValue(runs),
                 Program = parsed.GetValue(program) ?? "etcd",
                 Data = parsed.GetValue(data),
                 Settings = parsed.GetValue(set),
@@ -73,6 +77,9 @@ internal static class RegionsCommand
         });
         return command;
     }
+
+    private static string Names(IEnumerable<RegionSystem> systems) =>
+        string.Join(',', systems.Select(static system => system.Name));
 
     private static RegionSystem[] Systems(string text) =>
     [
@@ -108,11 +115,12 @@ internal static class RegionsCommand
         }
 
         var results = new List<RegionResult>();
-        foreach (var system in spec.Systems)
+        var clusters = spec.Systems.GroupBy(static system => system.Cluster);
+        foreach (var cluster in Enumerable.Range(0, spec.Runs).SelectMany(_ => clusters))
         {
             var clock = Stopwatch.StartNew();
-            output.WriteLine($"measuring {system.Name}");
-            results.AddRange(await RegionRun.RunAsync(spec, system, cancellation));
+            output.WriteLine($"measuring {Names(cluster)}");
+            results.AddRange(await RegionRun.RunAsync(spec, cluster.Key, cancellation));
             output.WriteLine($"  done after {(int)clock.Elapsed.TotalSeconds} s");
         }
 

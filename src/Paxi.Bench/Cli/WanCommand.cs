@@ -41,6 +41,7 @@ internal static class WanCommand
         "--Conflicts", "conflict: the percentage of operations that use the hot key", 100, 0, 100);
     private static readonly Option<long> s_k = BenchOptions.Whole(
         "--K", "the number of keys; per region for the workloads local and conflict", 1000, 1, 1_000_000);
+    private static readonly Option<long> s_min = BenchOptions.Whole("--Min", "the first key", 0, 0, 1_000_000_000);
     private static readonly Option<double> s_w = BenchOptions.Real(
         "--W", "the fraction of operations that are writes", 0.5, 0, 1);
     private static readonly Option<double> s_sigma = BenchOptions.Real("--Sigma", "normal: the standard deviation, in keys", 60, 1e-9, 1e9);
@@ -51,6 +52,8 @@ internal static class WanCommand
         "--leader", "REGION", "the region of the leader, for protocols that have one");
     private static readonly Option<string?> s_home = BenchOptions.Text("--preload", "REGION", "the region that writes "
         + "all keys before the run (default: each key is first written by the first region that uses it)");
+    private static readonly Option<bool> s_isolate = BenchOptions.Flag(
+        "--isolate", "cut the links between the replicas of different regions when the measurement starts");
     private static readonly Option<double> s_jitter = BenchOptions.Real("--jitter", "the standard deviation of a round trip between regions, in ms", 0, 0, 1e3);
     private static readonly Option<double> s_read = BenchOptions.Real(
         "--t-in", "microseconds that a replica needs to read a message", 0, 0, 1e6);
@@ -72,8 +75,8 @@ internal static class WanCommand
         var command = new Command("wan", "Simulate a cluster across distant regions, in virtual time")
         {
             s_protocol.Algorithm, s_protocol.File, s_matrix, s_regions, s_nodes, s_clients, s_rate,
-            s_seconds, s_warmUp, s_workload, s_locality, s_conflicts, s_k, s_w, s_sigma, s_move, s_speed,
-            s_leader, s_home, s_jitter, s_read, s_write, s_set, s_seed, s_check,
+            s_seconds, s_warmUp, s_workload, s_locality, s_conflicts, s_k, s_min, s_w, s_sigma, s_move, s_speed,
+            s_leader, s_home, s_isolate, s_jitter, s_read, s_write, s_set, s_seed, s_check,
         };
         s_output.AddTo(command);
         command.SetAction(RunAsync);
@@ -141,7 +144,10 @@ internal static class WanCommand
             Clients = (int)parsed.GetValue(s_clients),
             Rate = rate > 0 ? rate : null,
             Workload = Load(parsed, matrix),
-            Preload = parsed.GetValue(s_home) is { } home ? [new WanPreload(matrix.IndexOf(home), 0, Keys(parsed, matrix))] : [],
+            Preload = parsed.GetValue(s_home) is { } home
+                ? [new WanPreload(matrix.IndexOf(home), (int)parsed.GetValue(s_min), Keys(parsed, matrix))]
+                : [],
+            Faults = parsed.GetValue(s_isolate) ? [WanFault.IsolateRegions(TimeSpan.Zero)] : [],
             WarmUp = TimeSpan.FromSeconds(parsed.GetValue(s_warmUp)),
             Length = TimeSpan.FromSeconds(parsed.GetValue(s_seconds)),
             LeaderRegion = parsed.GetValue(s_leader) is { } leader ? matrix.IndexOf(leader) : null,
@@ -174,6 +180,7 @@ internal static class WanCommand
         var settings = new WorkloadSettings
         {
             K = (int)parsed.GetValue(s_k),
+            Min = (int)parsed.GetValue(s_min),
             W = parsed.GetValue(s_w),
             Sigma = parsed.GetValue(s_sigma),
             Move = parsed.GetValue(s_move),

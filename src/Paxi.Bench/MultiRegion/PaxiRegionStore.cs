@@ -27,9 +27,8 @@ internal sealed class PaxiRegionStore : IRegionStore
     public PaxiRegionStore(RegionSpec spec, RegionSystem system, RegionNetwork network, string directory)
     {
         _leader = spec.Leader;
-        var grid = system.Fz is { } fz ? FormattableString.Invariant($"paxi.grid.fz = {fz}\n") : "";
         var path = ClusterFile.Write(
-            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: false, grid + spec.Settings);
+            directory, spec.Regions.Count, spec.MembersInRegion(system), servesRest: false, SettingsOf(spec, system));
         var settings = ClusterFile.Load(path, new SettingsOverrides
         {
             Algorithm = system.Algorithm,
@@ -92,7 +91,19 @@ internal sealed class PaxiRegionStore : IRegionStore
         await _cluster.DisposeAsync();
     }
 
-    private int RegionOf(ReplicaId replica) => replica.Zone == 1 ? _leader : replica.Zone == _leader ? 1 : replica.Zone;
+    private string SettingsOf(RegionSpec spec, RegionSystem system)
+    {
+        var grid = system.Fz is { } fz ? FormattableString.Invariant($"paxi.grid.fz = {fz}\n") : "";
+        var rules = spec.Zones.Select(zone => FormattableString.Invariant(
+            $"{{ prefix = \"{RegionSystem.ZoneLocal.PrefixOf(RegionOf(zone))}\", zones = [{zone}], fz = 0 }}"));
+        return system == RegionSystem.Leases
+            ? $"{grid}paxi.read = leader\npaxi.placement = [{string.Join(", ", rules)}]\n{spec.Settings}"
+            : grid + spec.Settings;
+    }
+
+    private int RegionOf(ReplicaId replica) => RegionOf(replica.Zone);
+
+    private int RegionOf(int zone) => zone == 1 ? _leader : zone == _leader ? 1 : zone;
 
     private sealed class Client(PaxiClient client) : IRegionClient
     {

@@ -10,6 +10,9 @@ internal static class RegionChart
     private const double GroupWidth = 0.84;
     private const double LegendLine = 17;
 
+    /// <summary>The pixels between the axis and the names of the operations, which are below the regions.</summary>
+    private const double OperationLine = 26;
+
     /// <summary>Leaves room above the highest bar for the legend.</summary>
     private const double Headroom = 1.4;
 
@@ -23,16 +26,22 @@ internal static class RegionChart
         string[] names = [.. operations.Select(RegionReport.NameOf)];
         var chart = new Chart(
             $"{string.Join('-', names)}-{locality}",
-            $"Median latency of {string.Join(" and ", names)} at {locality} % locality",
-            Scale.Columns("", [.. groups.Select(static at => $"{RegionReport.NameOf(at.operation)} in {at.region}")]),
+            $"Median latency of {string.Join(", ", names[..^1])} and {names[^1]} at {locality} % locality",
+            Scale.Columns("", [.. groups.Select(static at => at.region)]),
             Scale.Linear("median (ms)", 0, Headroom * (highest ?? 1), isRound: false),
             height: 420);
+        foreach (var (index, name) in names.Index())
+        {
+            var middle = ((index + 0.5) * spec.Regions.Count) - 0.5;
+            chart.AddLabel(name, middle, 0, Palette.Text, Alignment.UpperCenter, dy: OperationLine);
+        }
+
         var width = GroupWidth / results.Count;
         foreach (var (column, result) in results.Index())
         {
             var system = RegionSystem.All.Index().First(known => known.Item.Name == result.System);
             var ink = Palette.Of(system.Index);
-            chart.AddTopLabel(Legend(system.Item, result), -0.5, column * LegendLine, ink);
+            chart.AddTopLabel(Legend(spec, system.Item, result), -0.5, column * LegendLine, ink);
             foreach (var (group, (operation, region)) in groups.Index())
             {
                 var left = group - (GroupWidth / 2) + (column * width);
@@ -46,11 +55,8 @@ internal static class RegionChart
         return chart;
     }
 
-    /// <summary>The picture is shown without its page, so it says itself what each system survives.</summary>
-    private static string Legend(RegionSystem system, RegionResult result) => system.Fz switch
-    {
-        null => $"{system.Name}, leader in {result.Leader}",
-        0 => "wpaxos, fz = 0: does not survive the loss of a region; a write is on the disks of one region only",
-        _ => "wpaxos, fz = 1: a write is on the disks of two regions",
-    };
+    /// <summary>With two regions, no system survives the loss of one, so the legend has only the name.</summary>
+    private static string Legend(RegionSpec spec, RegionSystem system, RegionResult result) =>
+        (spec.Regions.Count > 2 ? system.Legend : system.Name)
+        + (result.Leader is { } leader ? $" (leader in {leader})" : "");
 }

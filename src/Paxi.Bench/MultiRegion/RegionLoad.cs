@@ -13,7 +13,8 @@ namespace Paxi.Bench.MultiRegion;
 /// <param name="clients">The clients of each region, from zone 1 on.</param>
 /// <param name="prefix">Of all keys and locks.</param>
 /// <param name="locality">In percent.</param>
-internal sealed class RegionLoad(RegionSpec spec, IReadOnlyList<IRegionClient[]> clients, string prefix, int locality)
+internal sealed class RegionLoad(
+    RegionSpec spec, RegionSystem system, IReadOnlyList<IRegionClient[]> clients, string prefix, int locality)
 {
     private static readonly RegionOperation[] s_steps =
         [RegionOperation.Write, RegionOperation.Read, RegionOperation.Lock];
@@ -34,7 +35,7 @@ internal sealed class RegionLoad(RegionSpec spec, IReadOnlyList<IRegionClient[]>
         await ForEachClientAsync((zone, index) => RunClientAsync(zone, index, start, settle, length, cancellation));
     }
 
-    public RegionResult Result(string system, string? leader) => new(system, locality, leader, _hasLocks, _firstError,
+    public RegionResult Result(string? leader) => new(system.Name, locality, leader, _hasLocks, _firstError,
     [
         .. from operation in Enum.GetValues<RegionOperation>()
            where _hasLocks || operation is RegionOperation.Write or RegionOperation.Read
@@ -152,7 +153,7 @@ internal sealed class RegionLoad(RegionSpec spec, IReadOnlyList<IRegionClient[]>
         _recorders.GetOrAdd((zone, operation), static _ => new LatencyRecorder());
 
     private string Name(string kind, int zone, int number) =>
-        FormattableString.Invariant($"{prefix}/{kind}/{zone}/{number}");
+        FormattableString.Invariant($"{system.PrefixOf(zone)}{prefix}/{kind}/{zone}/{number}");
 
     private sealed record Step(IRegionClient Client, int Zone, bool IsTimed, CancellationToken Cancellation);
 }

@@ -9,11 +9,18 @@ namespace Paxi.Bench.MultiRegion;
 
 /// <summary>The results of a comparison across regions, as text, as JSON and as a page with charts.</summary>
 /// <param name="etcdVersion">Null when etcd is not measured.</param>
-internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOnlyList<RegionResult> results)
+/// <param name="runs">The results of all runs.</param>
+internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOnlyList<RegionResult> runs)
 {
     public const string Tradeoff = "With fz = 0, a write is acknowledged when it is on the disks of one region. While "
         + "that region is down, its keys and locks are unavailable, and no key can move or be created anywhere. If its "
         + "disks are lost, so are its last writes. With three regions, etcd, paxos and fz = 1 survive the loss of one.";
+
+    private const string LeaseTradeoff = "Reads under a lease are local only in the region that owns the key, and they "
+        + "rely on bounded clock drift. The reads of etcd do not, and etcd orders the writes of all keys.";
+
+    private const string ZoneLocalTradeoff = "Only one region votes on a key of wpaxos-local. The key is unavailable "
+        + "while that region is down, and its last writes are lost if the region's disks are.";
 
     private const string LatencyHeading = "latency in ms: median / mean / 99th percentile";
     private const string SpeedupHeading =
@@ -25,7 +32,9 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
         Converters = { new JsonStringEnumConverter(JsonNamingPolicy.SnakeCaseLower) },
     };
 
-    private readonly List<RegionSpeedup> _speedups = RegionSpeedup.Of(results);
+    private readonly List<RegionResult> _results = RegionResult.Combine(runs);
+
+    private List<RegionSpeedup> Speedups => RegionSpeedup.Of(_results);
 
     public static string NameOf(RegionOperation operation) =>
         JsonNamingPolicy.SnakeCaseLower.ConvertName($"{operation}");
@@ -42,6 +51,10 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             $"Each region has {spec.Keys} keys, {spec.Keys} locks and {spec.Clients} clients, which begin {spec.Rate} ")
             + "writes, reads or uncontended locks per second.";
         yield return $"Clients call their own region: Paxi through Paxi.Client, etcd through {EtcdConnection.Library}.";
+        if (spec.Runs > 1)
+        {
+            yield return FormattableString.Invariant($"Each figure is the median of {spec.Runs} runs.");
+        }
     }
 
     public void Print(TextWriter output)
@@ -85,8 +98,9 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
                 Seconds = spec.Length.TotalSeconds,
                 spec.Settings,
             },
-            Results = results,
-            Speedups = _speedups,
+            Results = _results,
+            Runs = runs,
+            Speedups,
             Notes = Notes(),
         },
         s_json);
@@ -101,8 +115,10 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
             page.Element("p", line);
         }
 
-        foreach (var locality in results.GroupBy(static result => result.Locality))
+        foreach (var locality in _results.GroupBy(static result => result.Locality))
         {
+            page.Add(RegionChart.Of(
+                spec, [.. locality], RegionOperation.Read, RegionOperation.Write, RegionOperation.Lock));
             page.Add(RegionChart.Of(spec, [.. locality], RegionOperation.Write, RegionOperation.Lock));
             page.Add(RegionChart.Of(spec, [.. locality], RegionOperation.Read, RegionOperation.Unlock));
         }
@@ -135,12 +151,12 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
     /// <summary>The first row of each table names its columns.</summary>
     private IEnumerable<(string Heading, List<string[]> Rows)> Tables()
     {
-        foreach (var locality in results.GroupBy(static result => result.Locality))
+        foreach (var locality in _results.GroupBy(static result => result.Locality))
         {
             yield return ($"{locality.Key} % locality, {LatencyHeading}",
                 Table([.. locality], spec.Regions.Names, static (result, region, operation) =>
                     Text(result.Find(region, operation))));
-            var speedups = _speedups.FindAll(speedup => speedup.Locality == locality.Key);
+            var speedups = Speedups.FindAll(speedup => speedup.Locality == locality.Key);
             if (speedups.Count > 0)
             {
                 yield return ($"{locality.Key} % locality, {SpeedupHeading}", Table(
@@ -165,17 +181,27 @@ internal sealed class RegionReport(RegionSpec spec, string? etcdVersion, IReadOn
 
     private IEnumerable<string> Notes()
     {
-        foreach (var led in results.Where(static result => result.Leader is not null).GroupBy(static led => led.System))
+        foreach (var led in runs.Where(static result => result.Leader is not null).GroupBy(static led => led.System))
         {
-            var places = led.Select(static result => $"{result.Leader} at {result.Locality} %");
+            var places = led.Select(static result => $"{result.Leader} at {result.Locality} %").Distinct();
             yield return $"The leader of {led.Key} was in {string.Join(" and in ", places)}.";
         }
 
-        foreach (var result in results.Where(static result => !result.IsSound))
+        foreach (var result in runs.Where(static result => !result.IsSound))
         {
             yield return $"{result.System} at {result.Locality} % locality: " + (result.FirstError is { } error
                 ? $"{result.Latencies.Sum(static row => row.Failed)} operations failed, the first with: {error}"
                 : "an operation was never measured in some region; raise --seconds or --rate");
+        }
+
+        if (spec.Systems.Contains(RegionSystem.Leases))
+        {
+            yield return LeaseTradeoff;
+        }
+
+        if (spec.Systems.Contains(RegionSystem.ZoneLocal))
+        {
+            yield return ZoneLocalTradeoff;
         }
 
         if (spec.Systems.Contains(RegionSystem.Fz0))

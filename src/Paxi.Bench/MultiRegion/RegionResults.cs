@@ -1,4 +1,5 @@
 using HdrHistogram;
+using Paxi.Bench.Measurement;
 using Paxi.Bench.Versus;
 
 namespace Paxi.Bench.MultiRegion;
@@ -14,7 +15,19 @@ internal enum RegionOperation
 /// <summary>The latencies of one operation in one region. The times are null when no operation succeeded.</summary>
 /// <param name="Failed">Includes the failures while the load settled.</param>
 internal sealed record RegionLatency(
-    string Region, RegionOperation Operation, long Done, long Failed, double? MedianMs, double? MeanMs, double? P99Ms);
+    string Region, RegionOperation Operation, long Done, long Failed, double? MedianMs, double? MeanMs, double? P99Ms)
+{
+    /// <summary>Adds up the counts of several runs, and takes the median of each time.</summary>
+    public static RegionLatency Combine(IReadOnlyList<RegionLatency> runs)
+    {
+        double? Median(Func<RegionLatency, double?> time) =>
+            runs.Select(time).OfType<double>().ToList() is { Count: > 0 } times ? Spread.Of(times).Median : null;
+
+        return new RegionLatency(
+            runs[0].Region, runs[0].Operation, runs.Sum(static run => run.Done), runs.Sum(static run => run.Failed),
+            Median(static run => run.MedianMs), Median(static run => run.MeanMs), Median(static run => run.P99Ms));
+    }
+}
 
 /// <summary>One system at one locality.</summary>
 /// <param name="Locality">In percent.</param>
@@ -26,6 +39,20 @@ internal sealed record RegionResult(
     IReadOnlyList<RegionLatency> Latencies)
 {
     public bool IsSound => FirstError is null && Latencies.All(static row => row.Done > 0);
+
+    /// <summary>Combines repeated runs into one result for each system and locality.</summary>
+    public static List<RegionResult> Combine(IEnumerable<RegionResult> runs) =>
+    [
+        .. runs.GroupBy(static run => (run.System, run.Locality)).Select(static same => same.First() with
+        {
+            FirstError = same.Select(static run => run.FirstError).FirstOrDefault(static error => error is not null),
+            Latencies =
+            [
+                .. same.SelectMany(static run => run.Latencies).GroupBy(static row => (row.Region, row.Operation))
+                    .Select(static rows => RegionLatency.Combine([.. rows])),
+            ],
+        }),
+    ];
 
     public RegionLatency? Find(string region, RegionOperation operation) =>
         Latencies.FirstOrDefault(row => row.Region == region && row.Operation == operation);

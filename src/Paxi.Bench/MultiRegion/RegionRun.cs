@@ -2,7 +2,7 @@ using Paxi.Bench.Processes;
 
 namespace Paxi.Bench.MultiRegion;
 
-/// <summary>Starts one system with fresh data, measures it at each locality, and leaves nothing of it.</summary>
+/// <summary>Starts a cluster with fresh data, measures its systems at each locality, and removes it.</summary>
 internal static class RegionRun
 {
     /// <exception cref="BenchException">A member died, or the cluster did not start.</exception>
@@ -32,17 +32,21 @@ internal static class RegionRun
             .Select(_ => RetryAsync("connecting", () => store.ConnectAsync(zone, cancellation))))));
         if (system != RegionSystem.Etcd && spec.WarmUp > TimeSpan.Zero)
         {
-            await new RegionLoad(spec, clients, "warm-up", spec.Localities.Min())
+            await new RegionLoad(spec, system, clients, "warm-up", spec.Localities.Min())
                 .RunAsync(spec.WarmUp, TimeSpan.Zero, cancellation);
         }
 
         var results = new List<RegionResult>();
-        foreach (var locality in spec.Localities)
+        foreach (var measured in spec.Systems.Where(other => other.Cluster == system))
         {
-            var load = new RegionLoad(spec, clients, FormattableString.Invariant($"at-{locality}"), locality);
-            await load.RunAsync(spec.Settle, spec.Length, cancellation);
-            var leader = await RetryAsync("finding the leader", () => store.FindLeaderAsync(cancellation));
-            results.Add(load.Result(system.Name, leader is { } zone ? spec.NameOf(zone) : null));
+            foreach (var locality in spec.Localities)
+            {
+                var prefix = FormattableString.Invariant($"at-{locality}");
+                var load = new RegionLoad(spec, measured, clients, prefix, locality);
+                await load.RunAsync(spec.Settle, spec.Length, cancellation);
+                var leader = await RetryAsync("finding the leader", () => store.FindLeaderAsync(cancellation));
+                results.Add(load.Result(leader is { } zone ? spec.NameOf(zone) : null));
+            }
         }
 
         return results;

@@ -2,20 +2,6 @@ using Paxi.Node.Configuration;
 
 namespace Paxi.Bench.MultiRegion;
 
-/// <summary>One of the compared systems.</summary>
-/// <param name="Name">As in <c>--systems</c> and in the results.</param>
-/// <param name="Algorithm">Paxi's protocol; null for etcd.</param>
-/// <param name="Fz">How many regions <c>wpaxos</c> may lose; null for the other systems.</param>
-internal sealed record RegionSystem(string Name, string? Algorithm, int? Fz)
-{
-    public static readonly RegionSystem Etcd = new("etcd", null, null);
-    public static readonly RegionSystem Paxos = new("paxos", "paxos", null);
-    public static readonly RegionSystem Fz1 = new("wpaxos-fz1", "wpaxos", 1);
-    public static readonly RegionSystem Fz0 = new("wpaxos-fz0", "wpaxos", 0);
-
-    public static IReadOnlyList<RegionSystem> All { get; } = [Etcd, Paxos, Fz1, Fz0];
-}
-
 /// <summary>The sizes of a comparison across regions. Regions are numbered from 1, as zones are.</summary>
 internal sealed record RegionSpec
 {
@@ -53,6 +39,9 @@ internal sealed record RegionSpec
     public TimeSpan Settle { get; init; }
 
     public TimeSpan Length { get; init; }
+
+    /// <summary>How often the whole comparison runs, each time with new clusters.</summary>
+    public int Runs { get; init; } = 1;
 
     public string Program { get; init; } = "etcd";
 

@@ -129,4 +129,13 @@ public sealed record WanFault(TimeSpan At, TimeSpan? Until, string Text, Action<
         at, until, $"{string.Join(", ", replicas)} cut off",
         cluster => cluster.Network.Partition([.. replicas]),
         static cluster => cluster.Network.Heal());
+
+    /// <summary>From this time on, replicas reach only the replicas of their own region.</summary>
+    internal static WanFault IsolateRegions(TimeSpan at) => new(
+        at, null, "regions isolated",
+        static cluster => cluster.Network.Split(
+        [
+            .. cluster.Replicas.GroupBy(static id => id.Zone, static id => id.ToString())
+                .Select(static region => region.ToArray()),
+        ]));
 }

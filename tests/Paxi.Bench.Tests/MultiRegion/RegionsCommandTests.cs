@@ -25,7 +25,7 @@ public sealed class RegionsCommandTests
 
     [Theory]
     [InlineData("--regions C,X", "there is no region 'X'")]
-    [InlineData("--systems etcd,raft", "expected one or more of etcd,paxos,wpaxos-fz1,wpaxos-fz0")]
+    [InlineData("--systems etcd,raft", "expected one or more of etcd,wpaxos-leases,wpaxos-local,paxos,")]
     [InlineData("--localities 0.95", "integers from 0 to 100")]
     [InlineData("--leader T", "expected one of California, Ohio, Virginia")]
     public async Task A_wrong_option_is_reported_in_one_line(string words, string part)
@@ -66,6 +66,18 @@ public sealed class RegionsCommandTests
         Assert.Contains(RegionReport.Tradeoff, output.ToString(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Repeated_runs_give_the_median_and_keep_every_failure()
+    {
+        static RegionResult Run(double? time, string? error = null) => new("etcd", 95, "Ohio", HasLocks: true, error,
+            [new("Ohio", RegionOperation.Read, time is null ? 0 : 1, error is null ? 0 : 1, time, time + 1, time + 2)]);
+
+        var result = Assert.Single(RegionResult.Combine([Run(90), Run(null, "timed out"), Run(10), Run(20)]));
+
+        Assert.Equal("timed out", result.FirstError);
+        Assert.Equal([new RegionLatency("Ohio", RegionOperation.Read, 3, 1, 20, 21, 22)], result.Latencies);
+    }
+
     [Theory]
     [InlineData(100, "1")]
     [InlineData(0, "2 3")]
@@ -73,12 +85,13 @@ public sealed class RegionsCommandTests
     public async Task The_locality_selects_the_keys_and_a_lost_key_is_a_failure(int locality, string homes)
     {
         ForgetfulClient[] clients = [new(), new(), new()];
-        var load = new RegionLoad(s_spec, [.. clients.Select(one => new IRegionClient[] { one, one })], "p", locality);
+        var load = new RegionLoad(
+            s_spec, RegionSystem.Etcd, [.. clients.Select(one => new IRegionClient[] { one, one })], "p", locality);
 
         await load.RunAsync(TimeSpan.Zero, TimeSpan.FromSeconds(1), CancellationToken.None);
 
         Assert.Subset(homes.Split(' ').ToHashSet(), clients[0].Reads.Select(key => key.Split('/')[2]).ToHashSet());
-        var result = load.Result("any", leader: null);
+        var result = load.Result(leader: null);
         Assert.Equal(clients[0].Reads.Count, result.Find("California", RegionOperation.Read)!.Failed);
         Assert.False(result.IsSound);
     }

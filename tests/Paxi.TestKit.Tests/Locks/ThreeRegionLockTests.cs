@@ -66,6 +66,25 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_new_lock_under_a_zone_local_prefix_takes_four_local_round_trips(bool isCutOff)
+    {
+        Start("wpaxos", """grid.fz = 1, placement = [{ prefix = "job/", zones = [2], fz = 0 }]""");
+        if (isCutOff)
+        {
+            _cluster.Network.Split(["2.1", "2.2", "2.3"], ["1.1", "1.2", "1.3", "3.1", "3.2", "3.3"]);
+            World.Advance(TimeSpan.FromSeconds(3));
+        }
+
+        var time = TimeToAcquire(Process(2), out _);
+
+        output.WriteLine($"acquire in ms: {time}");
+        Assert.InRange(time, 0, 4.9);
+        _cluster.ThrowIfFailed();
+    }
+
+    [Theory]
     [InlineData("wpaxos")]
     [InlineData("m2paxos")]
     [InlineData("wankeeper")]
