@@ -36,6 +36,13 @@ show_if_failed() { # show_if_failed FAILED-BEFORE LOG...
   tail -n 30 "$@"
 }
 
+readme_tour() { # runs the shell blocks of the section "Try it"
+  local commands
+  commands=$(sed -n '/^## Try it/,/^## Use/p' README.md | sed -n '/^```sh/,/^```$/{/^```/!p}')
+  timeout 90 bash -ec "$commands" 2>&1 | tee "$scratch/tour.log"
+  grep -qx 100 "$scratch/tour.log" && [ "$(tail -n 1 "$scratch/tour.log")" = 90 ]
+}
+
 live_up() {
   local run before=$failed
   run=$(readme 'dotnet run .* -- up')
@@ -52,6 +59,8 @@ live_up() {
   count "paxi consensus" $?
   timeout 30 dotnet $paxi status
   count "paxi status" $?
+  readme_tour
+  count "the README's tour" $?
   kill -INT -- "-$up"
   wait_for 20 ended "$up"
   count "up: ends on Ctrl-C" $?

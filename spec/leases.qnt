@@ -147,6 +147,7 @@ module leases {
   // ---- Leases
 
   /// The acceptor records the ballot, so that it can report its loss. A late answer would only delay the lease.
+  /// The actors also count a vote as a confirmation, which is `vote` followed by this step.
   pure def confirm(s: State, a: Replica, r: Replica): State = {
     val g = s.acceptors.get(a)
     val o = s.owners.get(r)

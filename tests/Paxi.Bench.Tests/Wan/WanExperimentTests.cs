@@ -35,6 +35,23 @@ public class WanExperimentTests
         Assert.True(result.Steals + result.Forwarded > 0);
     }
 
+    [Fact]
+    [Trait("Category", "swarm")]
+    public void OnlyARegionWithItsOwnPrefixCreatesKeysWhileIsolated()
+    {
+        var samples = WanExperiment.Run(Small("wpaxos") with
+        {
+            Workload = WanWorkload.Local(3, 1, new() { Min = 1_000_000, K = 1_000_000, W = 1 }),
+            Rate = 10,
+            Configuration = """grid.fz = 1, client.timeout = 4s, placement = [{ prefix = "2", zones = [2], fz = 0 }]""",
+            Faults = [WanFault.IsolateRegions(TimeSpan.Zero)],
+        }).Samples;
+
+        Assert.InRange(samples.Percentile(100, region: 1), 0, 3);
+        Assert.All(samples.Done(), static sample => Assert.Equal(1, sample.Region));
+        Assert.DoesNotContain(samples.All, static sample => sample.Region == 1 && sample.Outcome != WanOutcome.Done);
+    }
+
     [Theory]
     [InlineData("C")]
     [InlineData("V")]
