@@ -69,7 +69,7 @@ internal sealed class HeldWatches(
 
         _lastReadAt = _ticks;
         var feed = _feed ??= Open();
-        if (feed.Peers.IsStale)
+        if (feed.Peers.IsStale && !reads.TrueForAll(IsDecidedAlone))
         {
             Redirect(batch);
             return null;
@@ -119,6 +119,10 @@ internal sealed class HeldWatches(
         store.Feed.Close(_self);
         _feed = null;
     }
+
+    /// <summary>The only voter of a placement rule misses no change of its keys, even while it is cut off.</summary>
+    private bool IsDecidedAlone(HeldRead held) => context.Epoch.HasPlacement && !context.IsDiskStalled
+        && held.Read.Ranges.All(range => context.KeyQuorums.Covering(range).HasBothQuorums([context.Self]));
 
     private List<HeldRead>? ReadsOf(IncomingBatch batch)
     {
@@ -257,7 +261,7 @@ internal sealed class HeldWatches(
         while (_held.Oldest is { } held && _time.MonotonicClock - held.Since > WatchHold.Longest - s_tick)
         {
             _held.Remove(held);
-            if (feed.Peers.IsStale)
+            if (feed.Peers.IsStale && !IsDecidedAlone(held))
             {
                 Redirect(held.Batch);
             }

@@ -13,12 +13,11 @@ namespace Paxi.Actors.StoreGates;
 /// second while answers are missing. After a restart no key has an owner, so this also limits the rate at which
 /// expiries start phase 1.
 /// </summary>
-/// <param name="owned">Whether it serves the keys that this replica owns, or all others.</param>
 /// <param name="gateway">Acts as the client. Replies to it are passed to <see cref="Take"/>.</param>
 /// <param name="admit">Gives an encoded command the form in which it enters the log.</param>
 /// <param name="pass">Takes a block on its way to the log.</param>
 internal sealed class KeyExpirer(
-    ReplicaContext context, KeyDeadlines deadlines, bool owned, IActorRef gateway, ITimeProvider clock,
+    ReplicaContext context, KeyDeadlines deadlines, ExpiryQueue queue, IActorRef gateway, ITimeProvider clock,
     Func<ReadOnlyMemory<byte>, byte[]> admit, Action<IncomingBatch> pass)
 {
     /// <summary>How often the gateway calls <see cref="Propose"/> while any key can expire.</summary>
@@ -30,7 +29,9 @@ internal sealed class KeyExpirer(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private readonly int _blockSize = Math.Min(MaxKeysPerBlock, context.Settings.GetInt("sessions.max-outstanding"));
-    private readonly Random _random = context.Random(owned ? "expiry of owned keys" : "expiry of other keys");
+    private readonly Random _random = context.Random(
+        $"expiry of {(queue.IsOwned ? "owned" : "other")} keys{context.KeyQuorums.Groups[queue.Group].Prefix}");
+
     private readonly Dictionary<long, ExpiringKey> _unanswered = [];
     private readonly WireWriter _writer = new();
     private TimeSpan _sentAt;
@@ -46,7 +47,7 @@ internal sealed class KeyExpirer(
     {
         var (now, count) = (clock.MonotonicClock, Math.Max(1, _blockSize - (OpensSession ? 1 : 0)));
         if ((_unanswered.Count > 0 && now < _sentAt + Timeout)
-            || deadlines.TakeDue(owned, count, now, Timeout) is not [_, ..] due || !TryOpen(out var session))
+            || deadlines.TakeDue(queue, count, now, Timeout) is not [_, ..] due || !TryOpen(out var session))
         {
             return;
         }

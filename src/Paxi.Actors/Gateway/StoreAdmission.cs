@@ -60,6 +60,12 @@ internal sealed class StoreAdmission(
     /// <summary>Whether plain writes are wrapped too, so that every key that is written has a revision.</summary>
     private bool CountsKeys => _hasKeyLogs && context.StoreMonitor?.Level >= FeatureLevel.PerKey && IsStore;
 
+    /// <summary>
+    /// An upgraded cluster may lack this level. It needs every voter, so a zone that is cut off could not enable it.
+    /// </summary>
+    private bool NeedsKeyRevisions => context.Epoch is { HasPlacement: true, IsJoint: false, Number: > 1 }
+        && context.StoreMonitor?.Level < FeatureLevel.PerKey && _revisions != "off";
+
     private FeatureNegotiation Consent => field ??= new FeatureNegotiation(context, _self, Agrees);
 
     private GatewaySession Session =>
@@ -106,7 +112,8 @@ internal sealed class StoreAdmission(
 
         FollowStore();
         CheckVersions();
-        if (_revisions == "on" && context.StoreMonitor is not null && protocol.Promises.Transactions)
+        if ((_revisions == "on" || NeedsKeyRevisions)
+            && context.StoreMonitor is not null && protocol.Promises.Transactions)
         {
             gateway.Timers.StartPeriodicTimer(StoreSignal.BeginDue, StoreSignal.BeginDue, AskInterval, BeginInterval);
         }
@@ -219,7 +226,7 @@ internal sealed class StoreAdmission(
         if (context.StoreMonitor?.DeadlinesOf(context) is { } deadlines && context.Quorums.IndexOf(context.Self) >= 0)
         {
             context.CountTowardsQuota(() => deadlines.Bytes);
-            deadlines.Attach(_self);
+            deadlines.Attach(_self, context.KeyQuorums);
             ScheduleExpiry(deadlines);
         }
     }
@@ -241,8 +248,12 @@ internal sealed class StoreAdmission(
 
         _expirers ??=
         [
-            new(context, deadlines, owned: true, _self, Time, OnSingleKeys, Pass) { OpensSession = !_hasKeyLogs },
-            new(context, deadlines, owned: false, _self, Time, OnSingleKeys, Pass) { OpensSession = !_hasKeyLogs },
+            .. context.KeyQuorums.Groups
+                .SelectMany(static group => new ExpiryQueue[] { new(group.Index, true), new(group.Index, false) })
+                .Select(queue => new KeyExpirer(context, deadlines, queue, _self, Time, OnSingleKeys, Pass)
+                {
+                    OpensSession = !_hasKeyLogs,
+                }),
         ];
         Array.ForEach(_expirers, static expirer => expirer.Propose());
         ScheduleExpiry(deadlines);
@@ -273,6 +284,12 @@ internal sealed class StoreAdmission(
 
     private void Begin()
     {
+        if (NeedsKeyRevisions && IsStore)
+        {
+            Consent.Ask(FeatureLevel.PerKey);
+            return;
+        }
+
         // Without a cluster ID, a voter may run release 0.1.0, which counts each query as an error.
         if (IsStore && context.Epoch.Identity is not null)
         {

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -19,6 +20,11 @@ internal readonly record struct ExpiringKey(ObjectKey Key, long Revision, long R
     public StoreCommand Expiry => Lock is null ? new ExpireKey(Key, Revision, Renewals) : LockExpiry.Of(Key.Span, Lock);
 }
 
+/// <summary>Keys expire in separate queues, so that those without a quorum do not delay the others.</summary>
+/// <param name="Group">The <see cref="KeyGroup.Index"/> of the keys.</param>
+/// <param name="IsOwned">True for the first attempts of an owner. The others may wait for zones that are down.</param>
+internal readonly record struct ExpiryQueue(int Group, bool IsOwned);
+
 /// <summary>
 /// When this replica proposes the expiry of each key with a lease, and of each held lock. The roles that execute write
 /// it, and the gateway reads it. It lasts through epochs.
@@ -34,9 +40,8 @@ internal sealed class KeyDeadlines(double maxDrift)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<ObjectKey, Entry> _entries = [];
-
-    /// <summary>The first attempts of an owner, and all others, which may wait for zones that are down.</summary>
-    private readonly SortedSet<Entry> _owned = new(Entry.ByDue), _others = new(Entry.ByDue);
+    private readonly Dictionary<ExpiryQueue, SortedSet<Entry>> _queues = [];
+    private KeyQuorums? _groups;
     private IActorRef? _gateway;
     private long _numbers;
 
@@ -64,11 +69,17 @@ internal sealed class KeyDeadlines(double maxDrift)
     }
 
     /// <param name="gateway">Gets <see cref="StoreSignal.ExpiryDue"/> when the first key is added.</param>
-    public void Attach(IActorRef gateway)
+    /// <param name="groups">Those of the gateway's epoch.</param>
+    public void Attach(IActorRef gateway, KeyQuorums groups)
     {
         lock (_gate)
         {
-            _gateway = gateway;
+            (_gateway, _groups) = (gateway, groups);
+            foreach (var entry in _entries.Values.Where(entry => entry.Queue.Group != GroupOf(entry)))
+            {
+                _queues[entry.Queue].Remove(entry);
+                Enqueue(entry, entry.Queue.IsOwned);
+            }
         }
     }
 
@@ -107,7 +118,7 @@ internal sealed class KeyDeadlines(double maxDrift)
             var entry = new Entry(state, ++_numbers) { Due = now + (timeToLive * (1 + maxDrift)) + delay };
             gateway = known is null && IsEmpty ? _gateway : null;
             _entries.Add(key, entry);
-            (delay == TimeSpan.Zero ? _owned : _others).Add(entry);
+            Enqueue(entry, isOwned: delay == TimeSpan.Zero);
             Bytes += entry.Bytes;
         }
 
@@ -116,16 +127,17 @@ internal sealed class KeyDeadlines(double maxDrift)
     }
 
     /// <summary>Takes keys that are due. Each is due again after <paramref name="retry"/>, among the others.</summary>
-    public List<ExpiringKey> TakeDue(bool owned, int count, TimeSpan now, TimeSpan retry)
+    public List<ExpiringKey> TakeDue(ExpiryQueue from, int count, TimeSpan now, TimeSpan retry)
     {
-        var (due, queue) = (new List<ExpiringKey>(), owned ? _owned : _others);
+        var due = new List<ExpiringKey>();
         lock (_gate)
         {
-            while (due.Count < count && queue.Min is { } entry && entry.Due <= now)
+            var queue = _queues.GetValueOrDefault(from);
+            while (due.Count < count && queue?.Min is { } entry && entry.Due <= now)
             {
                 queue.Remove(entry);
                 entry.Due = now + retry;
-                _others.Add(entry);
+                Enqueue(entry, isOwned: false);
                 due.Add(entry.State);
             }
         }
@@ -145,10 +157,23 @@ internal sealed class KeyDeadlines(double maxDrift)
         }
     }
 
+    private int GroupOf(Entry entry) => _groups?.Of(entry.State.Key).Index ?? 0;
+
+    private void Enqueue(Entry entry, bool isOwned)
+    {
+        entry.Queue = new ExpiryQueue(GroupOf(entry), isOwned);
+        if (!_queues.TryGetValue(entry.Queue, out var queue))
+        {
+            _queues.Add(entry.Queue, queue = new SortedSet<Entry>(Entry.ByDue));
+        }
+
+        queue.Add(entry);
+    }
+
     private void Remove(Entry entry)
     {
         _entries.Remove(entry.State.Key);
-        _ = _owned.Remove(entry) || _others.Remove(entry);
+        _queues[entry.Queue].Remove(entry);
         Bytes -= entry.Bytes;
     }
 
@@ -165,5 +190,7 @@ internal sealed class KeyDeadlines(double maxDrift)
         public long Number => number;
 
         public TimeSpan Due { get; set; }
+
+        public ExpiryQueue Queue { get; set; }
     }
 }

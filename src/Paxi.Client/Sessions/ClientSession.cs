@@ -244,6 +244,11 @@ internal sealed class ClientSession
             if (command.Deadline <= now)
             {
                 _timer.OnTimedOut(command, now);
+                if (_timer.IsSilent(now) && !_replicas.IsProbe(command.Request))
+                {
+                    _replicas.OnUnanswered(now);
+                }
+
                 GiveUp(command, "timed out");
             }
             else if (command.Command is Store.ReadChanges && command.Copies > 2 * _settings.Replicas.Length

@@ -42,6 +42,9 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>The replica of the latest probe. The next one goes to another, if another answers pings.</summary>
     private int _probeTarget = None;
 
+    /// <summary>The target at the last answer, until a target is abandoned.</summary>
+    private int _answeredBy = None;
+
     /// <summary>The replica that gets new commands and refused ones.</summary>
     public int Target { get; private set; } = first;
 
@@ -79,6 +82,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <param name="isIdle">Whether no command is in flight any more.</param>
     public void OnReplies(bool isIdle)
     {
+        _answeredBy = Target;
         if (StaysHome && !IsAway && (Target != _lastLocal || isIdle))
         {
             (_lastLocal, RetryTarget) = (Target, Target);
@@ -120,7 +124,28 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     }
 
     /// <summary>Replaces a silent target with the replica that gets the retries.</summary>
-    public void AbandonTarget(long now) => MoveTo(RetryTarget, now);
+    public void AbandonTarget(long now)
+    {
+        if (IsAway && _answeredBy == Target && home.FindReachable(_probeTarget, _triedAt) is { } local)
+        {
+            // Across a partition, the other zones cannot serve the keys that only this zone votes on.
+            RetryTarget = _lastLocal = local;
+        }
+
+        _answeredBy = None;
+        OnUnanswered(now);
+        MoveTo(RetryTarget, now);
+        if (IsAway)
+        {
+            home.Ping(now);
+        }
+    }
+
+    /// <summary>
+    /// If another zone does not answer either, the key may have no quorum while the client's zone still serves other
+    /// keys. The next block then probes that zone without the usual pause.
+    /// </summary>
+    public void OnUnanswered(long now) => _probeAt = IsAway ? now : _probeAt;
 
     /// <summary>Asks which local replicas are up, unless a session of this client has done so recently.</summary>
     public void PingHome(long now) => home.Ping(now);

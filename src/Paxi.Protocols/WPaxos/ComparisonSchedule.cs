@@ -26,6 +26,9 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
             .Select(static id => new Peer(id)),
     ];
 
+    private readonly bool _decidesAlone = context.Epoch.HasPlacement
+        && context.KeyQuorums.Groups.Any(group => group.Quorums.HasBothQuorums([context.Self]));
+
     private (Peer Peer, TimeSpan Since, bool HadCaughtUp)? _running;
     private TimeSpan? _connectedBy;
 
@@ -37,7 +40,7 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
 
     /// <summary>
     /// Whether this replica has, since its start, copied the table of a peer that had caught up, or those of all peers
-    /// that answer. It needs at least one, unless there are no peers.
+    /// that answer. It needs at least one, unless there are no peers or it decides some keys alone.
     /// </summary>
     public bool HasCompared { get; private set; }
 
@@ -118,7 +121,8 @@ internal sealed class ComparisonSchedule(ReplicaContext context, WPaxosOptions o
         _connectedBy ??= now + (ConnectTimeouts * options.ElectionTimeout);
         _isConnected = now >= _connectedBy || Array.TrueForAll(_peers, static peer => peer.Table is not null);
         HasCompared |= _peers.Length == 0 || (
-            Array.Exists(_peers, peer => peer.IsCompared && (_isConnected || peer.HasCaughtUp))
+            (Array.Exists(_peers, peer => peer.IsCompared && (_isConnected || peer.HasCaughtUp))
+                || (_decidesAlone && _isConnected))
             && !Array.Exists(_peers, static peer => peer.IsAwaited));
         if (_running is { Peer: { IsReachable: false } lost })
         {

@@ -43,9 +43,12 @@ internal static class PlacementSettings
         }
     }
 
-    /// <summary>Null if the value is not a list. HOCON does not report an empty list as an array.</summary>
-    private static IList<HoconValue>? ItemsOf(HoconValue value) =>
-        value.IsObject() || value.IsString() ? null : value.GetArray();
+    /// <summary>
+    /// Null if the value is not a list. The parser does not report an empty list as an array, and gives it an empty
+    /// item if it has a line break.
+    /// </summary>
+    public static List<HoconValue>? ItemsOf(HoconValue value) =>
+        value.IsObject() || value.IsString() ? null : [.. value.GetArray().Where(static item => item.Values.Count > 0)];
 
     private static PlacementRule ReadRule(HoconValue item, int number, int defaultZoneFaults)
     {

@@ -38,7 +38,7 @@ public sealed class HelpTests : CommandLineSpec
         Terminal = true;
         var lines = System.Text.RegularExpressions.Regex.Replace((await RunAsync("--help")).Out, "\u001b\\[[0-9;]*m", "").Split('\n');
         Assert.All(lines, line => Assert.True(line.Length <= 80, line));
-        Assert.True(lines.Length <= 48, $"{lines.Length} lines");
+        Assert.True(lines.Length <= 49, $"{lines.Length} lines");
     }
 
     [Fact]

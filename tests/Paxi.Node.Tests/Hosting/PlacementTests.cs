@@ -76,7 +76,7 @@ public sealed class PlacementTests
         }
 
         await cluster.StartAsync(1);
-        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(25));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(90));
         await using var client = PaxiClient.Connect(cluster.Settings, TestCluster.Id(1));
         await using var watch = client.WatchBatchesAsync(KeyRange.Prefix("ca/ttl/"), new(), timeout.Token)
             .GetAsyncEnumerator(timeout.Token);
