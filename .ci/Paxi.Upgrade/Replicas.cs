@@ -86,6 +86,15 @@ internal sealed class Replicas : IAsyncDisposable
         return process;
     }
 
+    /// <summary>Runs a subcommand against these replicas, and returns its JSON.</summary>
+    public async Task<(int Status, string Output)> CallAsync(string program, params string[] arguments)
+    {
+        var process = Run(program, [.. arguments, "--json", "--config", Configuration]);
+        var output = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        return (process.ExitCode, output);
+    }
+
     public void Start(int index, string program)
     {
         var data = Path.Combine(_directory, "data");

@@ -93,11 +93,6 @@ internal sealed class RevisionCheck(Replicas replicas, string program, string pr
         }
     }
 
-    private async Task<(int Status, string Output)> RunAsync(params string[] arguments)
-    {
-        var process = replicas.Run(program, [.. arguments, "--json", "--config", replicas.Configuration]);
-        var output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return (process.ExitCode, output);
-    }
+    private Task<(int Status, string Output)> RunAsync(params string[] arguments) =>
+        replicas.CallAsync(program, arguments);
 }

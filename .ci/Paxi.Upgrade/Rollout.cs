@@ -50,6 +50,7 @@ internal sealed class Rollout(Replicas replicas, string before, string after, Ti
             Console.WriteLine($"      {Replicas.Id(index)} stopped in {stopped.TotalSeconds:0.0} s, "
                 + $"served again after {clock.Elapsed.TotalSeconds:0.0} s");
             _progress.Event = $"after {Replicas.Id(index)} was replaced";
+            await new PlacementCheck(replicas, before, after, _progress).RunAsync(upgraded: index + 1);
             await Task.Delay(time / 4);
         }
 

@@ -137,12 +137,10 @@ public sealed class ClientRetryTests : ClientSpec
         Send(new Get("a"));
         Assert.Equal(First, Next().To);
         Assert.Equal(Second, Next(LongestInterval).To);
-        var away = Next(LongestInterval);
-        Assert.Equal(other, away.To);
-        Answer(away);
+        Pings();
+        Answer(NextTo(other));
         Ended();
         Send(new Get("b"));
-        Pings();
         Answer(NextTo(other));
         Ended();
 

@@ -25,15 +25,15 @@ public sealed class KubernetesTests(MigratedKubernetes kubernetes) : IClassFixtu
         Assert.Equal(
             kubernetes.OldPods.Select(static pod => pod.ToJsonString()),
             (await Api.ListAsync(PodsOf("old"))).Select(static pod => pod.ToJsonString()));
-        await Api.GetAsync($"{Core}/events/old");
+        await Api.GetAsync($"{V1}/events/old");
 
         // The resource version from etcd is valid for exactly one update.
         var edited = kubernetes.OldMap.DeepClone();
         edited["data"] = new JsonObject { ["store"] = "paxi" };
-        var updated = await Api.SendAsync(HttpMethod.Put, $"{Core}/configmaps/old", edited.ToJsonString());
+        var updated = await Api.SendAsync(HttpMethod.Put, $"{V1}/configmaps/old", edited.ToJsonString());
         Assert.InRange(VersionOf(updated), VersionOf(edited) + 1, long.MaxValue);
         var stale = await Assert.ThrowsAsync<HttpRequestException>(
-            () => Api.SendAsync(HttpMethod.Put, $"{Core}/configmaps/old", edited.ToJsonString()));
+            () => Api.SendAsync(HttpMethod.Put, $"{V1}/configmaps/old", edited.ToJsonString()));
         Assert.Equal(HttpStatusCode.Conflict, stale.StatusCode);
 
         await kubernetes.ScaleAsync("old", 5);
@@ -82,9 +82,9 @@ public sealed class KubernetesTests(MigratedKubernetes kubernetes) : IClassFixtu
     {
         var (first, second) = (new string('a', 1 << 20), new string('b', 1 << 20));
         await Api.CreateAsync(
-            $"{Core}/configmaps", new { metadata = new { name = "large" }, data = new { a = first } });
-        await Api.PatchAsync($"{Core}/configmaps/large", new { data = new { a = second } });
-        var listed = await Api.ListAsync($"{Core}/configmaps?fieldSelector=metadata.name%3Dlarge");
+            $"{V1}/configmaps", new { metadata = new { name = "large" }, data = new { a = first } });
+        await Api.PatchAsync($"{V1}/configmaps/large", new { data = new { a = second } });
+        var listed = await Api.ListAsync($"{V1}/configmaps?fieldSelector=metadata.name%3Dlarge");
         Assert.True((string?)Assert.Single(listed)["data"]!["a"] == second);
     }
 
@@ -92,7 +92,7 @@ public sealed class KubernetesTests(MigratedKubernetes kubernetes) : IClassFixtu
     [KubernetesFact]
     public Task Consistent_lists_come_from_the_watch_cache() => Api.UntilAsync("a list came from the cache", async () =>
     {
-        await Api.ListAsync($"{Core}/secrets");
+        await Api.ListAsync($"{V1}/secrets");
         return Regex.IsMatch(await Api.TextAsync("/metrics"),
             """watch_cache_consistent_read_total\{fallback="false"[^}]*"secrets",success="true"\} [1-9]""");
     });

@@ -11,7 +11,7 @@ namespace Paxi.Processes.Tests.EtcdUsers;
 /// </summary>
 public sealed class MigratedKubernetes : IAsyncLifetime
 {
-    public const string Core = "/api/v1/namespaces/default";
+    public const string V1 = "/api/v1/namespaces/default";
     public const string Deployments = "/apis/apps/v1/namespaces/default/deployments";
 
     private Task? _started;
@@ -29,7 +29,7 @@ public sealed class MigratedKubernetes : IAsyncLifetime
     /// <summary>What <c>paxi restore</c> printed.</summary>
     internal string Restored { get; private set; } = "";
 
-    public static string PodsOf(string deployment) => $"{Core}/pods?labelSelector=app%3D{deployment}";
+    public static string PodsOf(string deployment) => $"{V1}/pods?labelSelector=app%3D{deployment}";
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -70,11 +70,11 @@ public sealed class MigratedKubernetes : IAsyncLifetime
         await Api.StartAsync([etcd.Url], electsLeader: false);
         await DeployAsync("old", 3);
         OldPods = await Api.ListAsync(PodsOf("old"));
-        OldMap = await Api.CreateAsync($"{Core}/configmaps", new { metadata = new { name = "old" } });
+        OldMap = await Api.CreateAsync($"{V1}/configmaps", new { metadata = new { name = "old" } });
 
         // Kubernetes stores events with leases.
         await Api.CreateAsync(
-            $"{Core}/events", new { metadata = new { name = "old" }, involvedObject = new { @namespace = "default" } });
+            $"{V1}/events", new { metadata = new { name = "old" }, involvedObject = new { @namespace = "default" } });
         await Api.StopAsync();
 
         await Store.StartAsync();

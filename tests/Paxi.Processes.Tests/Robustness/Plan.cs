@@ -28,6 +28,7 @@ internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Ro
             (_, 0) => new Topology(protocol, Zones: 1, ZoneSize: 5),
             _ => new Topology(protocol, Zones: 1, ZoneSize: 3),
         };
+        topology = topology with { HasRules = protocol == "wpaxos" && seed % 2 == 0 };
         return new Plan(
             topology,
             SnapshotSlots: random.Next(2) == 0 ? 200 : 50_000,
@@ -65,7 +66,11 @@ internal sealed record Plan(Topology Topology, int SnapshotSlots, RoundPlan[] Ro
         // The manual allows one membership change at a time. Two rounds in three have one.
         var kinds = Shuffled(changes).Take(random.Next(3) > 0 ? 1 : 0).Concat(Shuffled(others)).Take(random.Next(2, 4));
         var events = Shuffled(kinds.Select(create => create()));
-        return new RoundPlan(events, Shuffled(events), Delay(), StartsClientsLate: random.Next(3) == 0);
+        var plan = new RoundPlan(events, Shuffled(events), Delay(), StartsClientsLate: random.Next(3) == 0);
+        var position = new SeededRandom((ulong)plan.Gap.Ticks).Next(events.Length + 1);
+        return topology.HasRules
+            ? plan with { Events = [.. events[..position], new ApplyPlacement(), .. events[position..]] }
+            : plan;
 
         bool Coin() => random.Next(2) == 0;
 

@@ -21,7 +21,7 @@ internal sealed class ClusterUnderTest : IRestCluster
         _settings = $$"""
             paxi {
               algorithm = {{topology.Protocol}}
-              grid.fz = {{topology.Fz}}
+              {{(topology.HasRules ? $"read = leader, {PlacementRules.Of(topology, 0)}" : $"grid.fz = {topology.Fz}")}}
               bootstrap = off
               admin = on
               epochs { changes = on, change-timeout = 20s }

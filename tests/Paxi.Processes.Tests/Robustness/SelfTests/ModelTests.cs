@@ -39,7 +39,7 @@ public sealed class ModelTests
     public void Plans_overlap_two_or_three_events_and_use_every_kind()
     {
         var rounds = Enumerable.Range(1, 100).SelectMany(seed => Plan.Of(seed).Rounds).ToList();
-        Assert.All(rounds, round => Assert.InRange(round.Events.Length, 2, 3));
+        Assert.All(rounds, round => Assert.InRange(round.Events.Count(step => step is not ApplyPlacement), 2, 3));
         Assert.Empty(typeof(Plan).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(ClusterEvent)))
             .Except(rounds.SelectMany(round => round.Events).Select(step => step.GetType())));
     }
