@@ -102,7 +102,7 @@ public sealed record FaultPlan(Conditions Conditions, ImmutableArray<FaultEvent>
     /// <summary>The fault of the degraded phase, or null if the run has no such phase.</summary>
     internal Degradation? Degradation { get; init; }
 
-    /// <summary>Whether most operations are reads of a few keys in the mode <c>leader</c>.</summary>
+    /// <summary>Whether clients read in the mode <c>leader</c>, also at the previous owners of keys.</summary>
     internal bool StressesLeases { get; init; }
 
     /// <summary>What the run emphasizes.</summary>

@@ -15,6 +15,10 @@ internal sealed class LeaseFaultGenerator(SeededRandom random, RunOptions option
     private const int SwarmShare = 5;
     private const int MaxCuts = 24;
 
+    /// <summary>Rows have no leases, and with another fn, a thief may need the owner that is cut off.</summary>
+    private static readonly (string Key, string Value)[] s_settings =
+        [("read", "leader"), ("steal.adaptive", "off"), ("grid.rows", "off"), ("grid.fn", "-1")];
+
     private bool IsNamed => options.Faults.Families.Contains(FaultPlan.Leases);
 
     /// <summary>Whether the family must be left out of this run, or is added by <see cref="Extend"/>.</summary>
@@ -37,9 +41,10 @@ internal sealed class LeaseFaultGenerator(SeededRandom random, RunOptions option
         }
 
         plan = FaultPlanGenerator.With(plan, cuts);
-        var settings = FaultPlanGenerator.With(plan.Settings, "steal.adaptive", "off");
+        var settings = s_settings.Aggregate(
+            plan.Settings, static (text, setting) => FaultPlanGenerator.With(text, setting.Key, setting.Value));
         return promises.ReadModes.Contains(ReadMode.Leader)
-            ? plan with { Settings = FaultPlanGenerator.With(settings, "read", "leader"), StressesLeases = true }
+            ? plan with { Settings = settings, StressesLeases = true }
             : plan;
     }
 

@@ -1,6 +1,7 @@
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Replicas;
+using Paxi.Simulation.Workloads;
 using Paxi.TestKit.StoreRuns;
 
 namespace Paxi.TestKit.Simulation;
@@ -10,6 +11,7 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
 {
     private readonly List<IRunClient> _clients = [];
     private readonly List<(SimulatedClient Client, int Zone)> _homes = [];
+    private PreviousOwnerReader? _previousOwners;
 
     /// <summary>Each client actor, with the zone of the replica that it asks first.</summary>
     public IReadOnlyList<(SimulatedClient Client, int Zone)> Homes => _homes;
@@ -23,6 +25,9 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
         var actors = Enumerable.Range(0, run.Workload.Actors)
             .Select(index => AddActor(index, run.Workload.Locality > 0))
             .ToList();
+        _previousOwners = run.Plan.StressesLeases
+            ? new PreviousOwnerReader(run.Cluster, replica => run.Cluster.AddClient([replica], Adjust))
+            : null;
         for (var index = 0; index < run.Workload.Clients; index++)
         {
             var (actor, own) = (actors[index % actors.Count], random.Fork($"client {index}"));
@@ -35,7 +40,10 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             _clients.Add(store is not null
                 ? StoreClient.Start(store, actor, own, index + 1)
                 : new WorkloadClient(
-                    run.Workload, run.Cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count)));
+                    run.Workload, run.Cluster, actor, own, index + 1, MayBegin, ZoneOf(index % actors.Count))
+                {
+                    Ended = _previousOwners is { } reader ? reader.Observe : null,
+                });
         }
 
         if (run.Options.Workload == WorkloadKind.Store && run.Cluster.Protocol.Promises.HasKeyLogs)
@@ -79,7 +87,7 @@ internal sealed class RunClients(RunContext run, RollingUpgrade upgrade)
             }
         }
 
-        return true;
+        return _previousOwners?.IsIdle ?? true;
     }
 
     public void CountCoverage()

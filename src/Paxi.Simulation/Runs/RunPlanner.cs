@@ -79,7 +79,8 @@ internal static class RunPlanner
         var (drift, timeout) = (section.GetLong("lease.max-drift"), section.GetTimeSpan("election-timeout"));
         var degradations = new DegradationGenerator(random.Fork("degradations"), options, protocol.Promises);
         var leases = new LeaseFaultGenerator(random.Fork("leases"), options, protocol.Promises);
-        var families = options.Faults.Families.Where(family => !degradations.Excludes(family) && !leases.Excludes(family)
+        var families = options.Faults.Families.Where(family => !degradations.Excludes(family)
+            && !leases.Excludes(family)
             && (protocol.ChangesMembers
                 || family is not (FaultPlan.Members or FaultPlan.LostDisks or FaultPlan.Swaps)));
         var replicas = SimulatedCluster.Ids(sizes).ToImmutableArray();
@@ -87,8 +88,8 @@ internal static class RunPlanner
             .Generate([.. families], options.Faults.IsSwarm, settings);
         plan = objects?.Extend(plan with { ZoneSizes = sampled }, sizes, timeout) ?? plan;
         plan = degradations.Extend(plan, replicas);
-        plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
         plan = leases.Extend(plan, timeout);
+        plan = new PlacementGenerator(random.Fork("placement"), sizes).Extend(plan, protocol, options);
         plan = options.Faults.IsSwarm ? WithSweeps(plan, protocol, random.Fork("sweeps")) : plan;
         return options.Faults.IsSwarm ? LimitBandwidth(plan, replicas.Length, random.Fork("bandwidth")) : plan;
     }

@@ -106,12 +106,16 @@ public sealed record Workload
     /// <summary>A copy in which many keys stay deleted for long enough to be swept, and are then used again.</summary>
     internal Workload WithDeadKeys() => this with { Keys = 20 + (2 * Keys), Reads = 25, Deletes = 35 };
 
-    /// <summary>A copy in which clients at different replicas keep reading keys that the others write.</summary>
+    /// <summary>
+    /// A copy in which clients at different replicas take keys from each other. With fewer keys, the replicas would be
+    /// backing off most of the time, and would not steal from an owner that is cut off.
+    /// </summary>
     internal Workload WithLeasedReads() => this with
     {
         Actors = Clients,
-        Keys = Keys > 5 ? 2 : 1,
-        Reads = 70,
+        Keys = 30,
+        Reads = 50,
+        Locality = 0,
         Transactions = Math.Min(Transactions, 8),
         ReadModes = [ReadMode.Leader],
         Bursts = Math.Min(Bursts, 20),
@@ -226,6 +230,9 @@ internal sealed class WorkloadClient : IRunClient
         ScheduleNext(Pause(_workload.Think));
     }
 
+    /// <summary>Sees each completed operation.</summary>
+    public Action<Command, Reply>? Ended { get; init; }
+
     public bool IsDone { get; private set; }
 
     public int[] Ends { get; } = new int[3];
@@ -279,6 +286,7 @@ internal sealed class WorkloadClient : IRunClient
     private void End(Command command, Reply reply)
     {
         Ends[(int)reply.Outcome]++;
+        Ended?.Invoke(command, reply);
         if (reply.Outcome == Outcome.Done && command is KeyCommand single)
         {
             _known[single.Key] = command switch

@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Protocols.WPaxos;
 using Xunit;
@@ -86,6 +87,16 @@ public sealed class OwnedReadsTests() : OwnersSpec("retransmit-interval = 50ms, 
         Tell(new Propose(Block(1, 1, "x=2", "x=?")) { Asked = Self });
         Assert.Equal("x=2 x=?", Text(Vote().Single().Proposals.Single().Batch));
         Assert.Empty(Sent<Confirm>());
+    }
+
+    /// <summary>The gateway does not count such a block towards the quota.</summary>
+    [Fact]
+    public void A_write_in_the_mode_leader_is_refused()
+    {
+        Own("x");
+        Tell(new Propose(Block(1, 1, "x=2")) { Asked = Self, Mode = ReadMode.Leader });
+        Assert.Single(Told<Executed>());
+        Assert.Empty(Sent<Accepts>());
     }
 
     [Fact]

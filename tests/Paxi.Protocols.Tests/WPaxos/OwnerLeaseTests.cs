@@ -2,6 +2,10 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Links;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.Tests.Planted;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
 using Paxi.Protocols.WPaxos.Owners;
@@ -89,6 +93,50 @@ public sealed class OwnerLeaseTests(ITestOutputHelper output)
         Assert.Null(answers[0].Error);
         Wait(cluster, 1);
         Assert.InRange(SettledRead(cluster, "1.1"), 0, Local);
+    }
+
+    [Fact]
+    public void Without_a_placement_every_message_has_its_released_form()
+    {
+        using var cluster = new LeaseCluster(settings: "read = log\nsteal.adaptive = on");
+        var sent = new List<IWireMessage>();
+        cluster.Drops = (_, message) =>
+        {
+            sent.Add(message);
+            return false;
+        };
+        cluster.Simulated.Node(LeaseCluster.Thief).Restart();
+        cluster.Write(LeaseCluster.Owner, "old");
+        cluster.ClientOf(LeaseCluster.Owner).Execute(s_read);
+
+        var link = cluster.Simulated.Network.Link(LeaseCluster.Third, LeaseCluster.Owner);
+        link.IsHeld = true;
+        cluster.ClientOf(LeaseCluster.Third).Send(s_read, static _ => { });
+        cluster.Advance(200);
+        var forwarded = link.Held.OfType<Envelope>().SelectMany(static held => held.Messages).OfType<ForwardBatch>();
+        Assert.Equal(ReadMode.Log, Assert.Single(forwarded).Mode);
+        Assert.DoesNotContain(sent, static message => message is Renew or Promise { Holders.Members.IsEmpty: false });
+    }
+
+    [Fact]
+    public void Late_messages_of_an_earlier_start_do_not_release_the_lease()
+    {
+        using var cluster = new LeaseCluster(WPaxosBugs.Owners(Seams.Hands(static context =>
+            context.Sending((to, message) =>
+            {
+                if (message is not Renew renew)
+                {
+                    return message;
+                }
+
+                context.Links.Send(to!.Value, renew);
+                context.Links.Send(to.Value, renew with { Start = 1 });
+                return new ReleaseLease(renew.From, Start: 1);
+            }))));
+        cluster.TakeLease();
+        cluster.IsolateOwner();
+        cluster.Write(LeaseCluster.Thief, "new");
+        Assert.Equal("new", cluster.ReadAtOwner());
     }
 
     [Fact]

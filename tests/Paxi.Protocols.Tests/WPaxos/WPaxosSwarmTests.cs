@@ -42,6 +42,16 @@ public sealed class WPaxosSwarmTests
     }
 
     [Fact]
+    [Trait("Category", "swarm")]
+    public void The_default_swarm_sometimes_stresses_leases()
+    {
+        var options = s_small with { Zones = 3, Operations = 300 };
+        var runs = Seeds("wpaxos", options, static plan => plan.StressesLeases).Take(2).ToList();
+        Assert.InRange(runs[1].Seed, 1UL, 50UL);
+        Assert.All(runs, run => Assert.True(Run("wpaxos", run).Coverage["reads at a previous owner"] > 0));
+    }
+
+    [Fact]
     public void Who_does_a_transaction_dies_between_any_two_of_its_steps()
     {
         var coverage = new Coverage();
