@@ -82,6 +82,15 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     }
 
     [Fact]
+    public async Task A_placement_change_needs_the_permission_members()
+    {
+        foreach (var user in Users.Except(["members", "replicate"]))
+        {
+            Assert.Equal(403, (await SendAsync(user, "POST", "/members?with=placement&placement=3", "{}")).Code);
+        }
+    }
+
+    [Fact]
     public async Task Who_may_only_write_learns_no_value_and_who_may_only_read_changes_none()
     {
         await SendAsync("replicate", "PUT", "/hidden", "one");
