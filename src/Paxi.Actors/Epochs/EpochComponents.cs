@@ -45,7 +45,8 @@ internal sealed class EpochComponents
         Conflicts = new(host, state, options, configured, Journal, Journals, foreignPeers, Heartbeats, roles);
         Bootstrap = new(host, state, options, Journal, Peers, Journals, Heartbeats, roles);
         Support = new(host, state, options);
-        Changer = new(host, state, options, Journals, InSync, rules, probe, Support, Proposer, Removal);
+        Losses = new(host, state, context.Settings, quorumsOf, Peers);
+        Changer = new(host, state, options, Journals, InSync, rules, probe, Support, Losses, Proposer, Removal);
         Replacement = new(host, state, options, changesMembers, Journal, report, roles, Changer);
         Eviction = new(host, state, options, Journals, Liveness, rules, context.Observer);
 
@@ -85,6 +86,8 @@ internal sealed class EpochComponents
     public ClusterBootstrap Bootstrap { get; }
 
     public VoterSupport Support { get; }
+
+    public LossPlanner Losses { get; }
 
     public MembershipChanger Changer { get; }
 

@@ -26,7 +26,7 @@ internal sealed class EpochLearner(
     /// <summary>Handles an epoch that a peer reports as decided.</summary>
     public void Learn(ReplicaId from, Epoch epoch)
     {
-        if (epoch.Number <= state.Number || !conflicts.CheckEpoch(from, epoch))
+        if (epoch.Number <= state.Number || !conflicts.CheckEpoch(from, epoch) || StopIfLost(epoch))
         {
             return;
         }
@@ -50,6 +50,11 @@ internal sealed class EpochLearner(
     /// <summary>Handles the epoch that this replica's own proposal has decided.</summary>
     public void OnDecided(Epoch epoch)
     {
+        if (StopIfLost(epoch))
+        {
+            return;
+        }
+
         if (state.IsNew && !epoch.Seats(state.Self, journal.Id))
         {
             // Others chose the first epoch without this replica, so it waits to be admitted like any latecomer.
@@ -122,6 +127,29 @@ internal sealed class EpochLearner(
         {
             heartbeats.Query(voter);
         }
+    }
+
+    /// <summary>A replica of a lost zone enters neither epoch of its removal. A rollback lets it continue.</summary>
+    private bool StopIfLost(Epoch epoch)
+    {
+        var self = state.Self;
+        if (epoch.Generation.LostJournals.Ids.Contains(journal.Id))
+        {
+            host.TellReplica(new JournalRefused(
+                $"Replica {self} must not run on this data directory, because zone {self.Zone} was removed with "
+                + "--accept-loss. The directory may hold writes that the cluster has lost. To save them, stop the "
+                + "replica and run `paxi backup FILE --data DIR`. To join again, move the directory aside, and start "
+                + "the replica with --join."));
+            return true;
+        }
+
+        if (epoch.Generation.PendingLoss?.Zone == self.Zone)
+        {
+            roles.Deny($"{self} serves no requests, because zone {self.Zone} is being removed with --accept-loss");
+            return true;
+        }
+
+        return false;
     }
 
     private void LearnAsNew(ReplicaId from, Epoch epoch)

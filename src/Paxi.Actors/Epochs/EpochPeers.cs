@@ -30,6 +30,9 @@ internal sealed class EpochPeers
 
     public bool IsSynced(ReplicaId replica, long number) => _known.TryGetValue(replica, out var known) && known == (number, true);
 
+    /// <summary>Null for a replica that was not heard, or that runs without an epoch.</summary>
+    public TimeSpan? HeardAt(ReplicaId replica) => NumberOf(replica) > 0 ? _beatAt[replica] : null;
+
     public bool IsHeardSince(ReplicaId replica, TimeSpan since) => _beatAt.TryGetValue(replica, out var at) && at >= since;
 
     /// <summary>The members that know that epoch, or that are synced in it, as indexes of <paramref name="system"/>.</summary>

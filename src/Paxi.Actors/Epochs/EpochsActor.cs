@@ -98,6 +98,12 @@ public sealed class EpochsActor : UntypedActor, IWithTimers
             case ChangePlacement change:
                 AdvanceIf(_parts.Changer.TryBegin(change, ReplyToSender()));
                 break;
+            case RemoveLostZone change:
+                AdvanceIf(_parts.Changer.TryBegin(change, ReplyToSender()));
+                break;
+            case LossQuery query:
+                Sender.Tell(_parts.Losses.Answer(query));
+                break;
             case ChangeEnded outcome:
                 _parts.Eviction.OnChangeEnded(outcome);
                 break;

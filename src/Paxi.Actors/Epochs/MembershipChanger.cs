@@ -11,7 +11,8 @@ namespace Paxi.Actors.Epochs;
 /// </summary>
 internal sealed class MembershipChanger(
     IEpochHost host, IEpochState state, EpochOptions options, MemberJournals journals, InSyncSet inSync,
-    MembershipRules rules, QuorumProbe probe, VoterSupport support, EpochProposer proposer, PendingRemoval removal)
+    MembershipRules rules, QuorumProbe probe, VoterSupport support, LossPlanner losses, EpochProposer proposer,
+    PendingRemoval removal)
 {
     private const string Timer = "change-timeout";
 
@@ -49,6 +50,47 @@ internal sealed class MembershipChanger(
         catch (WireFormatException damage)
         {
             error = $"the placement in the request cannot be read: {damage.Message}";
+        }
+
+        reply(new ChangeEnded(EpochView.Of(epoch), error));
+        return false;
+    }
+
+    /// <summary>
+    /// The request can be repeated at any survivor. It then waits for the removal, and rolls it back after a timeout.
+    /// </summary>
+    /// <returns>False if no change has begun.</returns>
+    public bool TryBegin(RemoveLostZone request, Action<ChangeEnded> reply)
+    {
+        var (epoch, error) = (state.Current, default(string));
+        var pending = epoch.Generation.PendingLoss ?? _change?.Loss;
+        if (pending is { RestoresAny: true } && pending.Zone == request.Zone
+            && pending.ClosedFor < request.LockTimeToLive)
+        {
+            error = FormattableString.Invariant(
+                $"the removal has begun with a lock TTL of {pending.ClosedFor.TotalSeconds} s, which cannot be raised");
+        }
+        else if (_change is { } running && running.Loss?.Zone == request.Zone)
+        {
+            running.Reply = reply;
+            return false;
+        }
+        else if (IsActive)
+        {
+            error = "the members are being changed already; one change at a time";
+        }
+        else if (epoch.Members.Any(member => member.Zone == request.Zone))
+        {
+            try
+            {
+                var joint = losses.JointEpoch(request);
+                Begin(new Change(reply, epoch, joint.Voters, joint.Placement) { Loss = joint.Generation.PendingLoss });
+                return true;
+            }
+            catch (ArgumentException obstacle)
+            {
+                error = obstacle.Message;
+            }
         }
 
         reply(new ChangeEnded(EpochView.Of(epoch), error));
@@ -169,7 +211,7 @@ internal sealed class MembershipChanger(
     private bool TryBegin(ImmutableArray<ReplicaId> voters, Placement? placement, Action<ChangeEnded> reply)
     {
         var epoch = state.Current;
-        var change = new Change(reply, epoch, voters, placement) { Since = host.Now };
+        var change = new Change(reply, epoch, voters, placement);
         var error = IsActive || epoch.IsJoint ? $"the members are being changed already ({epoch}); one change at a time"
             : !state.IsVoter ? $"replica {state.Self} is no voter; ask one of {string.Join(", ", epoch.Voters)}"
             : voters.IsEmpty ? "an epoch needs at least one voter"
@@ -180,21 +222,33 @@ internal sealed class MembershipChanger(
             return false;
         }
 
-        _change = change;
-        host.StartTimer(Timer, ChangeTimedOut.Instance, options.ChangeTimeout);
+        Begin(change);
         return true;
     }
 
-    private Epoch JointEpoch(Change change) =>
-        state.Current.ToJoint(change.Voters) with { Placement = change.Placement };
+    private void Begin(Change change)
+    {
+        (_change, change.Since) = (change, host.Now);
+        host.StartTimer(Timer, ChangeTimedOut.Instance, options.ChangeTimeout + (change.Loss?.ClosedFor ?? default));
+    }
+
+    private Epoch JointEpoch(Change change) => state.Current.ToJoint(change.Voters) with
+    {
+        Placement = change.Placement,
+        Generation = state.Current.Generation with { PendingLoss = change.Loss },
+    };
 
     /// <summary>Ends the change if a voter does not confirm in time that it can enter its epochs.</summary>
     private bool IsSupported(Change change)
     {
         var unconfirmed = change.Placement is null ? [] : support.AskUnconfirmed(change.Since);
+        unconfirmed = Array.FindAll(unconfirmed, voter => voter.Zone != change.Loss?.Zone);
         if (unconfirmed.Length > 0 && host.Now - change.Since > SupportIntervals * options.BeatInterval)
         {
-            End(change, "the first placement needs the agreement of every voter, and there is none from "
+            var needs = change.Loss is null
+                ? "the first placement needs the agreement of every voter"
+                : "the removal needs the agreement of every survivor";
+            End(change, $"{needs}, and there is none from "
                 + $"{string.Join(", ", unconfirmed)} (down, unreachable, or of release 0.3.0 or earlier); "
                 + "start or upgrade those replicas, and try again");
         }
@@ -260,7 +314,7 @@ internal sealed class MembershipChanger(
     private sealed class Change(
         Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)
     {
-        public Action<ChangeEnded> Reply => reply;
+        public Action<ChangeEnded> Reply { get; set; } = reply;
 
         public Epoch Before => before;
 
@@ -268,9 +322,13 @@ internal sealed class MembershipChanger(
 
         public Placement? Placement => placement;
 
+        /// <summary>Null unless the change removes a lost zone.</summary>
+        public ZoneLoss? Loss { get; init; }
+
         /// <summary>The end of an error message.</summary>
-        public string Unchanged =>
-            placement == before.Placement ? "the members are as before" : "the placement is as before";
+        public string Unchanged => placement == before.Placement || Loss is not null
+            ? "the members are as before"
+            : "the placement is as before";
 
         /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
         public TimeSpan Since { get; set; }

@@ -55,6 +55,15 @@ internal sealed class MembershipRules(
             return error;
         }
 
+        if (joint.Generation.PendingLoss is { } loss)
+        {
+            return reachable.Except(joint.Voters).ToArray() is [_, ..] alive
+                    ? $"zone {loss.Zone} still answers ({string.Join(", ", alive)}); stop all its replicas first"
+                : joint.Voters.Except(reachable).ToArray() is [_, ..] silent
+                    ? $"the removal needs every survivor; start {string.Join(", ", silent.Select(Show))} first"
+                : null;
+        }
+
         var groups = ChangingGroups(joint);
         var needs = groups.Select(group => (group.Prefix, Quorums: group.Old, Voters: group.OldVoters))
             .Concat(groups.Select(group => (group.Prefix, Quorums: group.New, Voters: group.NewVoters)));
@@ -93,6 +102,11 @@ internal sealed class MembershipRules(
         // A replica that does not know the joint epoch cannot vote for the next, so an earlier proposal would fail.
         var epoch = state.Current;
         var isKnown = state.Majority.IsPhase1Quorum(peers.Those(state.Majority, epoch.Number, synced: false));
+        if (epoch.Generation.PendingLoss is not null)
+        {
+            return epoch.Voters.All(voter => peers.IsSynced(voter, epoch.Number));
+        }
+
         return isKnown && ChangingGroups(epoch).All(group =>
             group.Old.Blocks(peers.Those(group.Old, epoch.Number, synced: false))
             && group.New.BlocksPhase1(peers.Those(group.New, epoch.Number, synced: true)));

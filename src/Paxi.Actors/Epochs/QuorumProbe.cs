@@ -22,6 +22,9 @@ internal sealed class QuorumProbe(
     private TimeSpan? _failingSince;
     private TimeSpan? _probedAt;
 
+    /// <summary>The start of the change for which the probe has last succeeded.</summary>
+    private TimeSpan? _passedFor;
+
     /// <summary>This is at least half a heartbeat interval, because the answers are rate-limited.</summary>
     private TimeSpan Interval => options.BeatInterval / 2 > s_minInterval ? options.BeatInterval / 2 : s_minInterval;
 
@@ -46,9 +49,14 @@ internal sealed class QuorumProbe(
         error = null;
         ReplicaId[] members = [.. joint.Before.Union(joint.Voters)];
         var reachable = members.Where(member => HasAnswered(member, since) || rules.IsCatchingUp(member));
-        if (rules.CheckQuorums(joint, [.. reachable]) is not { } obstacle)
+        var obstacle = rules.CheckQuorums(joint, [.. reachable]);
+
+        // Only its silence during all attempts shows that a zone is lost.
+        var awaitsSilence = joint.Generation.PendingLoss is not null && _passedFor != since
+            && !(host.Now - _failingSince >= Attempts * Interval);
+        if (obstacle is null && !awaitsSilence)
         {
-            _failingSince = null;
+            (_failingSince, _passedFor) = (null, since);
             host.CancelTimer(Timer);
             return true;
         }

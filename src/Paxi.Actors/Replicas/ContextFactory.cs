@@ -69,6 +69,17 @@ internal sealed class ContextFactory(
         return (previous?.WithKept(context) ?? context, links);
     }
 
+    /// <summary>For <see cref="IProtocol.PrepareJournal"/>. Its state machine counts towards no quota.</summary>
+    public ReplicaContext CreateForJournal(Epoch epoch, IActorRef journal)
+    {
+        var links = new ReplicaLinks(start.Self, linksActor, start.Registry, Starts);
+        var context = Create(epoch, start.Rules, journal, links, Random.Fork("journal")) with
+        {
+            StateMachine = start.StateMachine,
+        };
+        return start.OwnMachine is { } machine ? context.WatchedBy(CreateMonitor(machine)) : context;
+    }
+
     private MachineMonitor CreateMonitor(IStateMachine machine) => new(
         machine, start.Settings.GetTimeSpan("state-machine.compare-interval"),
         Random.Fork($"machine-{Starts}").NextUInt64(), () => scheduler.MonotonicClock);

@@ -163,6 +163,11 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case VoteDenied denied:
                 OnVoteDenied(denied);
                 break;
+            case JournalRefused refused when _tracked.StopReason is null:
+                OnGuardEvent(new GuardEvent.Diverged(refused.Reason));
+                break;
+            case JournalRefused:
+                break;
             case RoleFailed failed when _phase is WithJournal:
                 Restart(failed.Reason);
                 break;
@@ -354,9 +359,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         IReadOnlyList<JournalWrite> writes;
         try
         {
-            writes = _start.Protocol.PrepareJournal(_start.Store, _epoch, _start.StateMachine);
+            writes = _start.Protocol.PrepareJournal(
+                _start.Store, _epoch, () => _contexts.CreateForJournal(_epoch, journal));
         }
-        catch (JournalException damage)
+        catch (Exception damage) when (damage is JournalException or OutdatedMachineException)
         {
             Fail(damage.Message);
             return;
@@ -456,7 +462,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Enter(new ChangingEpoch(
                     running.Journal, running.Epochs, running.Roles, changed, $"epoch {_epoch.Number} begins"));
                 _links.Tell(LinksActor.PauseRoles.Instance);
-                running.Roles.EndEpoch();
+                running.Roles.EndEpoch(_epoch);
 
                 // The gateway stops by itself when the links have told it that no request follows.
                 _roles.FindAll(static role => role.Path.Name != KernelRoles.Gateway).ForEach(Context.Stop);
@@ -629,7 +635,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
             case PlacementRequest:
                 Sender.Tell(PlacementAnswer.Of(_epoch));
                 break;
-            case ChangeMembers or ChangePlacement:
+            case ChangeMembers or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message);
                 break;
             case OwnerQuery:
@@ -713,7 +719,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
 
     private void OnChangeRequest(object change)
     {
-        if (!_changeAccess.Permits(change, Sender, OwnAddress))
+        if (change is not LossQuery && !_changeAccess.Permits(change, Sender, OwnAddress))
         {
             Refuse(_changeAccess.Refusal());
         }
@@ -724,6 +730,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
         else if (change is ChangePlacement && !_start.Protocol.Promises.PlacementRules)
         {
             Refuse($"{_start.Protocol.Name} has no placement rules; they need algorithm = wpaxos");
+        }
+        else if (change is RemoveLostZone or LossQuery && !_start.Protocol.Promises.PlacementRules)
+        {
+            Refuse($"{_start.Protocol.Name} cannot remove a zone with a loss; that needs algorithm = wpaxos");
         }
         else if (!_start.Protocol.ChangesMembers)
         {

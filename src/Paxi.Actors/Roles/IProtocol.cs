@@ -5,7 +5,6 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
@@ -97,9 +96,9 @@ public interface IProtocol
     /// commits the returned writes and calls this again, until it returns none. The replica may crash after any
     /// commit, so each batch must record its own progress.
     /// </summary>
-    /// <param name="stateMachine">Creates an empty state machine.</param>
+    /// <param name="context">Creates a context without roles, for the settings and an empty state machine.</param>
     /// <exception cref="JournalException">The journal is damaged.</exception>
-    IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<IStateMachine> stateMachine) =>
+    IReadOnlyList<JournalWrite> PrepareJournal(IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
         [];
 
     /// <summary>Rebuilds the keys that one replica's journal holds, for a backup without a quorum.</summary>

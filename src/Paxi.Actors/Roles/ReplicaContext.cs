@@ -23,7 +23,7 @@ namespace Paxi.Actors.Replicas;
 /// </summary>
 public sealed record ReplicaContext
 {
-    private readonly StrongBox<bool> _endsEpoch = new();
+    private readonly StrongBox<Epoch?> _nextEpoch = new();
 
     private Dictionary<string, IActorRef> Roles { get; init; } = new(StringComparer.Ordinal);
 
@@ -54,7 +54,10 @@ public sealed record ReplicaContext
     /// what a role writes while it stops, so a role can write data that shortens the next start. There is no such
     /// guarantee when the roles stop for another reason.
     /// </summary>
-    public bool EndsEpoch => Volatile.Read(ref _endsEpoch.Value);
+    public bool EndsEpoch => NextEpoch is not null;
+
+    /// <summary>The epoch for which the roles are stopping; null unless <see cref="EndsEpoch"/>.</summary>
+    public Epoch? NextEpoch => Volatile.Read(ref _nextEpoch.Value);
 
     /// <summary>The quorums of the old voters in a joint epoch, otherwise those of the epoch.</summary>
     public QuorumSystem OldQuorums
@@ -315,7 +318,7 @@ public sealed record ReplicaContext
     };
 
     /// <summary>Called before the roles are stopped for the next epoch.</summary>
-    internal void EndEpoch() => Volatile.Write(ref _endsEpoch.Value, true);
+    internal void EndEpoch(Epoch next) => Volatile.Write(ref _nextEpoch.Value, next);
 
     /// <summary>
     /// A copy that shares neither roles nor the state machine with this one, for one of several parallel sets of roles.

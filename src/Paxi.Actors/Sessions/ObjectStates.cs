@@ -1,5 +1,6 @@
 using System.Buffers;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
@@ -73,6 +74,14 @@ public abstract class ObjectStates
     /// The bytes are not the state of an object. Nothing was changed.
     /// </exception>
     public abstract void ReadObject(ObjectKey key, ReadOnlyMemory<byte> state);
+
+    /// <summary>
+    /// Raises the revision and the fencing token of a key above all that the lost zone may have made. It does nothing
+    /// for a custom state machine.
+    /// </summary>
+    public virtual void RaiseAbove(ZoneLoss loss, ObjectKey key)
+    {
+    }
 
     /// <summary>An upper bound for the bytes of results that can expire in the object's sessions.</summary>
     public virtual int ResultBytes(ObjectKey key) => 0;

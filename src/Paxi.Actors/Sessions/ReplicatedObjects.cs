@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.OwnMachines;
 using Paxi.Actors.Replicas;
@@ -183,6 +184,12 @@ public sealed class ReplicatedObjects : ObjectStates
         sessions.Write(_writer.Buffer);
         Replace(key, _writer.WrittenSpan.SequenceEqual(PackedSessions.None) ? null
             : _writer.Length <= PackedSessions.MaxBytes ? _writer.ToArray() : sessions);
+    }
+
+    public override void RaiseAbove(ZoneLoss loss, ObjectKey key)
+    {
+        ArgumentNullException.ThrowIfNull(loss);
+        _store?.RaiseToFloors(key, new(loss.RevisionFloor, loss.FenceFloor));
     }
 
     public override int ResultBytes(ObjectKey key) => _objects.GetValueOrDefault(key) switch

@@ -87,7 +87,9 @@ public sealed record Epoch
     /// <summary>The second step of a membership change: the epoch of only the new voters.</summary>
     /// <exception cref="InvalidOperationException">This epoch is not joint.</exception>
     public Epoch ToFinal() =>
-        IsJoint ? To(Voters) : throw new InvalidOperationException($"epoch {Number} is not joint");
+        IsJoint
+            ? To(Voters) with { Generation = Generation.Completed(Identity) }
+            : throw new InvalidOperationException($"epoch {Number} is not joint");
 
     /// <summary>
     /// Aborts a membership change and returns to the old voters. This is always safe, because every phase-1 and phase-2
@@ -96,7 +98,7 @@ public sealed record Epoch
     /// <exception cref="InvalidOperationException">This epoch is not joint.</exception>
     public Epoch ToAborted() =>
         IsJoint
-            ? To(Before) with { Placement = PlacementBefore }
+            ? To(Before) with { Placement = PlacementBefore, Generation = Generation with { PendingLoss = null } }
             : throw new InvalidOperationException($"epoch {Number} is not joint");
 
     /// <summary>The next epoch, with the same voters and a new cluster ID or new journal IDs.</summary>

@@ -1,4 +1,5 @@
 using Paxi.Actors.Wire;
+using Paxi.Core.Epochs;
 
 namespace Paxi.Actors.Epochs;
 
@@ -23,12 +24,43 @@ public sealed record KeyGeneration
     /// <summary>The fencing tokens of a new lock are above this one.</summary>
     public long FenceFloor { get; init; }
 
+    /// <summary>In a joint epoch, the lost zone that it removes. Otherwise null.</summary>
+    public ZoneLoss? PendingLoss { get; internal init; }
+
+    /// <summary>The last completed removal of a lost zone that has restored keys; null if there was none.</summary>
+    public ZoneLoss? LastLoss { get; internal init; }
+
+    internal LostJournals LostJournals { get; init; } = LostJournals.None;
+
+    /// <summary>The generation after a joint epoch that completes its change.</summary>
+    /// <param name="identity">That of the joint epoch.</param>
+    internal KeyGeneration Completed(DeploymentIdentity? identity)
+    {
+        if (PendingLoss is not { } loss)
+        {
+            return this;
+        }
+
+        var journals = identity?.Journals.Where(pair => pair.Key.Zone == loss.Zone).Select(static pair => pair.Value);
+        var next = this with { PendingLoss = null, LostJournals = LostJournals.With(journals ?? []) };
+        return !loss.RestoresAny ? next : next with
+        {
+            Number = Number + 1,
+            RevisionFloor = loss.RevisionFloor,
+            FenceFloor = loss.FenceFloor,
+            LastLoss = loss,
+        };
+    }
+
     internal void Write(WireWriter writer)
     {
         writer.VarInt(Number);
         writer.VarInt(SweptEpoch);
         writer.VarInt(RevisionFloor);
         writer.VarInt(FenceFloor);
+        ZoneLoss.Write(PendingLoss, writer);
+        ZoneLoss.Write(LastLoss, writer);
+        LostJournals.Write(writer);
     }
 
     internal static KeyGeneration Read(ref WireReader reader) => new()
@@ -37,5 +69,8 @@ public sealed record KeyGeneration
         SweptEpoch = reader.VarInt(),
         RevisionFloor = reader.VarInt(),
         FenceFloor = reader.VarInt(),
+        PendingLoss = ZoneLoss.Read(ref reader),
+        LastLoss = ZoneLoss.Read(ref reader),
+        LostJournals = LostJournals.Read(ref reader),
     };
 }

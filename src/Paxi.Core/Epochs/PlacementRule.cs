@@ -36,6 +36,10 @@ public sealed record PlacementRule
     /// <summary>How messages refer to the rule.</summary>
     internal string Name => Prefix.Length == 0 ? "the default rule" : $"the rule for \"{Prefix}\"";
 
+    /// <summary>For example, <c>zones = [1, 2, 3], fz = 1</c>.</summary>
+    internal string Terms => string.Create(CultureInfo.InvariantCulture,
+        $"{(Zones.IsEmpty ? "all zones" : $"zones = [{string.Join(", ", Zones)}]")}, fz = {ZoneFaults}");
+
     /// <summary>Whether the replicas of that zone vote under this rule.</summary>
     public bool Includes(ushort zone) => Zones.IsEmpty || Zones.Contains(zone);
 
@@ -45,8 +49,7 @@ public sealed record PlacementRule
     public override int GetHashCode() => HashCode.Combine(Prefix, Zones.Length, ZoneFaults);
 
     /// <summary>For example, <c>the rule for "us/" (zones = [1, 2, 3], fz = 1)</c>.</summary>
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture,
-        $"{Name} ({(Zones.IsEmpty ? "all zones" : $"zones = [{string.Join(", ", Zones)}]")}, fz = {ZoneFaults})");
+    public override string ToString() => $"{Name} ({Terms})";
 
     internal void Write(WireWriter writer)
     {

@@ -3,6 +3,7 @@ using System.Text.Unicode;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 using Paxi.KeyValue.Execution;
 
 namespace Paxi.Actors.StateMachines;
@@ -94,6 +95,23 @@ public sealed partial class KeyValueStore : IObjectStateMachine
 
     /// <summary>The numbers of a key where each key has its own log; see <see cref="KeyRevisions.Of"/>.</summary>
     internal KeyFacts RevisionOf(ObjectKey key) => _keyRevisions.Of(key.Span, _keys.Find(key.Span, out _) >= 0);
+
+    /// <summary>Gives a key whose last writes may be lost a revision above theirs, and releases a lock.</summary>
+    internal void RaiseToFloors(ObjectKey key, CreationFloors floors)
+    {
+        var (record, number) = (RecordOf(key), _keys.Find(key.Span, out var versions));
+        if (number >= 0 && LockWrites.IsStateKey(key.Span)
+            && LockRecord.ParseHeader(versions.Newest, out _) is { } last)
+        {
+            _keys.Add(number, LockRecord.AtFloor(Math.Max(last.Fence, floors.Fence)).ToBytes(), 1);
+        }
+
+        if (record.Facts.Mod < floors.Revision && (number >= 0 || record.Facts.Mod > 0))
+        {
+            var facts = record.Facts.Mod > 0 ? record.Facts : new KeyFacts(floors.Revision, 0, 1, 0);
+            _keyRevisions.Replace(key.Bytes, record with { Facts = facts with { Mod = floors.Revision } });
+        }
+    }
 
     /// <summary>Valid until the next command.</summary>
     internal Versions VersionsOf(ObjectKey key) => _keys.Find(key.Span, out var versions) >= 0 ? versions : default;

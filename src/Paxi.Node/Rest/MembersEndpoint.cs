@@ -1,3 +1,4 @@
+using System.Globalization;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
@@ -24,7 +25,7 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
     /// <summary>Whether a request for it changes the voters, the leader or the placement.</summary>
     public static bool Changes(RestPath path) => Serves(path.Segment)
         && (path.Parameter("add") ?? path.Parameter("remove") ?? path.Parameter(LeaderTransfer.Parameter)
-            ?? path.Parameter(PlacementEndpoint.Parameter)) is not null;
+            ?? path.Parameter(PlacementEndpoint.Parameter) ?? path.Parameter("accept-loss")) is not null;
 
     /// <summary>Why <c>paxi.epochs.changes</c> forbids changes by this caller; null if it allows them.</summary>
     public static string? WhyForbidden(HttpContext context, MemberChangeAccess changes) =>
@@ -51,6 +52,12 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
 
         try
         {
+            if (!Changes(path) && path.Parameter("lost") is { } zone)
+            {
+                await ReportLossAsync(context, zone);
+                return;
+            }
+
             if (!Changes(path))
             {
                 var view = await access.Replica.Ask<EpochView>(EpochRequest.Instance, Patience, context.RequestAborted);
@@ -66,6 +73,33 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
         }
     }
 
+    private static int? Number(string? text, int max) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number <= max
+            ? number
+            : null;
+
+    /// <summary>Null if the parameters are invalid.</summary>
+    private static object? ChangeOf(RestPath path) =>
+        !TryIds(path.Parameter("add"), out var add) || !TryIds(path.Parameter("remove"), out var remove) ? null
+        : path.Parameter("accept-loss") is not { } lost ? new ChangeMembers(add, remove)
+        : add.Length + remove.Length == 0 && Number(lost, ushort.MaxValue) is { } zone
+            && Number(path.Parameter("lock-ttl"), RemoveLostZone.MaxSeconds) is { } seconds
+            ? new RemoveLostZone((ushort)zone, TimeSpan.FromSeconds(seconds))
+        : null;
+
+    private async Task ReportLossAsync(HttpContext context, string text)
+    {
+        var answer = Number(text, ushort.MaxValue) is { } zone
+            ? await access.Replica.Ask<object>(new LossQuery((ushort)zone), Patience, context.RequestAborted)
+            : null;
+        await (answer switch
+        {
+            LossReport report => Answers.TextAsync(context, StatusCodes.Status200OK, report.Text),
+            ChangeEnded { Error: { } error } => Answers.TextAsync(context, StatusCodes.Status409Conflict, error),
+            _ => Answers.TextAsync(context, StatusCodes.Status400BadRequest, "use /members?lost=ZONE with a number"),
+        });
+    }
+
     private async Task ChangeAsync(HttpContext context, RestPath path)
     {
         if (WhyForbidden(context, changes) is { } refusal)
@@ -74,16 +108,17 @@ internal sealed class MembersEndpoint(ReplicaAccess access, MemberChangeAccess c
             return;
         }
 
-        if (!TryIds(path.Parameter("add"), out var add) || !TryIds(path.Parameter("remove"), out var remove))
+        if (ChangeOf(path) is not { } change)
         {
-            await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
-                "use /members?add=ID,ID&remove=ID,ID with IDs of the form zone.node");
+            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, path.Parameter("accept-loss") is null
+                ? "use /members?add=ID,ID&remove=ID,ID with IDs of the form zone.node"
+                : $"use /members?accept-loss=ZONE&lock-ttl=S with at most {RemoveLostZone.MaxSeconds} seconds");
             return;
         }
 
         try
         {
-            var ended = await access.Replica.Ask<ChangeEnded>(new ChangeMembers(add, remove), Patience, context.RequestAborted);
+            var ended = await access.Replica.Ask<ChangeEnded>(change, Patience, context.RequestAborted);
             await (ended.Error is { } error
                 ? Answers.TextAsync(context, StatusCodes.Status409Conflict, error)
                 : Answers.TextAsync(context, StatusCodes.Status200OK, ended.Epoch.ToEpoch().ToString()));

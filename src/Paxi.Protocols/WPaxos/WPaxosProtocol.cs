@@ -7,7 +7,6 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.WPaxos.Policies;
 using Paxi.Protocols.WPaxos.Shared;
@@ -102,7 +101,8 @@ public sealed class WPaxosProtocol : IProtocol
     }
 
     IReadOnlyList<JournalWrite> IProtocol.PrepareJournal(
-        IJournalStore store, Epoch epoch, Func<IStateMachine> stateMachine) => SweepJournal.Prepare(store, epoch);
+        IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
+        SweepJournal.Prepare(store, epoch) is [_, ..] writes ? writes : LossJournal.Prepare(store, epoch, context);
 
     public void Replay(JournalReplay replay) => WPaxosReplay.Run(replay);
 

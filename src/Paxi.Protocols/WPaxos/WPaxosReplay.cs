@@ -1,6 +1,6 @@
-using Paxi.Actors.Commands;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Protocols.WPaxos.Learner;
 
 namespace Paxi.Protocols.WPaxos;
 
@@ -10,49 +10,29 @@ internal static class WPaxosReplay
     public static void Run(JournalReplay replay)
     {
         var states = new ReplicatedObjects(replay.AddStore(), WPaxosOptions.Create(replay.Settings).Sessions);
-        var executor = new SlotExecutor(states, static _ => { });
-        var objects = new Dictionary<ObjectKey, (long Slot, Share? Tie)>();
-        var committed = new HashSet<TransactionId>();
-        foreach (var (place, tied) in WPaxosJournal.ReadStates(replay.Journal))
+        var votes = new VoteReplay(states);
+        foreach (var (place, checkpoint) in WPaxosJournal.ReadStates(replay.Journal))
         {
-            var (tie, state) = WPaxosWire.ReadTie(tied);
-            states.ReadObject(place.Object, state);
-            Advance(place, tie);
+            votes.Restore(place, checkpoint);
         }
 
         foreach (var (place, proposal) in WPaxosJournal.ReadVotes(replay.Journal))
         {
-            var (slot, tie) = objects.GetValueOrDefault(place.Object);
-            if (place.Slot == slot + 1 && SlotExecutor.MayFollow(tie, proposal.Share))
+            if (votes.TryExecute(proposal))
             {
-                Advance(place, executor.Execute(proposal, tie, results: null));
                 replay.Undecided++;
             }
-            else if (place.Slot > slot)
+            else if (place.Slot > votes.Objects.GetValueOrDefault(place.Object).Place.Slot)
             {
                 replay.Skipped++;
             }
         }
 
-        // A transaction is acknowledged when its commit is decided, which is before its other objects are released.
-        foreach (var (key, (slot, tie)) in objects)
+        foreach (var key in votes.Objects.Keys.ToArray())
         {
-            if (tie is { Kind: ShareKind.Hold } && committed.Contains(tie.Id))
-            {
-                var release = new Proposal(new Place(key, default, slot + 1), Batch.NoOp, tie.Of(ShareKind.Release));
-                executor.Execute(release, tie, results: null);
-            }
+            votes.ReleaseIf(key, votes.Committed.Contains);
         }
 
         replay.Limitation = "Each key has its own log, so a transaction may be saved in part.";
-
-        void Advance(Place place, Share? tie)
-        {
-            objects[place.Object] = (place.Slot, tie);
-            if (tie is { Kind: ShareKind.Commit })
-            {
-                committed.Add(tie.Id);
-            }
-        }
     }
 }

@@ -6,7 +6,6 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Protocols.Tests.Planted;
@@ -73,8 +72,8 @@ internal sealed class PlantedProtocol : IProtocol
     public void RegisterMessages(WireRegistry registry) => _right.RegisterMessages(registry);
 
     public IReadOnlyList<JournalWrite> PrepareJournal(
-        IJournalStore store, Epoch epoch, Func<IStateMachine> stateMachine) =>
-        _right.PrepareJournal(store, epoch, stateMachine);
+        IJournalStore store, Epoch epoch, Func<ReplicaContext> context) =>
+        _right.PrepareJournal(store, epoch, context);
 
     public void Validate(ReplicaContext context) => _right.Validate(context);
 }

@@ -10,16 +10,21 @@ internal sealed class KeyListener
 {
     private readonly SimulatedClient _client;
     private readonly KeyCursor _cursor;
-    private readonly StoreCluster _store;
+    private readonly SimulatedCluster _cluster;
 
     /// <param name="replicas">In the order in which it asks them; by default all, descending.</param>
     public KeyListener(StoreCluster store, KeyRange range, long fromRevision = 0, string[]? replicas = null)
+        : this(store.Cluster, range, fromRevision, replicas)
     {
-        _client = store.Cluster.AddClient(
-            replicas?.Select(static id => ReplicaId.Parse(id)) ?? store.Cluster.Replicas.Reverse(), zone: 2);
-        (_cursor, _store) = (new KeyCursor(range, fromRevision), store);
+    }
+
+    public KeyListener(SimulatedCluster cluster, KeyRange range, long fromRevision = 0, string[]? replicas = null)
+    {
+        _client = cluster.AddClient(
+            replicas?.Select(static id => ReplicaId.Parse(id)) ?? cluster.Replicas.Reverse(), zone: 2);
+        (_cursor, _cluster) = (new KeyCursor(range, fromRevision), cluster);
         Continue();
-        store.Advance(1);
+        cluster.World.Advance(TimeSpan.FromSeconds(1));
     }
 
     public List<string> Heard { get; } = [];
@@ -40,7 +45,7 @@ internal sealed class KeyListener
                 Failure = reply;
                 if (reply.Store is null)
                 {
-                    _store.Cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
+                    _cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
                 }
 
                 return;
@@ -52,7 +57,7 @@ internal sealed class KeyListener
                 $"{change.Key} {change.Revision} {change.Entry?.Text}{(change.HasGap ? " gap" : "")}"));
             if (_cursor.Pauses)
             {
-                _store.Cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
+                _cluster.World.ScheduleOnce(KeyCursor.PollInterval, Continue);
                 return;
             }
 

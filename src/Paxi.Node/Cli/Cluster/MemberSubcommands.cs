@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
 
 namespace Paxi.Node.Cli;
 
@@ -10,6 +11,9 @@ namespace Paxi.Node.Cli;
 /// </summary>
 internal static class MemberSubcommands
 {
+    /// <summary>Three times the default TTL of a lock.</summary>
+    private const int DefaultLockSeconds = 30;
+
     private const string MayComplete = "the change was requested and may still complete; run `paxi members` to check";
 
     /// <summary>
@@ -55,18 +59,49 @@ internal static class MemberSubcommands
     private static Verb Leave(CliContext context)
     {
         var zone = Inputs.Zone();
+        var acceptLoss = new Option<bool>("--accept-loss")
+        {
+            Description = "with wpaxos: remove a zone that is lost for good, and give up the writes that only it has",
+            Arity = ArgumentArity.Zero,
+        };
+        var lockTtl = Inputs.Number(
+            "--lock-ttl", "S",
+            "with --accept-loss: the longest TTL of any lock or lease; keys that may lose writes stay unavailable "
+            + $"for this long (default: {DefaultLockSeconds})",
+            0, RemoveLostZone.MaxSeconds);
         var verb = new Verb("leave", VerbGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
         {
-            Notes = s_notes,
+            Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
         };
         verb.Add(zone);
-        return Changes(context, verb, (parsed, voters) =>
+        verb.Add(acceptLoss);
+        verb.Add(lockTtl);
+        return Changes(context, verb, async (parsed, found, cancellation) =>
         {
-            var left = parsed.GetRequiredValue(zone);
+            var (left, voters) = (parsed.GetRequiredValue(zone), VotersOf(found.Epoch));
             ReplicaId[] members = [.. voters.Where(voter => voter.Zone == left)];
-            return members.Length > 0
-                ? members
-                : throw new UsageException($"zone {left} has no voter; the voters are {string.Join(", ", voters)}");
+            var lost = new LostZoneRemoval(context, found.Cluster, left, found.Answers, voters);
+            if (parsed.GetValue(acceptLoss))
+            {
+                return await lost.RunAsync(
+                    parsed.GetValue(lockTtl) ?? DefaultLockSeconds, found.Epoch,
+                    epoch => Print(context, epoch, found.IsJson), cancellation);
+            }
+
+            if (parsed.GetValue(lockTtl) is not null || members.Length == 0)
+            {
+                throw new UsageException(members.Length == 0
+                    ? $"zone {left} has no voter; the voters are {string.Join(", ", voters)}"
+                    : "--lock-ttl needs --accept-loss");
+            }
+
+            var status = await RemoveAsync(context, verb, found, members, cancellation);
+            if (status != ExitStatus.Good && !cancellation.IsCancellationRequested)
+            {
+                await lost.SuggestAsync(cancellation);
+            }
+
+            return status;
         });
     }
 
@@ -78,16 +113,17 @@ internal static class MemberSubcommands
             Notes = s_notes,
         };
         verb.Add(id);
-        return Changes(context, verb, (parsed, voters) =>
+        return Changes(context, verb, (parsed, found, cancellation) =>
         {
-            var removed = parsed.GetRequiredValue(id);
+            var (removed, voters) = (parsed.GetRequiredValue(id), VotersOf(found.Epoch));
             return voters.Contains(removed)
-                ? [removed]
+                ? RemoveAsync(context, verb, found, [removed], cancellation)
                 : throw new UsageException($"{removed} is not a voter; the voters are {string.Join(", ", voters)}");
         });
     }
 
-    private static Verb Changes(CliContext context, Verb verb, Func<ParseResult, ReplicaId[], ReplicaId[]> find)
+    private static Verb Changes(
+        CliContext context, Verb verb, Func<ParseResult, Survey, CancellationToken, Task<int>> change)
     {
         var (config, json) = (Inputs.Config(), Inputs.Json());
         verb.Add(config);
@@ -102,43 +138,49 @@ internal static class MemberSubcommands
                 return ExitStatus.Failed;
             }
 
-            var removed = find(parsed, VotersOf(before));
-            if (!VotersOf(before).Except(removed).Any())
-            {
-                throw new UsageException(
-                    $"no voter would be left; the voters are {string.Join(", ", VotersOf(before))}");
-            }
-
-            var staying = answers.Where(answer => answer.Body is not null && VotersOf(answer.Body).Contains(answer.Id)
-                && !removed.Contains(answer.Id)).ToArray();
-            if (staying.Length == 0)
-            {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: none of the remaining voters answers");
-                return ExitStatus.Failed;
-            }
-
-            cancellation.ThrowIfCancellationRequested();
-            try
-            {
-                var answer = await AskAsync(
-                    cluster, [.. staying.Select(static voter => voter.Id)],
-                    $"/members?remove={string.Join(',', removed)}", cancellation);
-                if (answer.Problem is { } problem)
-                {
-                    context.Error.WriteLine(
-                        $"{context.NameOf(verb.Name)}: {problem}{(answer.IsUndecided ? $"; {MayComplete}" : "")}");
-                    return answer.IsUndecided ? ExitStatus.Undecided : ExitStatus.Failed;
-                }
-
-                return await WaitAsync(context, verb, cluster, answer.Id, removed, parsed.GetValue(json), cancellation);
-            }
-            catch (OperationCanceledException)
-            {
-                context.Error.WriteLine($"{context.NameOf(verb.Name)}: interrupted; {MayComplete}");
-                return ExitStatus.Undecided;
-            }
+            return await change(parsed, new Survey(cluster, answers, before, parsed.GetValue(json)), cancellation);
         });
         return verb;
+    }
+
+    private static async Task<int> RemoveAsync(
+        CliContext context, Verb verb, Survey found, ReplicaId[] removed, CancellationToken cancellation)
+    {
+        var (cluster, answers, before, isJson) = found;
+        if (!VotersOf(before).Except(removed).Any())
+        {
+            throw new UsageException(
+                $"no voter would be left; the voters are {string.Join(", ", VotersOf(before))}");
+        }
+
+        var staying = answers.Where(answer => answer.Body is not null && VotersOf(answer.Body).Contains(answer.Id)
+            && !removed.Contains(answer.Id)).ToArray();
+        if (staying.Length == 0)
+        {
+            context.Error.WriteLine($"{context.NameOf(verb.Name)}: none of the remaining voters answers");
+            return ExitStatus.Failed;
+        }
+
+        cancellation.ThrowIfCancellationRequested();
+        try
+        {
+            var answer = await AskAsync(
+                cluster, [.. staying.Select(static voter => voter.Id)],
+                $"/members?remove={string.Join(',', removed)}", cancellation);
+            if (answer.Problem is { } problem)
+            {
+                context.Error.WriteLine(
+                    $"{context.NameOf(verb.Name)}: {problem}{(answer.IsUndecided ? $"; {MayComplete}" : "")}");
+                return answer.IsUndecided ? ExitStatus.Undecided : ExitStatus.Failed;
+            }
+
+            return await WaitAsync(context, verb, cluster, answer.Id, removed, isJson, cancellation);
+        }
+        catch (OperationCanceledException)
+        {
+            context.Error.WriteLine($"{context.NameOf(verb.Name)}: interrupted; {MayComplete}");
+            return ExitStatus.Undecided;
+        }
     }
 
     private static void Print(CliContext context, string epoch, bool isJson)
@@ -211,9 +253,13 @@ internal static class MemberSubcommands
     /// <summary>
     /// Parses a line such as "epoch 3: 1.1, 1.2". For a joint epoch, it returns the old and the new voters.
     /// </summary>
-    private static ReplicaId[] VotersOf(string line) =>
+    public static ReplicaId[] VotersOf(string line) =>
     [
         .. line[(line.IndexOf(':') + 1)..].Split([' ', ',', ';', '\n'], StringSplitOptions.RemoveEmptyEntries)
             .Select(word => ReplicaId.TryParse(word, out var id) ? id : default).Where(id => id != default).Distinct(),
     ];
+
+    /// <summary>What a subcommand knows before it requests a change.</summary>
+    /// <param name="Epoch">The line of the newest epoch among the answers.</param>
+    private sealed record Survey(IClusterAccess Cluster, IReadOnlyList<RestAnswer> Answers, string Epoch, bool IsJson);
 }

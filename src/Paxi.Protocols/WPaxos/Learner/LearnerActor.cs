@@ -253,6 +253,11 @@ internal sealed class LearnerActor : RoleActor
             _checkpointer.WriteAllAtEnd();
             _sweep.Keep(_retained.Expiry);
         }
+        else if (_context.NextEpoch?.Generation.PendingLoss is not null)
+        {
+            // This replica's memory may hold the only copy of what the lost zone has decided.
+            _checkpointer.WriteAllAtEnd();
+        }
         else
         {
             _checkpointer.WriteAtEnd();

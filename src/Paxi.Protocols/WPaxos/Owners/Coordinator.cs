@@ -451,11 +451,19 @@ internal sealed class Coordinator(RouterContext router, OwnerPool owners, Routes
         var places = settlement.Share.Places;
         for (var index = 1; settlement.IsCommitted && index < places.Count; index++)
         {
-            if (settlement.Reserved[index].Decided < places[index].Slot)
+            // Phase 1 in a higher ballot finds every decided hold, unless it was lost with its zone.
+            var (reserved, hold) = (settlement.Reserved[index], places[index]);
+            var mayBeLost = router.Replica.Epoch.Generation.LastLoss is not null;
+            if (reserved.Decided < hold.Slot && !(mayBeLost && reserved.Ballot > hold.Ballot))
             {
                 // There is a hold that this replica does not know of, so another replica owns the object now.
                 Unreserve(settlement, settlement.Objects[index], isStale: true);
                 Fail(settlement);
+                if (mayBeLost)
+                {
+                    owners.SeeBallot(hold.Object, hold.Ballot);
+                }
+
                 return;
             }
         }

@@ -90,7 +90,8 @@ internal static class SweepJournal
         if (seal != swept)
         {
             // The replica was no voter then. It does not know which keys were erased, and would bring them back.
-            return [.. WPaxosJournal.EraseAll(), .. Discarded(), JournalWrite.Delete(RecordTable, s_sessions), done];
+            var sessionsGone = JournalWrite.Delete(RecordTable, s_sessions);
+            return [.. WPaxosJournal.EraseAll(store), .. Discarded(), sessionsGone, done];
         }
 
         if (part.Key is not null)

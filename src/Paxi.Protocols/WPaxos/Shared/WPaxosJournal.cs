@@ -72,9 +72,11 @@ internal static class WPaxosJournal
     public static JournalWrite DeleteVotes(ObjectKey key, long slot) =>
         JournalWrite.DeleteRange(VoteTable, VoteKey(key, 0), VoteKey(key, slot + 1));
 
-    /// <summary>Deletes all records of the key-value store's keys. They are UTF-8, so none begins with 0xFF.</summary>
-    public static IEnumerable<JournalWrite> EraseAll() => new[] { PromiseTable, VoteTable, StateTable, SyncTable }
-        .Select(static table => JournalWrite.DeleteRange(table, default, new[] { byte.MaxValue }));
+    /// <summary>Deletes all records of objects. Those of a custom state machine may begin with 0xFF.</summary>
+    public static IEnumerable<JournalWrite> EraseAll(IJournalStore store) =>
+        new[] { PromiseTable, VoteTable, StateTable, SyncTable }.Select(table => JournalWrite.DeleteRange(
+            table, default,
+            (byte[])[.. store.Read(table, new[] { byte.MaxValue }).LastOrDefault().Key ?? [], byte.MaxValue]));
 
     /// <summary>A checkpoint of the object as it is.</summary>
     public static JournalWrite State(Place place, ObjectStates states, Share? tie)
@@ -87,9 +89,10 @@ internal static class WPaxosJournal
     }
 
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
-    public static IEnumerable<(ObjectKey Object, Ballot Ballot)> ReadPromises(IJournalStore store)
+    public static IEnumerable<(ObjectKey Object, Ballot Ballot)> ReadPromises(
+        IJournalStore store, ObjectKey first = default)
     {
-        foreach (var (key, value) in store.Read(PromiseTable))
+        foreach (var (key, value) in store.Read(PromiseTable, first.Bytes))
         {
             if (value.Length != NumberBytes)
             {
@@ -104,9 +107,12 @@ internal static class WPaxosJournal
 
     /// <summary>The votes, object by object, and in each in the order of the slots.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
-    public static IEnumerable<(Place Place, Proposal Proposal)> ReadVotes(IJournalStore store)
+    public static IEnumerable<(Place Place, Proposal Proposal)> ReadVotes(IJournalStore store, ObjectKey? only = null)
     {
-        foreach (var (key, value) in store.Read(VoteTable))
+        var records = only is { } one
+            ? store.ReadRange(VoteTable, VoteKey(one, 0), VoteKey(one, long.MaxValue), waits: true)
+            : store.Read(VoteTable);
+        foreach (var (key, value) in records)
         {
             var (name, slot) = ParseVoteKey(key);
             var proposal = ParseProposal(name, slot, value);
@@ -119,9 +125,10 @@ internal static class WPaxosJournal
 
     /// <summary>The checkpoints; the states are what <see cref="WPaxosWire.WriteTied"/> wrote.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
-    public static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(IJournalStore store)
+    public static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(
+        IJournalStore store, ObjectKey first = default)
     {
-        foreach (var (key, value) in store.Read(StateTable))
+        foreach (var (key, value) in store.Read(StateTable, first.Bytes))
         {
             if (value.Length < 2 * NumberBytes)
             {

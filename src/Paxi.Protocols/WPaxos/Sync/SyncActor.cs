@@ -23,6 +23,11 @@ internal sealed class SyncActor : RoleActor
     private readonly ImmutableArray<KeyGroup> _groups;
     private readonly SyncSession?[] _sessions;
     private readonly long _round;
+
+    /// <summary>While a lost zone is removed, the voters that must all be read. Otherwise null.</summary>
+    private readonly VoteSet? _survivors;
+
+    private TimeSpan _startedAt;
     private VoteSet _done;
     private long _objects;
     private long _refused;
@@ -33,6 +38,8 @@ internal sealed class SyncActor : RoleActor
         (_context, _options, _groups) = (context, options, context.KeyQuorums.Groups);
         _round = context.Random(WPaxosRoles.Sync).NextInt64(1L << 48);
         _sessions = new SyncSession?[context.Members.Length];
+        _survivors = context.Epoch.Generation.PendingLoss is null ? null
+            : context.Epoch.Voters.Aggregate(VoteSet.Empty, (set, voter) => set.With(context.Quorums.IndexOf(voter)));
     }
 
     /// <summary>
@@ -56,6 +63,10 @@ internal sealed class SyncActor : RoleActor
                 break;
             case Persisted:
                 TellRouter();
+                WaitForLostLocks();
+                break;
+            case LostLocksEnded:
+                ReportSynced();
                 break;
             case Tick:
                 Array.ForEach(_sessions, static session => session?.Repeat());
@@ -101,12 +112,15 @@ internal sealed class SyncActor : RoleActor
         var self = _context.Quorums.IndexOf(_context.Self);
         _done = self < 0 ? VoteSet.Empty : VoteSet.Empty.With(self);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, _options.RetransmitInterval);
+        _startedAt = Now;
         Read(group => Fewest(group, self));
         EndIfEnough();
     }
 
-    /// <summary>Conditions (a) and (b) of the argument in SyncMessages.cs.</summary>
-    private bool IsCopied(KeyGroup group) => group.Old.IsPhase1Quorum(_done) && group.Old.BlocksPhase1(_done);
+    /// <summary>Conditions (a) and (b) of the argument in SyncMessages.cs, or step 3 in LossPlanner.cs.</summary>
+    private bool IsCopied(KeyGroup group) => _survivors is { } all
+        ? all.Except(_done).IsEmpty
+        : group.Old.IsPhase1Quorum(_done) && group.Old.BlocksPhase1(_done);
 
     /// <summary>A small set of members that suffices. Each requester starts at a different member.</summary>
     private VoteSet Fewest(KeyGroup group, int self)
@@ -128,7 +142,7 @@ internal sealed class SyncActor : RoleActor
     /// <param name="sources">Selects the members for keys that are not copied yet.</param>
     private void Read(Func<KeyGroup, VoteSet> sources)
     {
-        var members = _groups.Where(group => !IsCopied(group))
+        var members = _survivors ?? _groups.Where(group => !IsCopied(group))
             .Aggregate(VoteSet.Empty, (set, group) => set.Union(sources(group)));
         foreach (var member in members.Except(_done))
         {
@@ -181,13 +195,28 @@ internal sealed class SyncActor : RoleActor
             _context.Journal.Tell(new Persist([WPaxosJournal.Synced(_context.Epoch.Number)], this), Self);
         }
 
-        if (!_isSynced && Awaited.All(IsCopied))
+        if (!_isSynced && _survivors is null && Awaited.All(IsCopied))
         {
-            _isSynced = true;
-            if (IsNeeded)
-            {
-                _context.Role(KernelRoles.Epochs).Tell(new Synced(_context.Epoch.Number), Self);
-            }
+            ReportSynced();
+        }
+    }
+
+    /// <summary>The record of the sync must be durable first, because a journal without it starts empty.</summary>
+    private void WaitForLostLocks()
+    {
+        if (_context.Epoch.Generation.PendingLoss is { } loss)
+        {
+            var rest = TimeSpan.FromTicks(Math.Max(1, (_startedAt + loss.ClosedFor - Now).Ticks));
+            Timers.StartSingleTimer(nameof(LostLocksEnded), new LostLocksEnded(), rest);
+        }
+    }
+
+    private void ReportSynced()
+    {
+        _isSynced = true;
+        if (IsNeeded)
+        {
+            _context.Role(KernelRoles.Epochs).Tell(new Synced(_context.Epoch.Number), Self);
         }
     }
 
@@ -196,4 +225,6 @@ internal sealed class SyncActor : RoleActor
         ("read", _context.Quorums.Show(_done)),
         ("objects", _objects),
         ("refused", _refused));
+
+    private sealed record LostLocksEnded : INoSerializationVerificationNeeded;
 }

@@ -1,0 +1,155 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Akka.Actor;
+using Akka.Configuration;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Revisions;
+
+namespace Paxi.Actors.Epochs;
+
+// Removing a zone that is lost for good.
+//
+// An ordinary change needs quorums of the old voters. If the operator accepts the loss, the change needs all surviving
+// voters instead, and they must be a majority. Its joint epoch names the zone (KeyGeneration.PendingLoss):
+//
+//   1. No replica of that zone enters the epoch. So keys whose old quorums need the zone are closed: nothing is
+//      decided for them, and their states and votes can only be copied. All other keys undergo an ordinary change.
+//   2. Each survivor writes a complete checkpoint before it enters, because it holds the zone's decisions in memory.
+//   3. Each survivor copies the states and votes of all others, and waits until lost locks have ended. When all have
+//      done that, they hold the same newest state and the same highest votes of each closed key.
+//   4. The final epoch lists the zone's journals, which must never run again. Before its roles start, each replica
+//      rewrites the keys whose writes may be lost. All start from equal input, so they reach equal states.
+//
+// If the survivors are a phase-1 quorum of a key, they know all its decisions, and its log continues unchanged. Nothing
+// is rewritten before the final epoch is decided, so the joint epoch can be rolled back like any other.
+
+/// <summary>Begins or resumes the removal of a lost zone. The answer is a <see cref="ChangeEnded"/>.</summary>
+/// <param name="LockTimeToLive">The longest time to live of any lock or lease.</param>
+internal sealed record RemoveLostZone(ushort Zone, TimeSpan LockTimeToLive) : INoSerializationVerificationNeeded
+{
+    /// <summary>The largest <see cref="LockTimeToLive"/>, which is one day.</summary>
+    public const int MaxSeconds = 86_400;
+}
+
+/// <summary>Asks what the loss of a zone means. The answer is a <see cref="LossReport"/>, or a refusal.</summary>
+internal sealed record LossQuery(ushort Zone) : INoSerializationVerificationNeeded;
+
+/// <param name="Text">Several lines for the operator.</param>
+internal sealed record LossReport(string Text) : INoSerializationVerificationNeeded
+{
+    /// <summary>The beginning of every report.</summary>
+    public const string Start = "Zone ";
+}
+
+/// <summary>Creates the joint epoch that removes a lost zone, and describes its effect on each prefix.</summary>
+/// <param name="quorumsOf">The protocol's quorums for a set of voters.</param>
+internal sealed class LossPlanner(
+    IEpochHost host, IEpochState state, Config settings, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
+    EpochPeers peers)
+{
+    /// <summary>More writes than one key gets in five years, at 100,000 a second.</summary>
+    private const long RevisionStep = 1L << 44;
+
+    /// <summary>35 years in microseconds, for clients whose clocks are ahead. Tokens stay exact in JSON.</summary>
+    private const long FenceStep = 1L << 50;
+
+    /// <summary>The current epoch if it removes that zone already.</summary>
+    /// <exception cref="ArgumentException">The zone cannot be removed. The message is one line.</exception>
+    public Epoch JointEpoch(RemoveLostZone request)
+    {
+        var (epoch, zone) = (state.Current, request.Zone);
+        if (epoch.Generation.PendingLoss?.Zone == zone)
+        {
+            return epoch;
+        }
+
+        ImmutableArray<ReplicaId> survivors = [.. epoch.Voters.Where(voter => voter.Zone != zone)];
+        if (FindObstacle(zone, survivors) is { } obstacle)
+        {
+            throw new ArgumentException(obstacle);
+        }
+
+        var groups = epoch.KeyQuorums(quorumsOf).Groups.Select(group => (group.Prefix, MayLose(group, survivors)));
+        var loss = new ZoneLoss(zone, epoch.Number + 1, groups);
+        var (revision, fence) = (epoch.Generation.RevisionFloor, epoch.Generation.FenceFloor);
+        var wallTime = (host.WallClock - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
+        loss = !loss.RestoresAny ? loss : loss with
+        {
+            ClosedFor = request.LockTimeToLive,
+            RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
+                ? 0
+                : Math.Max(revision, settings.GetLong(StoreBodies.RevisionFloorSetting)) + RevisionStep,
+            FenceFloor = Math.Max(fence, wallTime) + FenceStep,
+        };
+        return epoch.ToJoint(survivors) with
+        {
+            Placement = Without(zone, epoch.Placement ?? Configured(), survivors),
+            Generation = epoch.Generation with { PendingLoss = loss },
+        };
+    }
+
+    /// <returns>A <see cref="LossReport"/>, or a <see cref="ChangeEnded"/> if the zone cannot be removed.</returns>
+    public object Answer(LossQuery query)
+    {
+        try
+        {
+            var joint = JointEpoch(new RemoveLostZone(query.Zone, TimeSpan.Zero));
+            var lines = joint.KeyQuorums(quorumsOf).Groups.Select(group => Describe(group, joint));
+            return new LossReport(string.Join('\n', lines.Prepend(DescribeSilence(query.Zone, joint))));
+        }
+        catch (ArgumentException obstacle)
+        {
+            return new ChangeEnded(EpochView.Of(state.Current), obstacle.Message);
+        }
+    }
+
+    private static bool MayLose(KeyGroup group, ImmutableArray<ReplicaId> survivors) =>
+        !group.Old.IsPhase1Quorum(group.Old.SetOf(survivors));
+
+    private static Placement Without(ushort lost, Placement placement, ImmutableArray<ReplicaId> survivors)
+    {
+        ushort[] zones = [.. survivors.Select(static voter => voter.Zone).Distinct()];
+        var zoneFaults = Math.Min(placement.ZoneFaults, zones.Length - 1);
+        return new Placement(zoneFaults, placement.NodeFaults, placement.Rules.Select(Reduce));
+
+        PlacementRule Reduce(PlacementRule rule) =>
+            !rule.Includes(lost) ? rule
+            : zones.Count(rule.Includes) is > 0 and var left
+                ? new(rule.Prefix, rule.Zones.Remove(lost), Math.Min(rule.ZoneFaults, left - 1))
+            : new(rule.Prefix, [], zoneFaults);
+    }
+
+    private string? FindObstacle(ushort zone, ImmutableArray<ReplicaId> survivors) =>
+        state.Current.IsJoint ? $"another change is in progress in epoch {state.Current.Number}; one change at a time"
+        : survivors.Length == state.Current.Voters.Length ? $"zone {zone} has no voter"
+        : !survivors.Contains(state.Self) ? $"{state.Self} is no voter outside zone {zone}; ask another replica"
+        : 2 * survivors.Length <= state.Current.Voters.Length
+            ? $"the voters outside zone {zone} are no majority; restore a backup into a new cluster"
+        : state.Current.Identity is null || settings.GetBoolean("grid.rows")
+            ? "removing a lost zone needs a cluster ID and grid.rows = off; restore a backup into a new cluster"
+        : null;
+
+    /// <summary>The quorums of an epoch without a placement. The rules in the file do not apply to it.</summary>
+    private Placement Configured() =>
+        new(settings.GetInt("grid.fz"), settings.GetInt("grid.fn") is >= 0 and var faults ? faults : null, []);
+
+    private string DescribeSilence(ushort zone, Epoch joint) =>
+        host.Now - joint.Before.Except(joint.Voters).Max(peers.HeardAt) is { } silence
+            ? string.Create(CultureInfo.InvariantCulture,
+                $"{LossReport.Start}{zone} was last heard by {state.Self} at {host.WallClock - silence:u}, "
+                + $"{silence.TotalSeconds:0} s ago.")
+            : $"{LossReport.Start}{zone} has not been heard since {state.Self} started.";
+
+    private string Describe(KeyGroup group, Epoch joint)
+    {
+        var before = (joint.PlacementBefore ?? Configured()).RuleOf(group.Prefix);
+        var keys = group.Prefix.Length > 0 ? $"\"{group.Prefix}\""
+            : joint.Placement!.Rules.IsEmpty ? "All keys"
+            : "Keys without a rule";
+        var effect = MayLose(group, joint.Voters)
+                ? "MAY LOSE the writes that only this zone has; unavailable during the removal."
+            : group.Old.HasBothQuorums(joint.Voters) ? "no loss; available."
+            : "no loss; unavailable until the removal is complete.";
+        return $"  {keys}: {effect}{(group.Rule == before ? "" : $" New rule: {group.Rule!.Terms}.")}";
+    }
+}

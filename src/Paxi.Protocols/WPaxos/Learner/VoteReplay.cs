@@ -1,0 +1,58 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.StateMachines;
+
+namespace Paxi.Protocols.WPaxos.Learner;
+
+/// <summary>
+/// Rebuilds objects without a quorum. It restores their checkpoints, and executes the votes after them as if they were
+/// decided, because the last acknowledged writes are often only votes.
+/// </summary>
+internal sealed class VoteReplay(ObjectStates states)
+{
+    private readonly ObjectStates _states = states;
+    private readonly SlotExecutor _executor = new(states, static _ => { });
+
+    /// <summary>The last slot of each object, and its tie.</summary>
+    public Dictionary<ObjectKey, (Place Place, Share? Tie)> Objects { get; } = [];
+
+    /// <summary>The transactions whose commit was found.</summary>
+    public HashSet<TransactionId> Committed { get; } = [];
+
+    public void Restore(Place place, ReadOnlyMemory<byte> checkpoint)
+    {
+        var (tie, state) = WPaxosWire.ReadTie(checkpoint);
+        _states.ReadObject(place.Object, state);
+        Advance(place, tie);
+    }
+
+    /// <summary>Returns false unless the vote is for the next slot of its object, and can follow the last.</summary>
+    public bool TryExecute(Proposal vote)
+    {
+        var (last, tie) = Objects.GetValueOrDefault(vote.Place.Object);
+        if (vote.Place.Slot != last.Slot + 1 || !SlotExecutor.MayFollow(tie, vote.Share))
+        {
+            return false;
+        }
+
+        Advance(vote.Place, _executor.Execute(vote, tie, results: null));
+        return true;
+    }
+
+    /// <summary>A transaction is acknowledged when its commit is decided, before its objects are released.</summary>
+    public void ReleaseIf(ObjectKey key, Func<TransactionId, bool> isCommitted)
+    {
+        if (Objects[key] is (var last, { Kind: ShareKind.Hold } hold) && isCommitted(hold.Id))
+        {
+            TryExecute(new Proposal(last with { Slot = last.Slot + 1 }, Batch.NoOp, hold.Of(ShareKind.Release)));
+        }
+    }
+
+    private void Advance(Place place, Share? tie)
+    {
+        Objects[place.Object] = (place, tie);
+        if (tie is { Kind: ShareKind.Commit })
+        {
+            Committed.Add(tie.Id);
+        }
+    }
+}

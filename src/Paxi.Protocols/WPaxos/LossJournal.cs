@@ -1,0 +1,177 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
+using Paxi.Protocols.WPaxos.Learner;
+
+namespace Paxi.Protocols.WPaxos;
+
+/// <summary>
+/// One batch of the rewrite that follows the removal of a lost zone (step 4 in LossPlanner.cs). Each affected object
+/// gets a checkpoint that includes its votes up to the first gap, and loses all votes. Objects are rewritten in
+/// ascending order, and a transaction's home is its first object, so its commit is found before its holds.
+/// <code>
+/// table 8   0                             format (1), joint epoch, 0 | 1 next object   the progress
+///           1, start u64, number varint   (empty)                                      a commit that was found
+/// </code>
+/// </summary>
+internal sealed class LossJournal
+{
+    public const byte Table = 8;
+
+    private const byte Format = 1;
+    private const int MaxObjects = 1024;
+    private const int MaxBytes = 4 << 20;
+
+    private static readonly byte[] s_progressKey = [0];
+    private static readonly byte[] s_commitsStart = [1];
+    private static readonly byte[] s_commitsEnd = [2];
+
+    private readonly IJournalStore _store;
+    private readonly ZoneLoss _loss;
+    private readonly ObjectStates _states;
+    private readonly VoteReplay _replay;
+    private readonly List<JournalWrite> _writes = [];
+    private long _bytes;
+
+    private LossJournal(ReplicaContext context, ZoneLoss loss)
+    {
+        var limits = WPaxosOptions.Create(context.Settings).Sessions;
+        _states = context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, limits);
+        (_store, _loss, _replay) = (context.Store, loss, new VoteReplay(_states));
+    }
+
+    /// <inheritdoc cref="IProtocol.PrepareJournal"/>
+    public static IReadOnlyList<JournalWrite> Prepare(IJournalStore store, Epoch epoch, Func<ReplicaContext> context)
+    {
+        try
+        {
+            if (epoch.Generation.LastLoss is not { } loss || ReadNext(store, loss) is not { } next)
+            {
+                return [];
+            }
+
+            // Every surviving voter has synced. Another replica may hold slots that they have never seen.
+            return WPaxosJournal.ReadSynced(store) == loss.JointEpoch
+                ? new LossJournal(context(), loss).RewriteFrom(next)
+                : [.. WPaxosJournal.EraseAll(store), Progress(loss, next: null)];
+        }
+        catch (WireFormatException damage)
+        {
+            throw new JournalException($"the keys of a lost zone cannot be restored: {damage.Message}", damage);
+        }
+    }
+
+    /// <summary>The first object that is not rewritten yet; null if all are.</summary>
+    private static ObjectKey? ReadNext(IJournalStore store, ZoneLoss loss)
+    {
+        foreach (var (_, value) in store.ReadRange(Table, s_progressKey, s_commitsStart, waits: true))
+        {
+            var reader = new WireReader(value);
+            if (reader.Byte() is not Format and var format)
+            {
+                throw new WireFormatException($"its record has the unknown format {format}; upgrade this replica");
+            }
+
+            if (reader.VarInt() == loss.JointEpoch)
+            {
+                return reader.Bool() ? WPaxosWire.ReadObject(ref reader) : null;
+            }
+        }
+
+        return default(ObjectKey);
+    }
+
+    private static JournalWrite Progress(ZoneLoss loss, ObjectKey? next)
+    {
+        var writer = new WireWriter();
+        writer.Byte(Format);
+        writer.VarInt(loss.JointEpoch);
+        writer.Bool(next is not null);
+        if (next is { } key)
+        {
+            WPaxosWire.WriteObject(key, writer);
+        }
+
+        return JournalWrite.Put(Table, s_progressKey, writer.WrittenMemory);
+    }
+
+    private static byte[] KeyOf(TransactionId id)
+    {
+        var writer = new WireWriter();
+        writer.Raw(s_commitsStart);
+        writer.UInt64(id.Start);
+        writer.VarInt(id.Number);
+        return writer.ToArray();
+    }
+
+    private List<JournalWrite> RewriteFrom(ObjectKey first)
+    {
+        var count = 0;
+        foreach (var (key, checkpoint) in ObjectsFrom(first))
+        {
+            if (count++ == MaxObjects || _bytes >= MaxBytes)
+            {
+                var commits = _replay.Committed.Select(static id => JournalWrite.Put(Table, KeyOf(id), default));
+                return [.. _writes, .. commits, Progress(_loss, key)];
+            }
+
+            if (_loss.Restores(key))
+            {
+                Rewrite(key, checkpoint);
+            }
+        }
+
+        return [.. _writes, JournalWrite.DeleteRange(Table, s_commitsStart, s_commitsEnd), Progress(_loss, next: null)];
+    }
+
+    /// <summary>Merges the checkpoints with the promises, because an object with votes always has a promise.</summary>
+    private IEnumerable<(ObjectKey Key, (Place, ReadOnlyMemory<byte>)? Checkpoint)> ObjectsFrom(ObjectKey first)
+    {
+        using var promises = WPaxosJournal.ReadPromises(_store, first).GetEnumerator();
+        using var states = WPaxosJournal.ReadStates(_store, first).GetEnumerator();
+        var (hasPromise, hasState) = (promises.MoveNext(), states.MoveNext());
+        while (hasPromise || hasState)
+        {
+            var order = !hasState ? -1
+                : !hasPromise ? 1
+                : promises.Current.Object.CompareTo(states.Current.Place.Object);
+            yield return order < 0 ? (promises.Current.Object, null) : (states.Current.Place.Object, states.Current);
+            hasPromise = order <= 0 ? promises.MoveNext() : hasPromise;
+            hasState = order >= 0 ? states.MoveNext() : hasState;
+        }
+    }
+
+    private void Rewrite(ObjectKey key, (Place, ReadOnlyMemory<byte>)? checkpoint)
+    {
+        if (checkpoint is var (place, state))
+        {
+            _replay.Restore(place, state);
+        }
+
+        foreach (var (_, vote) in WPaxosJournal.ReadVotes(_store, key))
+        {
+            _replay.TryExecute(vote);
+            _writes.Add(WPaxosJournal.DeleteVote(key, vote.Place.Slot));
+            _bytes += vote.Size;
+        }
+
+        if (!_replay.Objects.ContainsKey(key))
+        {
+            return;
+        }
+
+        _replay.ReleaseIf(key, IsCommitted);
+        _states.RaiseAbove(_loss, key);
+
+        // After a change of the rules, an object that is not rewritten may still wait for this commit.
+        var (last, tie) = _replay.Objects[key];
+        var isAwaited = tie is { Kind: ShareKind.Commit } && !tie.Objects().All(_loss.Restores);
+        _writes.Add(WPaxosJournal.State(last, _states, isAwaited ? tie : null));
+        _bytes += _writes[^1].Value.Length;
+    }
+
+    private bool IsCommitted(TransactionId id) => _replay.Committed.Contains(id)
+        || _store.ReadRange(Table, KeyOf(id), (byte[])[.. KeyOf(id), 0], waits: true).Any();
+}
