@@ -31,6 +31,8 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
         _keys = new KeyStoreContext(run.Workload, run.Cluster, mayBegin, beginsAt);
         run.Cluster.Checks.Add(_keys.Revisions);
         run.Cluster.Checks.Add(_keys.Expiry);
+        run.Cluster.Lives.Erased +=
+            key => _keys.Revisions.Erased(key, run.Cluster.Epochs.Newest.Generation.RevisionFloor);
         run.Cluster.Ledger.ExecutedFirst += NoteLeaseWrite;
         _keyWatches = new KeyWatchRun(_keys, [.. run.Known], run.Options);
         for (var index = 0; index < KeyWriters; index++)

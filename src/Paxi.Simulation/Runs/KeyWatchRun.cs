@@ -37,6 +37,7 @@ internal sealed class KeyWatchRun
         (_context, _check, _options) = (context, new KeyWatchCheck(_history), options);
         context.Cluster.Checks.Add(_check);
         context.Cluster.Ledger.ExecutedFirst += (_, command) => _history.Execute(command);
+        context.Cluster.Lives.Erased += _history.Erase;
         context.Cluster.AddClient(replicas).SendOutsideHistory(new Set(IdleKey, "idle"u8.ToArray()), static _ => { });
         foreach (var zone in replicas.Select(static replica => replica.Zone).Distinct().Order().Take(3))
         {
@@ -98,6 +99,11 @@ internal sealed class KeyWatchRun
             {
                 // A key that it has never heard of may not have changed since the watch began.
                 var (last, newest) = (_check.LastOf(number, key), _newest[key]);
+                if (last > 0 && newest.Revision == 0 && !_check.IsDeleted(number, key))
+                {
+                    return $"watcher {number} has not received the delete of {key}, which a sweep has erased";
+                }
+
                 if (last < newest.Revision && (last > 0 || _wasWritten)
                     && !(newest is ScanResult { Entries: [] } && _check.MayHaveMissed(number, key, newest.Revision))
                     && _watchers[number].Range.Contains(Encoding.UTF8.GetBytes(key)))
@@ -174,7 +180,11 @@ internal sealed class KeyWatchRun
             coverage["changes of keys watched"]++;
             coverage["gaps in watches of keys"] += change.HasGap ? 1 : 0;
             coverage["changes without a revision watched"] += change.Revision == 0 ? 1 : 0;
-            _context.Revisions.Saw(change.Key, change.Revision, change.Entry?.Text, least: 0);
+            if (!_check.IsErasedDelete(watcher, change))
+            {
+                _context.Revisions.Saw(change.Key, change.Revision, change.Entry?.Text, least: 0);
+            }
+
             _check.Received(watcher, change);
         }
     }

@@ -52,6 +52,24 @@ internal sealed class KeyHistory
         }
     }
 
+    /// <summary>A sweep has erased the key, which has no revision from then on.</summary>
+    public void Erase(string key)
+    {
+        if (_states.TryGetValue(key, out var states) && states[^1] != (0, null))
+        {
+            _store.ReadObject(new ObjectKey(key), default);
+            states.Add((0, null));
+        }
+    }
+
+    /// <summary>The index of the first erased delete from that index and revision on; -1 if there is none.</summary>
+    public int FindErased(string key, long revision, int from)
+    {
+        var states = _states.GetValueOrDefault(key) ?? [];
+        return Enumerable.Range(0, states.Count).Skip(from).SkipLast(1).FirstOrDefault(
+            index => states[index].Revision >= Math.Max(revision, 1) && states[index + 1] == (0, null), -1);
+    }
+
     /// <summary>The index of the key's current state.</summary>
     public int Newest(string key) => _states[key].Count - 1;
 

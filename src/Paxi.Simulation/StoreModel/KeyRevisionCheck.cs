@@ -15,6 +15,9 @@ internal sealed class KeyRevisionCheck : Check
     private readonly Dictionary<string, long> _floors = [];
     private readonly HashSet<(string Key, long Revision)> _replaced = [];
 
+    /// <summary>The last revision of each key that a sweep has erased.</summary>
+    private readonly Dictionary<string, long> _erased = [];
+
     public override string Name => Title;
 
     public override string Source => "docs/concepts/per-object-store.md, Revisions";
@@ -22,12 +25,15 @@ internal sealed class KeyRevisionCheck : Check
     /// <summary>The revision that the key has at least, by the answers so far; 0 while none had a revision.</summary>
     public long FloorOf(string key) => _floors.GetValueOrDefault(key);
 
+    /// <summary>The key shows revision 0 until it is written again.</summary>
+    public void Erased(string key, long revision) => _erased[key] = Math.Max(revision, _erased.GetValueOrDefault(key));
+
     /// <summary>An answer showed the key at this revision.</summary>
     /// <param name="value">Null if it was absent.</param>
     /// <param name="least">What the revision must be at least; 0 for a read that may be stale.</param>
     public void Saw(string key, long revision, string? value, long least)
     {
-        if (revision < least)
+        if (revision < least && !(revision == 0 && value is null && least <= _erased.GetValueOrDefault(key)))
         {
             Violate($"{key} is at revision {revision} in an answer that must show {least} or later");
         }

@@ -48,9 +48,17 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
     /// <summary>The watch must report only states of the key after this index of its history.</summary>
     public void Starts(int watcher, string key, int index) => _reached[(watcher, key)] = index;
 
+    /// <summary>Whether this can be a delete that a sweep has erased, whose revision the watch cannot know.</summary>
+    public bool IsErasedDelete(int watcher, KeyChange change) => IndexOfErased(watcher, change) >= 0;
+
     public void Received(int watcher, KeyChange change)
     {
-        if (history is not null)
+        var erased = IndexOfErased(watcher, change);
+        if (erased >= 0)
+        {
+            _reached[(watcher, change.Key)] = erased;
+        }
+        else if (history is not null)
         {
             CompareWith(history, watcher, change);
         }
@@ -60,7 +68,7 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
         {
             Violate($"watcher {watcher} receives revision {change.Revision} of {change.Key} after revision {last}");
         }
-        else if (last > 0 && change.HasGap != change.Revision > last + 1)
+        else if (last > 0 && erased < 0 && change.HasGap != change.Revision > last + 1)
         {
             Violate($"watcher {watcher} receives revision {change.Revision} of {change.Key} after revision {last}, "
                 + $"with {(change.HasGap ? "a" : "no")} gap");
@@ -73,6 +81,12 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
             _deleted[(watcher, change.Key)] = 0;
         }
     }
+
+    private int IndexOfErased(int watcher, KeyChange change) =>
+        history is not null && change is { Entry: null, HasGap: true } && !IsDeleted(watcher, change.Key)
+        && (LastOf(watcher, change.Key) is not (> 0 and var last) || change.Revision == last + 1)
+            ? history.FindErased(change.Key, change.Revision, _reached.GetValueOrDefault((watcher, change.Key)) + 1)
+            : -1;
 
     private void CompareWith(KeyHistory known, int watcher, KeyChange change)
     {
