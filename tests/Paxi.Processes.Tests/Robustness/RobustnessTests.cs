@@ -39,8 +39,7 @@ public sealed class RobustnessTests(ITestOutputHelper output)
         var summary = string.Join(" | ", [
             $"seed {seed} {(verdicts.Failures.Count == 0 ? "passed" : "FAILED")} in {sandbox.Now.TotalSeconds:0} s",
             .. verdicts.Failures.Select(finding => finding.ToString().Split('\n')[0]),
-            plan.ToString(),
-            .. verdicts.Known.Select(finding => $"known fault: {finding}")]);
+            plan.ToString()]);
         var timeline = await File.ReadAllTextAsync(sandbox.TimelineFile);
         output.WriteLine(summary);
         await File.AppendAllLinesAsync(Path.Combine(options.Output, $"results-{Environment.ProcessId}.txt"), [summary]);

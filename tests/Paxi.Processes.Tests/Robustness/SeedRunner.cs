@@ -4,7 +4,7 @@ namespace Paxi.Processes.Tests.Robustness;
 internal sealed class SeedRunner(Sandbox sandbox, Plan plan)
 {
     private readonly ClusterUnderTest _cluster = new(sandbox, plan.Topology, plan.SnapshotSlots);
-    private readonly Verdicts _verdicts = new(sandbox, plan.Topology);
+    private readonly Verdicts _verdicts = new(sandbox);
 
     public async Task<Verdicts> RunAsync()
     {
@@ -37,6 +37,12 @@ internal sealed class SeedRunner(Sandbox sandbox, Plan plan)
     {
         await using var client = _cluster.Connect(_cluster.Listed[0]);
         await sandbox.ExpectAsync("all keys are deleted or have expired", () => SizeCheck.EmptyAsync(client));
+        if (plan.Topology.Protocol == "wpaxos")
+        {
+            // Deleted keys are reclaimed when they take a share of the quota, and now a single one does.
+            await _cluster.RunAsync("quota", "1k");
+        }
+
         await _verdicts.ExpectAsync(SizeCheck.Title, size.FindGrowthAsync);
     }
 

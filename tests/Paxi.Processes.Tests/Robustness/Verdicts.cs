@@ -1,24 +1,20 @@
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>The findings of one seed, divided into failures and known faults.</summary>
-internal sealed class Verdicts(Sandbox sandbox, Topology topology)
+/// <summary>The findings of one seed.</summary>
+internal sealed class Verdicts(Sandbox sandbox)
 {
     public List<Finding> Failures { get; } = [];
 
-    public List<Finding> Known { get; } = [];
-
     public void Add(Finding finding)
     {
-        var isKnown = KnownFaults.Cover(finding.Check, topology);
-        (isKnown ? Known : Failures).Add(finding);
-        sandbox.Log($"{(isKnown ? "known fault" : "FAILED")}: {finding}");
+        Failures.Add(finding);
+        sandbox.Log($"FAILED: {finding}");
     }
 
     /// <summary>Polls until <paramref name="obstacle"/> returns null, and adds a finding if it never does.</summary>
     public async Task ExpectAsync(string check, Func<Task<string?>> obstacle)
     {
-        var limit = KnownFaults.Cover(check, topology) ? KnownFaults.Timeout : sandbox.Timeout;
-        if (await sandbox.PollAsync(limit, obstacle) is { } last)
+        if (await sandbox.PollAsync(sandbox.Timeout, obstacle) is { } last)
         {
             Add(new Finding(check, last));
         }

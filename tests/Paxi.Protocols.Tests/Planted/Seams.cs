@@ -6,6 +6,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Logs;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 using Paxi.Protocols.Paxos;
 
@@ -66,6 +67,9 @@ internal static class Seams
 internal class ObserverTap(IReplicaObserver right) : IReplicaObserver
 {
     public void Changed(ReplicaId replica, object state) => right.Changed(replica, state);
+
+    public void Sweeps(ReplicaId replica, long epoch, IReadOnlyList<ObjectKey> objects) =>
+        right.Sweeps(replica, epoch, objects);
 
     public virtual void Promised(ReplicaId replica, string log, Ballot ballot) => right.Promised(replica, log, ballot);
 

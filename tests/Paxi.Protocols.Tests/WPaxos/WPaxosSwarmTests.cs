@@ -41,6 +41,16 @@ public sealed class WPaxosSwarmTests
         Assert.InRange(report.Coverage["commits of transactions"], 1, long.MaxValue);
     }
 
+    [Theory]
+    [InlineData(WorkloadKind.Keys)]
+    [InlineData(WorkloadKind.Store)]
+    [Trait("Category", "swarm")]
+    public void Sweeps_under_faults(WorkloadKind workload)
+    {
+        var seeds = Seeds("wpaxos", s_small with { ZoneSizes = [1, 1, 1], Workload = workload }, RunPlanner.Sweeps);
+        Assert.InRange(seeds.Take(8).Sum(static run => Run("wpaxos", run).Coverage["sweeps"]), 3, long.MaxValue);
+    }
+
     [Fact]
     [Trait("Category", "swarm")]
     public void The_default_swarm_sometimes_stresses_leases()

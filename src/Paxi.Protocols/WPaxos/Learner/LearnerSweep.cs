@@ -49,6 +49,7 @@ internal sealed class LearnerSweep(
         context.KeepStateMachineIf(next => KeptForSweep.IsValid(epoch, next));
         KeptForSweep.Keep(context, WPaxosRoles.Learner, new KeptLearner(states, table, ties, expiry, dead), _frozen);
         KeptForSweep.Keep(context, KeptForSweep.Checkpoints, table.Places(), _frozen);
+        KeptForSweep.Keep(context, KeptForSweep.Executed, table.Places(), _frozen);
     }
 
     /// <summary>Continues with the kept states, without those of the erased keys.</summary>

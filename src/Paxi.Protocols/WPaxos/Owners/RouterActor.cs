@@ -186,8 +186,14 @@ internal sealed class RouterActor : RoleActor
     /// <summary>A child's failure escalates to the replica, which restarts its roles.</summary>
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(static _ => Directive.Escalate);
 
-    /// <summary>Stopped roles own nothing. After a restart, they must win phase 1 again.</summary>
-    protected override void PostStop() => _router.Counts.ShowOwned(0);
+    protected override void PreStart() => _filter.ResumeOwners(_owners.Table);
+
+    /// <summary>Stopped roles own nothing. Except after a sweep, the next ones must win phase 1 again.</summary>
+    protected override void PostStop()
+    {
+        _router.Counts.ShowOwned(0);
+        _filter.KeepOwners(_owners.Table);
+    }
 
     private void OnPropose(Propose propose)
     {

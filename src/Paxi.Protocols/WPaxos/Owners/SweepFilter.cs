@@ -10,7 +10,10 @@ using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Owners;
 
-/// <summary>Keeps requests for frozen keys, and late copies of erased commands, away from the owners.</summary>
+/// <summary>
+/// The router's part in sweeps. It keeps requests for frozen keys, and late copies of erased commands, away from the
+/// owners.
+/// </summary>
 internal sealed class SweepFilter(ReplicaContext context)
 {
     private readonly FrozenKeys _frozen = new(context);
@@ -22,6 +25,36 @@ internal sealed class SweepFilter(ReplicaContext context)
     {
         _frozen.Apply(freeze);
         context.Role(WPaxosRoles.Acceptor).Tell(freeze, ActorRefs.NoSender);
+    }
+
+    public void KeepOwners(OwnerTable owners)
+    {
+        if (context.EndsEpoch && _frozen.IsSealed)
+        {
+            KeptForSweep.Keep(context, WPaxosRoles.Owners, owners, _frozen);
+        }
+    }
+
+    /// <summary>
+    /// Takes over the idle objects of the last epoch. A sweep changes no quorums, so their phase 1 remains valid, and
+    /// they stay available if another zone fails. An object with an actor may have had proposals in flight.
+    /// </summary>
+    public void ResumeOwners(OwnerTable owners)
+    {
+        var executed = KeptForSweep.Take<IEnumerable<Place>>(context, KeptForSweep.Executed)?.Table;
+        if (KeptForSweep.Take<OwnerTable>(context, WPaxosRoles.Owners) is not var (old, erased))
+        {
+            return;
+        }
+
+        foreach (var (key, _, slot) in executed ?? [])
+        {
+            if (old[key] is { IsOwned: true } row && row.Decided == slot && old.Find(key) is null
+                && !erased.Contains(key))
+            {
+                owners[key] = row;
+            }
+        }
     }
 
     /// <summary>Such a request is dropped. Its client retries, and does so at once when the epoch ends.</summary>

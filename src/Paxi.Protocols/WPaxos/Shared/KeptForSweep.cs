@@ -14,6 +14,9 @@ internal static class KeptForSweep
     /// <summary>The name under which the learner leaves the places of all checkpoints to the acceptor.</summary>
     public const string Checkpoints = "checkpoints";
 
+    /// <summary>The same places, for the router.</summary>
+    public const string Executed = "executed";
+
     /// <summary>Whether nothing but a sweep can have changed the journal between these epochs.</summary>
     public static bool IsValid(Epoch before, Epoch next) => next.Number == before.Number + 1 && !next.IsJoint
         && (next.Generation == before.Generation || next.Generation.SweptEpoch == next.Number);

@@ -28,6 +28,7 @@ internal sealed class ClusterUnderTest : IRestCluster
               heartbeat-interval = 200ms
               election-timeout = 1s
               client.timeout = 4s
+              sessions.result-retention = 5s
               store.quota = 2m
               snapshot { every-slots = {{snapshotSlots}}, retain-slots = {{snapshotSlots / 10}} }
             }

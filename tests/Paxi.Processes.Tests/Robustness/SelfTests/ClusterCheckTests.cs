@@ -1,6 +1,5 @@
 using System.Net;
 using System.Text;
-using Paxi.TestKit.StoreRuns;
 using Paxi.Tests;
 using Xunit;
 
@@ -66,20 +65,6 @@ public sealed class ClusterCheckTests : IDisposable
         Assert.Null(await size.FindGrowthAsync());
         _response = (200, "paxi_quota_used_bytes 101");
         Assert.NotNull(await size.FindGrowthAsync());
-    }
-
-    [LinuxFact]
-    public void A_known_fault_covers_only_its_check_and_only_wpaxos()
-    {
-        var finding = new Finding(SizeCheck.Title, "a row remains");
-        var paxos = new Verdicts(_cluster.Sandbox, _cluster.Topology);
-        var wpaxos = new Verdicts(_cluster.Sandbox, new Topology("wpaxos", 2, 3));
-        paxos.Add(finding);
-        wpaxos.Add(finding);
-        Assert.Single(paxos.Failures);
-        Assert.Empty(wpaxos.Failures);
-        wpaxos.Add(new Finding(KeyLockCheck.OneHolder, "two holders"));
-        Assert.Single(wpaxos.Failures);
     }
 
     public void Dispose()
