@@ -104,7 +104,8 @@ internal sealed class KeyWatchRun
                     return $"watcher {number} has not received the delete of {key}, which a sweep has erased";
                 }
 
-                if (last < newest.Revision && (last > 0 || _wasWritten)
+                // A delayed write may have deleted the key before the watch began, so that the probe changed nothing.
+                if (last < newest.Revision && (last > 0 || (_wasWritten && _check.HasChanged(number, key)))
                     && !(newest is ScanResult { Entries: [] } && _check.MayHaveMissed(number, key, newest.Revision))
                     && _watchers[number].Range.Contains(Encoding.UTF8.GetBytes(key)))
                 {

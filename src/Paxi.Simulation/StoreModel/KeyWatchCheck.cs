@@ -48,6 +48,10 @@ internal sealed class KeyWatchCheck(KeyHistory? history) : Check
     /// <summary>The watch must report only states of the key after this index of its history.</summary>
     public void Starts(int watcher, string key, int index) => _reached[(watcher, key)] = index;
 
+    /// <summary>Whether the key has changed since the watcher's last event, or else since its start.</summary>
+    public bool HasChanged(int watcher, string key) =>
+        history is null || history.Newest(key) > _reached.GetValueOrDefault((watcher, key));
+
     /// <summary>Whether this can be a delete that a sweep has erased, whose revision the watch cannot know.</summary>
     public bool IsErasedDelete(int watcher, KeyChange change) => IndexOfErased(watcher, change) >= 0;
 

@@ -201,6 +201,7 @@ public sealed class SweepTests : IDisposable
     public void A_late_copy_of_a_write_does_not_revive_an_erased_key(string retriedAt, int laterSessions)
     {
         Start($"{Eager}, sessions.max = 4, client.timeout = 60s");
+        _cluster.StartSpares();
         var client = _cluster.AddClient([_cluster.Replicas[0], _cluster.Spares[0]]);
         Done(client.Execute(new Set("first", Value())));
         Reply? reply = null;
@@ -227,15 +228,21 @@ public sealed class SweepTests : IDisposable
     }
 
     [Fact]
-    public void The_eviction_of_sessions_disturbs_neither_an_active_client_nor_new_ones()
+    public void The_eviction_of_sessions_disturbs_neither_an_active_client_nor_later_ones()
     {
         Start($"{Eager}, sessions.max = 4");
         var active = _cluster.ClientAt("3.1");
         for (var name = 0; name < 40; name++)
         {
             Done(active.Execute(new Set("k", Value())));
-            Do("1.1", new Delete($"gone/{name}"));
+            _cluster.ClientAt("1.1").Execute(new Delete($"gone/{name}"));
             Pass(0.2);
+        }
+
+        Pass(4);
+        for (var name = 0; name < 10; name++)
+        {
+            Do("1.1", new Set($"new/{name}", Value()));
         }
 
         Assert.NotEqual(0UL, SweepJournal.ReadSessions(_cluster.Node("1.1").Store, _cluster.Epochs.Newest)!.Floor);
@@ -299,7 +306,7 @@ public sealed class SweepTests : IDisposable
     public void A_watch_that_was_cut_off_reports_the_delete_of_an_erased_key()
     {
         Start();
-        Do("1.1", new Actors.Store.Put("k", Value()));
+        Do("1.1", new Set("k", Value()));
         Pass(1);
         var (client, changes) = (_cluster.ClientAt("2.1"), new List<KeyChange>());
         var watcher = new KeyWatcher(_cluster, client, KeyRange.All, (_, batch) => changes.AddRange(batch.Changes));
@@ -339,7 +346,7 @@ public sealed class SweepTests : IDisposable
         {
             Checks = [],
             ChangesMembers = true,
-            ReadsByLease = true,
+            ReadsByLease = settings.Contains("read = leader", StringComparison.Ordinal),
             Protocol = WPaxosProtocol.WPaxos,
             Plants = WPaxosProtocol.WPaxos.Roles.ToDictionary(static role => role.Name, _ => Seams.Hands(context =>
                 context.Sending((to, sent) => _isLost($"{context.Self}", to?.ToString(), sent) ? null : sent))),
