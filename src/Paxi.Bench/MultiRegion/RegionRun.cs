@@ -5,6 +5,11 @@ namespace Paxi.Bench.MultiRegion;
 /// <summary>Starts a cluster with fresh data, measures its systems at each locality, and removes it.</summary>
 internal static class RegionRun
 {
+    /// <summary>
+    /// A replica optimizes a method after thousands of calls. At the rate of the measurement, that would take minutes.
+    /// </summary>
+    private const int WarmUpFactor = 10;
+
     /// <exception cref="BenchException">A member died, or the cluster did not start.</exception>
     public static async Task<List<RegionResult>> RunAsync(
         RegionSpec spec, RegionSystem system, CancellationToken cancellation)
@@ -32,7 +37,8 @@ internal static class RegionRun
             .Select(_ => RetryAsync("connecting", () => store.ConnectAsync(zone, cancellation))))));
         if (system != RegionSystem.Etcd && spec.WarmUp > TimeSpan.Zero)
         {
-            await new RegionLoad(spec, system, clients, "warm-up", spec.Localities.Min())
+            var faster = spec with { Rate = WarmUpFactor * spec.Rate };
+            await new RegionLoad(faster, system, clients, "warm-up", spec.Localities.Min())
                 .RunAsync(spec.WarmUp, TimeSpan.Zero, cancellation);
         }
 

@@ -68,7 +68,7 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_new_lock_under_a_zone_local_prefix_takes_four_local_round_trips(bool isCutOff)
+    public void A_new_lock_under_a_zone_local_prefix_takes_five_local_round_trips(bool isCutOff)
     {
         Start("wpaxos", """grid.fz = 1, placement = [{ prefix = "job/", zones = [2], fz = 0 }]""");
         if (isCutOff)
@@ -77,10 +77,11 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
             World.Advance(TimeSpan.FromSeconds(3));
         }
 
+        // The client's first request also opens its session.
         var time = TimeToAcquire(Process(2), out _);
 
         output.WriteLine($"acquire in ms: {time}");
-        Assert.InRange(time, 0, 4.9);
+        Assert.InRange(time, 0, 5.9);
         _cluster.ThrowIfFailed();
     }
 
