@@ -27,18 +27,17 @@ module placement_random {
     nondet absent = 0.to(4).oneOf()
     val most = REPLICAS.filter(a => zoneOf(a) != absent)
     val others = some.union(Set(r))
+    val home = REPLICAS.filter(a => zoneOf(a) == zoneOf(r))
+    nondet percent = 1.to(100).oneOf()
+    // Later rounds spread a chosen value to every replica, which would hide a sync that has missed it.
+    val mayWrite = percent <= 15 or state.epochs.get(r) == NEW or not(state.chosen.exists(c => c._1.key == k))
     any {
-      state' = state.write(r, k, batch, most, others),
-      state' = state.write(r, k, batch, others, most),
-      nondet round = state.prepares.keys().oneOf()
+      all { mayWrite, state' = state.write(r, k, batch, most, home) },
+      all { mayWrite, state' = state.write(r, k, batch, others, most) },
+      nondet round = state.prepares.keys().exclude(state.chosen.map(c => c._1)).oneOf()
       state' = state.promiseAt(round, some).propose(round, batch).voteAt(round, most),
-      all {
-        state.accepts.keys() != Set(),
-        most.exists(a => state.epochs.get(a) < state.begin().latest),
-        state' = state.begin().enterAt(most),
-      },
+      all { state.chosen != Set(), state' = state.begin().enterAt(most).finish() },
       all { state.latest == JOINT, state' = state.sync(k, others, most).finish() },
-      all { state.latest == JOINT, state' = CHANGED.fold(state, (t, key) => t.sync(key, others, most)).finish() },
     }
   }
 

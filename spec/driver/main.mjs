@@ -22,13 +22,13 @@ const RANDOM = {
     steps: 20,
     invariants: ['freshReads'],
     witnesses: ['localRead', 'readWhileStolen', 'readByThief'],
-    models: { three: 100, four: 30 },
+    models: { three: 200, four: 40 },
   },
   placement: {
-    steps: 25,
+    steps: 35,
     invariants: ['agreement', 'completeScans'],
     witnesses: ['chosenWhileJoint', 'chosenUnderBothRules'],
-    models: { raise: 40, move: 40, narrow: 15 },
+    models: { raise: 100, move: 50, narrow: 30 },
   },
 }
 
