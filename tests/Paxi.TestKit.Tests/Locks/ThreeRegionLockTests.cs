@@ -70,7 +70,7 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
     [InlineData(true)]
     public void A_new_lock_under_a_zone_local_prefix_takes_five_local_round_trips(bool isCutOff)
     {
-        Start("wpaxos", """grid.fz = 1, placement = [{ prefix = "job/", zones = [2], fz = 0 }]""");
+        Start("wpaxos", """grid.fz = 1, placement = [{ prefix = "job/", zones = [2], fz = 0 }]""", isNew: true);
         if (isCutOff)
         {
             _cluster.Network.Split(["2.1", "2.2", "2.3"], ["1.1", "1.2", "1.3", "3.1", "3.2", "3.3"]);
@@ -172,11 +172,12 @@ public sealed class ThreeRegionLockTests(ITestOutputHelper output) : IDisposable
             })));
     }
 
-    private void Start(string algorithm, string settings = "")
+    private void Start(string algorithm, string settings = "", bool isNew = false)
     {
         _cluster = new SimulatedCluster(ProtocolList.Find(algorithm), new ClusterOptions
         {
             Zones = 3,
+            IsNew = isNew,
             Settings = settings,
             Network = new NetworkOptions
             {
