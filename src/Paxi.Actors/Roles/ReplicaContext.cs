@@ -279,9 +279,10 @@ public sealed record ReplicaContext
     internal ReplicaContext WithKept(ReplicaContext next)
     {
         KeptBefore?.Clear();
-        if (Kept.GetValueOrDefault(nameof(KeepStateMachineIf)) is Func<Epoch, bool> condition && condition(next.Epoch))
+        if (Kept.TryRemove(nameof(KeepStateMachineIf), out var condition) && ((Func<Epoch, bool>)condition)(next.Epoch))
         {
             Kept[nameof(OwnStateMachine)] = OwnMachine;
+            StoreMonitor?.Members = next.Members;
         }
 
         return next with

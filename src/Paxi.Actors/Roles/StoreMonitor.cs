@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
@@ -44,6 +45,9 @@ internal sealed class StoreMonitor
     /// <summary>Whether the state machine is the key-value store; null until one was made.</summary>
     public bool? IsStore { get; private set; }
 
+    /// <summary>The replicas that take turns to expire a key. The followed states may outlast their epoch.</summary>
+    public ImmutableArray<ReplicaId> Members { get; set; } = [];
+
     public ChangeFeed Feed { get; } = new();
 
     /// <summary>0 until revisions are enabled.</summary>
@@ -88,7 +92,8 @@ internal sealed class StoreMonitor
     /// <returns>The same states.</returns>
     public ObjectStates Attach(ObjectStates states, ReplicaContext context)
     {
-        var (deadlines, self, members) = (DeadlinesOf(context), context.Self, context.Members);
+        var (deadlines, self) = (DeadlinesOf(context), context.Self);
+        Members = context.Members;
         states.Decided = (key, record, lockRecord, owner, now) =>
         {
             Raise(record.Facts.Mod > 0 ? FeatureLevel.PerKey : FeatureLevel.Plain);
@@ -100,7 +105,7 @@ internal sealed class StoreMonitor
         return states;
 
         // The owner's zone comes first, so that the key stays there if only the owner has failed.
-        TimeSpan DelayAfter(ReplicaId owner) => FirstDelay + (DelayStep * members.Count(member => member != owner
+        TimeSpan DelayAfter(ReplicaId owner) => FirstDelay + (DelayStep * Members.Count(member => member != owner
             && (member.Zone != owner.Zone, member).CompareTo((self.Zone != owner.Zone, self)) < 0));
     }
 

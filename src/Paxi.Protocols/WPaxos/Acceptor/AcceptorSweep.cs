@@ -42,17 +42,17 @@ internal sealed class AcceptorSweep(ReplicaContext context, AcceptorTable table)
 
     public void KeepRows()
     {
-        if (context.EndsEpoch && Frozen.IsSealed)
+        if (KeptTables.AreWanted(context, Frozen))
         {
-            KeptForSweep.Keep(context, WPaxosRoles.Acceptor, table, Frozen);
+            KeptTables.Keep(context, WPaxosRoles.Acceptor, table, Frozen);
         }
     }
 
     /// <summary>Fills the table with the checkpoints and ballots of the last epoch, if they were kept.</summary>
     public bool TryResumeRows()
     {
-        var checkpoints = KeptForSweep.Take<IEnumerable<Place>>(context, KeptForSweep.Checkpoints)?.Table;
-        if (KeptForSweep.Take<AcceptorTable>(context, WPaxosRoles.Acceptor) is not var (old, erased)
+        var checkpoints = KeptTables.Take<IEnumerable<Place>>(context, KeptTables.Checkpoints)?.Table;
+        if (KeptTables.Take<AcceptorTable>(context, WPaxosRoles.Acceptor) is not var (old, erased)
             || checkpoints is null)
         {
             return false;

@@ -135,8 +135,11 @@ internal sealed class Checkpointer(
     }
 
     /// <summary>Writes every changed state. The next acceptor deletes the votes that they cover.</summary>
-    public void WriteAllAtEnd()
+    public void WriteAllAtEnd(IReadOnlySet<ObjectKey>? except = null)
     {
+        var wanted = _dirty.Where(key => except?.Contains(key) != true).ToList();
+        _dirty.Clear();
+        wanted.ForEach(_dirty.Enqueue);
         while (_dirty.Count > 0)
         {
             context.Journal.Tell(new Persist(TakeDirty(_dirty.Count).Writes, this), self);

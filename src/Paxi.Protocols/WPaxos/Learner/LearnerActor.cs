@@ -68,7 +68,7 @@ internal sealed class LearnerActor : RoleActor
     public LearnerActor(ReplicaContext context, WPaxosOptions options)
     {
         (_context, _options, _self) = (context, options, context.Self);
-        _kept = KeptForSweep.Take<KeptLearner>(context, WPaxosRoles.Learner);
+        _kept = KeptTables.Take<KeptLearner>(context, WPaxosRoles.Learner);
         var kept = _kept?.Table;
         _states = kept?.States ?? context.ObjectStates((IObjectStateMachine)context.OwnStateMachine, options.Sessions);
         _changes = new ObjectChanges(context, context.OwnStateMachine);
@@ -248,10 +248,9 @@ internal sealed class LearnerActor : RoleActor
             return;
         }
 
-        if (_sweep.IsSealed)
+        if (_sweep.KeepsStates)
         {
-            _checkpointer.WriteAllAtEnd();
-            _sweep.Keep(_retained.Expiry);
+            _sweep.Keep(_checkpointer, _retained.Expiry);
         }
         else if (_context.NextEpoch?.Generation.PendingLoss is not null)
         {

@@ -6,7 +6,7 @@ using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Learner;
 
-/// <summary>What a learner leaves to that of the epoch which ends a sweep.</summary>
+/// <summary>What a learner leaves to that of the next epoch.</summary>
 internal sealed record KeptLearner(
     ObjectStates States, LearnerTable Table, Ties Ties, ResultExpiry Expiry, DeadKeys DeadKeys);
 
@@ -16,7 +16,7 @@ internal sealed class LearnerSweep(
 {
     private readonly FrozenKeys _frozen = new(context);
 
-    public bool IsSealed => _frozen.IsSealed;
+    public bool KeepsStates => KeptTables.AreWanted(context, _frozen);
 
     public void OnQuery(DeadKeysQuery query, TimeSpan now)
     {
@@ -39,17 +39,18 @@ internal sealed class LearnerSweep(
         _frozen.Apply(freeze with { Candidates = logs });
         TellSweeper(new Frozen(
             freeze.Token, logs.ToDictionary(static log => log.Key, log => (log, states.RemainsOf(log.Key))),
-            IsSealed ? [.. dead.Sessions] : []));
+            _frozen.IsSealed ? [.. dead.Sessions] : []));
     }
 
-    /// <summary>Call this when the epoch ends, after all changed states were sent to the journal.</summary>
-    public void Keep(ResultExpiry expiry)
+    /// <summary>Call this when the epoch ends. It writes all changed states that the next epoch needs.</summary>
+    public void Keep(Checkpointer checkpointer, ResultExpiry expiry)
     {
         var epoch = context.Epoch;
-        context.KeepStateMachineIf(next => KeptForSweep.IsValid(epoch, next));
-        KeptForSweep.Keep(context, WPaxosRoles.Learner, new KeptLearner(states, table, ties, expiry, dead), _frozen);
-        KeptForSweep.Keep(context, KeptForSweep.Checkpoints, table.Places(), _frozen);
-        KeptForSweep.Keep(context, KeptForSweep.Executed, table.Places(), _frozen);
+        checkpointer.WriteAllAtEnd(except: KeptTables.ErasedBetween(epoch, context.NextEpoch!, _frozen));
+        context.KeepStateMachineIf(next => KeptTables.ErasedBetween(epoch, next, _frozen) is not null);
+        KeptTables.Keep(context, WPaxosRoles.Learner, new KeptLearner(states, table, ties, expiry, dead), _frozen);
+        KeptTables.Keep(context, KeptTables.Checkpoints, table.Places(), _frozen);
+        KeptTables.Keep(context, KeptTables.Executed, table.Places(), _frozen);
     }
 
     /// <summary>Continues with the kept states, without those of the erased keys.</summary>

@@ -31,7 +31,7 @@ internal sealed class SweepFilter(ReplicaContext context)
     {
         if (context.EndsEpoch && _frozen.IsSealed)
         {
-            KeptForSweep.Keep(context, WPaxosRoles.Owners, owners, _frozen);
+            KeptTables.Keep(context, WPaxosRoles.Owners, (owners, context.Epoch.Number), _frozen);
         }
     }
 
@@ -41,8 +41,9 @@ internal sealed class SweepFilter(ReplicaContext context)
     /// </summary>
     public void ResumeOwners(OwnerTable owners)
     {
-        var executed = KeptForSweep.Take<IEnumerable<Place>>(context, KeptForSweep.Executed)?.Table;
-        if (KeptForSweep.Take<OwnerTable>(context, WPaxosRoles.Owners) is not var (old, erased))
+        var executed = KeptTables.Take<IEnumerable<Place>>(context, KeptTables.Executed)?.Table;
+        if (KeptTables.Take<(OwnerTable, long)>(context, WPaxosRoles.Owners) is not var ((old, epoch), erased)
+            || context.Epoch.IsJoint || context.Epoch.Number != epoch + 1)
         {
             return;
         }
