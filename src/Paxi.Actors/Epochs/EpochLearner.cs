@@ -136,8 +136,8 @@ internal sealed class EpochLearner(
         if (epoch.Generation.LostJournals.Ids.Contains(journal.Id))
         {
             host.TellReplica(new JournalRefused(
-                $"Replica {self} must not run on this data directory, because zone {self.Zone} was removed with "
-                + "--accept-loss. The directory may hold writes that the cluster has lost. To save them, stop the "
+                $"Replica {self} must not run on this data directory, because zone {self.Zone} {JournalRefused.Cause}. "
+                + "The directory may hold writes that the cluster has lost. To save them, stop the "
                 + "replica and run `paxi backup FILE --data DIR`. To join again, move the directory aside, and start "
                 + "the replica with --join."));
             return true;

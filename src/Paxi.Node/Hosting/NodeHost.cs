@@ -112,7 +112,7 @@ public static class NodeHost
                 arrival = arrival with { Epoch = first, Newcomers = [.. arrival.Newcomers.Add(nodes[0].Id).Order()] };
             }
 
-            if (first is not null)
+            if (first is not null && !await Readiness.IsOfLostZoneAsync(nodes[0], cancellation))
             {
                 await RejoiningAsync(token => Task.WhenAny(
                     first.Voters.Contains(nodes[0].Id)

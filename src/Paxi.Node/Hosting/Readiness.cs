@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Monitoring;
 
@@ -52,6 +53,10 @@ internal sealed record Readiness(int Running, string? Leader, string? Ballot, st
             await Task.Delay(Interval, cancellation);
         }
     }
+
+    /// <summary>Such a replica never catches up, so its requests for a vote would only block other changes.</summary>
+    public static async Task<bool> IsOfLostZoneAsync(ReplicaNode node, CancellationToken cancellation) =>
+        (await AskAsync(node, cancellation))?.Reason.Contains(JournalRefused.Cause, StringComparison.Ordinal) == true;
 
     private static async Task<Readiness> AskAsync(IReadOnlyList<ReplicaNode> nodes, CancellationToken cancellation)
     {

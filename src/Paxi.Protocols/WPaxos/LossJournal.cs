@@ -157,16 +157,16 @@ internal sealed class LossJournal
             _bytes += vote.Size;
         }
 
-        if (!_replay.Objects.ContainsKey(key))
+        _replay.ReleaseIf(key, IsCommitted);
+        if (!_replay.Objects.TryGetValue(key, out var rebuilt))
         {
             return;
         }
 
-        _replay.ReleaseIf(key, IsCommitted);
         _states.RaiseAbove(_loss, key);
 
         // After a change of the rules, an object that is not rewritten may still wait for this commit.
-        var (last, tie) = _replay.Objects[key];
+        var (last, tie) = rebuilt;
         var isAwaited = tie is { Kind: ShareKind.Commit } && !tie.Objects().All(_loss.Restores);
         _writes.Add(WPaxosJournal.State(last, _states, isAwaited ? tie : null));
         _bytes += _writes[^1].Value.Length;

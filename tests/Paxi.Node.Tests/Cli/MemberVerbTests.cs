@@ -40,6 +40,42 @@ public sealed class MemberVerbTests : CommandLineSpec
         Assert.Single(Cluster.Requests, static request => request.Contains('?'));
     }
 
+    [Theory]
+    [InlineData(HttpStatusCode.OK, "epoch 3: 1.1, 1.2, 1.3", 0)]
+    [InlineData(HttpStatusCode.Conflict, "the new voters were not synced in time; the members are as before", 1)]
+    [InlineData(HttpStatusCode.Conflict, "the replica is not running", 3)]
+    public async Task The_removal_of_a_lost_zone_prints_its_report_and_asks_until_it_ends(
+        HttpStatusCode code, string last, int status)
+    {
+        var requests = 0;
+        Cluster.Replica = (_, path) => path switch
+        {
+            "/members?lost=2" => (HttpStatusCode.OK, "Zone 2 is silent.\n"),
+            "/members?accept-loss=2&lock-ttl=30" => ++requests < 3 ? (HttpStatusCode.Accepted, "wait") : (code, last),
+            _ => (HttpStatusCode.OK, _epoch + ", 2.1\n"),
+        };
+        var ran = await RunAsync("leave 2 --accept-loss");
+
+        Assert.Equal((status, 3), (ran.Status, requests));
+        Assert.StartsWith("Zone 2 is silent.", ran.Error, StringComparison.Ordinal);
+        Assert.Contains(last, ran.Out + ran.Error, StringComparison.Ordinal);
+    }
+
+    /// <summary>The replicas ignore the new parameters, as those of release 0.3.0 do.</summary>
+    [Theory]
+    [InlineData("leave 2 --accept-loss", 1, "upgrade the surviving replicas")]
+    [InlineData("leave 3 --accept-loss", 0, "nothing to remove")]
+    [InlineData("leave 2 --lock-ttl 5", 2, "--lock-ttl needs --accept-loss")]
+    public async Task No_removal_is_requested_if_it_is_impossible_or_complete(string line, int status, string message)
+    {
+        Cluster.Replica = (_, _) => (HttpStatusCode.OK, _epoch + ", 2.1\n");
+        var ran = await RunAsync(line);
+
+        Assert.Equal(status, ran.Status);
+        Assert.Contains(message, ran.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain(Cluster.Requests, static path => path.Contains("accept", StringComparison.Ordinal));
+    }
+
     private (HttpStatusCode Status, string Body)? Take(string epoch)
     {
         _epoch = epoch;

@@ -41,7 +41,7 @@ internal sealed class VoteReplay(ObjectStates states)
     /// <summary>A transaction is acknowledged when its commit is decided, before its objects are released.</summary>
     public void ReleaseIf(ObjectKey key, Func<TransactionId, bool> isCommitted)
     {
-        if (Objects[key] is (var last, { Kind: ShareKind.Hold } hold) && isCommitted(hold.Id))
+        if (Objects.GetValueOrDefault(key) is (var last, { Kind: ShareKind.Hold } hold) && isCommitted(hold.Id))
         {
             TryExecute(new Proposal(last with { Slot = last.Slot + 1 }, Batch.NoOp, hold.Of(ShareKind.Release)));
         }
