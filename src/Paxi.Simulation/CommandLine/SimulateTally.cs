@@ -114,6 +114,7 @@ internal sealed class SimulateTally(ulong first, int count)
                 "loss" => Coverage["lost"],
                 "duplication" => Coverage["duplicated"],
                 "reordering" => Coverage["reordered"],
+                FaultPlan.Leases => Coverage["reads at a previous owner"],
                 _ => Coverage[$"fault {family}"],
             };
             var planned = Coverage[$"planned {family}"];

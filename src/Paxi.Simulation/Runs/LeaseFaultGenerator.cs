@@ -48,6 +48,7 @@ internal sealed class LeaseFaultGenerator(SeededRandom random, RunOptions option
             : plan;
     }
 
-    private bool JoinsSwarm(FaultPlan plan) => options.Faults.IsSwarm && promises.OwnerLeases
+    private bool JoinsSwarm(FaultPlan plan) =>
+        options is { Faults.IsSwarm: true, StateMachine: null } && promises.OwnerLeases
         && plan.Focus == RunFocus.None && !plan.Used.Contains(FaultPlan.Suspensions) && random.Next(SwarmShare) == 0;
 }
