@@ -55,7 +55,7 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     public void Every_key_is_the_deployments_or_known_to_be_a_machines() => Assert.Equal(
         [
             "access", "address", "bootstrap", "data", "dispatcher", "etcd-address", "http-address", "journal",
-            "state-machine", "tls",
+            "placement", "state-machine", "tls",
         ],
         Reference.Section().Root.GetObject().Items.Keys.Where(static key => !SharedSettings.IsShared(key)).Order());
 
