@@ -28,6 +28,9 @@ public sealed class ReplicatedObjects : ObjectStates
 {
     private const int ChecksumBytes = sizeof(uint);
 
+    /// <summary>An erased token becomes the floor of all new locks, so it must leave room above it.</summary>
+    private const long MaxFence = 1L << 62;
+
     private readonly IObjectStateMachine _machine;
     private readonly KeyValueStore? _store;
     private readonly CommandRunner _runner;
@@ -266,7 +269,7 @@ public sealed class ReplicatedObjects : ObjectStates
     public override int? ErasableBytes(ObjectKey key)
     {
         var versions = _store is null ? default : _store.VersionsOf(key);
-        if (_store is null || !(versions.IsAbsent || LockOf(key, state: null) is { IsHeld: false }))
+        if (_store is null || !(versions.IsAbsent || LockOf(key, null) is { IsHeld: false, Fence: < MaxFence }))
         {
             return null;
         }

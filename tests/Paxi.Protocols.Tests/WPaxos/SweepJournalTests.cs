@@ -75,7 +75,7 @@ public sealed class SweepJournalTests
 
             Assert.InRange(sessions.Count, 0, 4);
             Assert.DoesNotContain(
-                sweeps.SelectMany(static sweep => sweep.Item1), erased => erased.Value > sessions.HighestOf(erased.Key));
+                sweeps.SelectMany(static sweep => sweep.Item1), one => one.Value > sessions.HighestOf(one.Key));
         });
     }
 }

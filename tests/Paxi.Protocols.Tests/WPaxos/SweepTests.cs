@@ -191,7 +191,31 @@ public sealed class SweepTests : IDisposable
         Bury("k");
         Until(() => Sweeps == 1);
         Join();
+        Pass(1);
+        Assert.Equal(0, Figure("4.1", WPaxosRoles.Acceptor, "objects"));
         Assert.Null(Do("4.1", new Get("k")).Value);
+    }
+
+    [Fact]
+    public void Sweeps_wait_for_a_replica_that_catches_up_but_not_forever()
+    {
+        Start($"{Eager}, epochs.change-timeout = 15s");
+        _isLost = static (_, _, message) => message is Holdings;
+        _cluster.StartSpares();
+        Pass(1);
+        Bury("gone");
+        Pass(10);
+        Assert.Equal(0, Sweeps);
+        Until(() => Sweeps == 1);
+    }
+
+    [Fact]
+    public void A_lock_whose_token_would_leave_none_for_new_locks_stays()
+    {
+        Start();
+        Do("1.1", new Set("last/.lock/state", LockRecord.AtFloor(long.MaxValue - 1).ToBytes()));
+        Bury("gone");
+        Assert.Equal(["gone"], NextErased());
     }
 
     [Theory]
@@ -216,7 +240,7 @@ public sealed class SweepTests : IDisposable
             Bury($"gone/{session}");
         }
 
-        Pass(4);
+        Pass(8);
         Join();
         _cluster.Network.Heal();
         _cluster.Network.CutOneWay([client.Name], [retriedAt == "1.1" ? "4.1" : "1.1"]);

@@ -11,7 +11,7 @@ internal sealed class DeadKeys(WPaxosOptions options, ObjectStates states)
 
     private readonly Dictionary<ObjectKey, (TimeSpan Since, int Bytes)> _keys = [];
 
-    /// <summary>The number up to which each session has finished its commands. A full table replaces the older.</summary>
+    /// <summary>The last finished command of each session. A full table replaces the older one.</summary>
     private Dictionary<ulong, long> _finished = [];
 
     private Dictionary<ulong, long> _finishedBefore = [];

@@ -49,7 +49,7 @@ internal sealed class ErasedSessions
         _sessions.TryGetValue(session, out var known) ? known.Sequence : session < Floor ? null : 0;
 
     /// <summary>The table after a sweep. It evicts the sessions that have been unused for the most sweeps.</summary>
-    /// <param name="active">Sessions that must not fall below a rising floor, with their last finished commands.</param>
+    /// <param name="active">Sessions that must not fall below the floor, with their last finished commands.</param>
     public ErasedSessions With(
         IEnumerable<KeyValuePair<ulong, long>> erased, IEnumerable<KeyValuePair<ulong, long>> active, long epoch,
         int maxCount)

@@ -70,6 +70,12 @@ internal sealed record ErasedSessionsKnown(ReplicaId From, ErasedSessions Sessio
 
 // Between the roles.
 
+/// <summary>Acceptor → sweeper: a replica without a vote copies the table. A sweep would make it start again.</summary>
+internal sealed record NonVoterCopies : INoSerializationVerificationNeeded
+{
+    public static readonly NonVoterCopies Instance = new();
+}
+
 /// <summary>Sweeper → acceptor → learner: answered with <see cref="DeadKeysKnown"/>.</summary>
 /// <param name="Wanted">Which keys to list.</param>
 /// <param name="Unwritten">The keys that have only promises, which the acceptor adds.</param>

@@ -11,13 +11,17 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     /// <summary>An almost full store would otherwise pause for every few deletes.</summary>
     private const int MaxSweepsPerQuota = 32;
 
-    /// <summary>Under a large quota, a sweep of this size is worthwhile unless the live keys take even more.</summary>
-    private const long LargeBytes = 128 << 20;
+    /// <summary>The pause grows with the erased keys, so a large quota does not postpone a sweep beyond this.</summary>
+    private const long LargeBytes = 32 << 20;
+
+    /// <summary>About this many live keys lengthen the pause as much as one erased key does.</summary>
+    private const int LivePerDead = 8;
 
     /// <summary>By default, a quarter of the room that the live keys leave.</summary>
     public long Threshold => Configured > 0 ? Configured
         : Quota is not { } quota ? long.MaxValue
-        : Math.Clamp(Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, Math.Max(LargeBytes, Live));
+        : Math.Clamp(
+            Math.Max((quota - Live) / 4, quota / MaxSweepsPerQuota), 1, Math.Max(LargeBytes, Live / LivePerDead));
 
     /// <summary>Young keys are left alone unless the store fills faster than they age.</summary>
     public DeadKeyAge Wanted => Dead < Threshold ? DeadKeyAge.None

@@ -9,7 +9,7 @@ using Paxi.Protocols.WPaxos.Shared;
 
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
-/// <summary>A voter's part in one sweep. Each step passes through the roles, then the journal, and is answered.</summary>
+/// <summary>A voter's part in one sweep. Each step passes through the roles and then the journal.</summary>
 /// <param name="self">The sweeper, which passes on the answers of the learner and the journal.</param>
 internal sealed class SweepVoter(ReplicaContext context, IActorRef self, ulong id)
 {

@@ -40,6 +40,9 @@ internal sealed class SweeperActor : RoleActor
     /// <summary>The voters that did not answer in the last sweep.</summary>
     private VoteSet _silent;
 
+    /// <summary>Since when a replica without a vote has copied the table, and when it counts as finished.</summary>
+    private (TimeSpan Since, TimeSpan Until) _copying;
+
     private TimeSpan _nextAttempt;
     private long _deadBytes;
     private int _failures;
@@ -77,13 +80,19 @@ internal sealed class SweeperActor : RoleActor
         : _options.HasRows && !_context.Epoch.HasPlacement ? "`paxi placement apply`, because grid.rows is on"
         : null;
 
+    /// <summary>Sweeps wait for a replica that catches up, but no longer than a membership change does.</summary>
+    private bool WaitsForCopy =>
+        Now < _copying.Until && Now - _copying.Since < _context.Settings.GetTimeSpan("epochs.change-timeout");
+
     /// <summary>What must happen before dead keys are reclaimed; null if there are none.</summary>
     private string? WaitsFor => Obstacle ?? (
         _deadBytes == 0 ? null
         : Trigger.Wanted == DeadKeyAge.None ? FormattableString.Invariant(
             $"more of them: they take {_deadBytes} bytes, and a sweep begins at {Trigger.Threshold}")
+        : WaitsForCopy ? "a new replica to catch up"
         : _silent.IsEmpty ? "the next sweep, which is due"
-        : $"{_context.Quorums.Show(_silent)} (down, unreachable, not upgraded, or with store.reclaim = off)");
+        : $"{_context.Quorums.Show(_silent)} (down, unreachable, not upgraded, copying its keys to a new replica, "
+            + "or with store.reclaim = off)");
 
     protected override void OnReceive(object message)
     {
@@ -95,6 +104,10 @@ internal sealed class SweeperActor : RoleActor
                 break;
             case Tick:
                 OnTick();
+                break;
+            case NonVoterCopies:
+                _copying.Since = Now < _copying.Until ? _copying.Since : Now;
+                _copying.Until = Now + (DriverTimeout * _options.ElectionTimeout);
                 break;
             case DeadKeysKnown known:
                 OnDeadKeys(known);
@@ -264,7 +277,7 @@ internal sealed class SweeperActor : RoleActor
 
     private void OnStep(SweepStep step)
     {
-        if (step is { Number: 0, Candidates: [] } && Obstacle is null
+        if (step is { Number: 0, Candidates: [] } && Obstacle is null && !WaitsForCopy
             && (_voter is null || (_voter is { IsSealed: false, Driver: { } other } && step.From < other)))
         {
             if (_driver is { } own && step.From < _context.Self)
