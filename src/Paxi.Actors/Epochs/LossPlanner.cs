@@ -47,17 +47,21 @@ internal sealed class LossPlanner(
     IEpochHost host, IEpochState state, Config settings, Func<ImmutableArray<ReplicaId>, QuorumSystem> quorumsOf,
     EpochPeers peers)
 {
-    /// <summary>More writes than one key gets in five years, at 100,000 a second.</summary>
-    private const long RevisionStep = 1L << 44;
+    /// <summary>
+    /// How far the floors are ahead of the time in microseconds, which grows faster than any revision. The margin is
+    /// for clocks that are ahead. It must soon pass, because a restore from a backup relies on the clocks alone.
+    /// </summary>
+    private const long Margin = TimeSpan.MicrosecondsPerDay;
 
-    /// <summary>35 years in microseconds, for clients whose clocks are ahead. Tokens stay exact in JSON.</summary>
-    private const long FenceStep = 1L << 50;
+    /// <summary>The epoch in which a removal begins. Any other change is rolled back first.</summary>
+    private Epoch Base =>
+        state.Current is { IsJoint: true, Generation.PendingLoss: null } ? state.Current.ToAborted() : state.Current;
 
     /// <summary>The current epoch if it removes that zone already.</summary>
     /// <exception cref="ArgumentException">The zone cannot be removed. The message is one line.</exception>
     public Epoch JointEpoch(RemoveLostZone request)
     {
-        var (epoch, zone) = (state.Current, request.Zone);
+        var (epoch, zone) = (Base, request.Zone);
         if (epoch.Generation.PendingLoss?.Zone == zone)
         {
             return epoch;
@@ -78,8 +82,8 @@ internal sealed class LossPlanner(
             ClosedFor = request.LockTimeToLive,
             RevisionFloor = revision == 0 && settings.GetString("store.revisions") == "off"
                 ? 0
-                : Math.Max(revision, settings.GetLong(StoreBodies.RevisionFloorSetting)) + RevisionStep,
-            FenceFloor = Math.Max(fence, wallTime) + FenceStep,
+                : Math.Max(Math.Max(revision, wallTime), settings.GetLong(StoreBodies.RevisionFloorSetting)) + Margin,
+            FenceFloor = Math.Max(fence, wallTime) + Margin,
         };
         return epoch.ToJoint(survivors) with
         {
@@ -91,6 +95,12 @@ internal sealed class LossPlanner(
     /// <returns>A <see cref="LossReport"/>, or a <see cref="ChangeEnded"/> if the zone cannot be removed.</returns>
     public object Answer(LossQuery query)
     {
+        if (state.Current.Voters.Any(voter => voter.Zone == query.Zone)
+            && Base.Members.All(voter => voter.Zone != query.Zone))
+        {
+            return new LossReport($"{LossReport.Start}{query.Zone} has not finished joining, so nothing is lost.");
+        }
+
         try
         {
             var joint = JointEpoch(new RemoveLostZone(query.Zone, TimeSpan.Zero));
@@ -120,12 +130,12 @@ internal sealed class LossPlanner(
     }
 
     private string? FindObstacle(ushort zone, ImmutableArray<ReplicaId> survivors) =>
-        state.Current.IsJoint ? $"another change is in progress in epoch {state.Current.Number}; one change at a time"
-        : survivors.Length == state.Current.Voters.Length ? $"zone {zone} has no voter"
+        Base.IsJoint ? $"another change is in progress in epoch {Base.Number}; one change at a time"
+        : survivors.Length == Base.Voters.Length ? $"zone {zone} has no voter"
         : !survivors.Contains(state.Self) ? $"{state.Self} is no voter outside zone {zone}; ask another replica"
-        : 2 * survivors.Length <= state.Current.Voters.Length
+        : 2 * survivors.Length <= Base.Voters.Length
             ? $"the voters outside zone {zone} are no majority; restore a backup into a new cluster"
-        : state.Current.Identity is null || settings.GetBoolean("grid.rows")
+        : Base.Identity is null || settings.GetBoolean("grid.rows")
             ? "removing a lost zone needs a cluster ID and grid.rows = off; restore a backup into a new cluster"
         : null;
 

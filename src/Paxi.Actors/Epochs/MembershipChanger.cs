@@ -70,7 +70,7 @@ internal sealed class MembershipChanger(
             error = FormattableString.Invariant(
                 $"the removal has begun with a lock TTL of {pending.ClosedFor.TotalSeconds} s, which cannot be raised");
         }
-        else if (_change is { } running && running.Loss?.Zone == request.Zone)
+        else if (_change is { } running && running.Removal?.Zone == request.Zone)
         {
             running.Reply = reply;
             return false;
@@ -81,10 +81,21 @@ internal sealed class MembershipChanger(
         }
         else if (epoch.Members.Any(member => member.Zone == request.Zone))
         {
+            if (epoch.IsJoint && pending is null && epoch.Before.Contains(state.Self))
+            {
+                // That change may wait for the zone forever, and its driver may be lost too, so it is rolled back.
+                Begin(new Change(reply, epoch, epoch.Voters, epoch.Placement) { Removal = request });
+                return OnTimeout();
+            }
+
             try
             {
                 var joint = losses.JointEpoch(request);
-                Begin(new Change(reply, epoch, joint.Voters, joint.Placement) { Loss = joint.Generation.PendingLoss });
+                Begin(new Change(reply, epoch, joint.Voters, joint.Placement)
+                {
+                    Removal = request,
+                    Loss = joint.Generation.PendingLoss,
+                });
                 return true;
             }
             catch (ArgumentException obstacle)
@@ -187,6 +198,15 @@ internal sealed class MembershipChanger(
         {
             // Only the in-sync set has changed, so the change starts over.
             (change.IsProposed, change.IsReady) = (false, false);
+        }
+        else if (change.Removal is { } request && epoch.Number > change.Before.Number
+            && (change.Loss is null || epoch.Generation.SweptEpoch == epoch.Number))
+        {
+            // A rollback or a sweep came first, so the removal is planned again for this epoch.
+            var reply = change.Reply;
+            change.Reply = static _ => { };
+            End(change, error: null);
+            TryBegin(request, reply);
         }
         else if (epoch.Number == change.Before.Number + 1 && epoch.Generation.SweptEpoch == epoch.Number)
         {
@@ -323,6 +343,9 @@ internal sealed class MembershipChanger(
         public Placement? Placement => placement;
 
         /// <summary>Null unless the change removes a lost zone.</summary>
+        public RemoveLostZone? Removal { get; init; }
+
+        /// <summary>The plan for that removal; null while another change is rolled back first.</summary>
         public ZoneLoss? Loss { get; init; }
 
         /// <summary>The end of an error message.</summary>

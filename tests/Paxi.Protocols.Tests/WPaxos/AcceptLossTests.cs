@@ -132,10 +132,23 @@ public sealed class AcceptLossTests
         Assert.Equal("new", zones.Read(1, "east/k")!.Text);
     });
 
-    [Fact]
-    public void More_writes_survive_than_the_end_of_an_ordinary_epoch_saves()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void More_writes_survive_than_one_slice_of_a_checkpoint(bool isLostDuringChange)
     {
         using var zones = new LossCluster();
+        if (isLostDuringChange)
+        {
+            // The zone drives a change that waits for its own state, so only the removal can end that.
+            zones.Leaks = static (_, message) => message is Holdings ? null : message;
+            var rules = zones.Cluster.Epochs.Newest.Placement!.Rules.Where(static rule => rule.Prefix != "follow/");
+            zones.Send(ChangePlacement.To(new Placement(1, null, rules)), s_lost);
+            zones.Advance(2);
+            Assert.True(zones.Cluster.Epochs.Newest.IsJoint);
+            Assert.Contains("follow/", zones.Ask<LossReport>(new LossQuery(3)).Text, StringComparison.Ordinal);
+        }
+
         string[] keys = [.. Enumerable.Range(0, 8).Select(static number => $"east/{number}")];
         Array.ForEach(keys, key => zones.Put(3, key, new string('v', 300_000)));
         zones.Advance(0.2);
@@ -232,7 +245,7 @@ public sealed class AcceptLossTests
         zones.Advance(2);
         zones.SetCut(true);
         var revisions = Array.ConvertAll(names, name => zones.Put(3, name, "lost"));
-        var fences = Array.ConvertAll(names, name => zones.Acquire(3, name, days: 365));
+        var fences = Array.ConvertAll(names, name => zones.Acquire(3, name, days: 0.9));
         zones.LoseAndRemove();
 
         Assert.Null(zones.Read(1, names[1]));

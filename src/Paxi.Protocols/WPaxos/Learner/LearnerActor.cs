@@ -252,9 +252,12 @@ internal sealed class LearnerActor : RoleActor
         {
             _sweep.Keep(_checkpointer, _retained.Expiry);
         }
-        else if (_context.NextEpoch?.Generation.PendingLoss is not null)
+        else if (_context.NextEpoch is { } next
+            && (next.Placement is not null || next.Voters.SequenceEqual(_context.Epoch.Before)))
         {
-            // This replica's memory may hold the only copy of what the lost zone has decided.
+            // If a zone is lost, this replica's memory may hold the only copy of its decisions. The removal of that
+            // zone, a rollback and a change under other rules can all happen then.
+            _checkpointer.WriteAtEnd();
             _checkpointer.WriteAllAtEnd();
         }
         else
