@@ -11,8 +11,10 @@ internal sealed class EpochPlanner(
 {
     /// <summary>
     /// A replica that has voted for an epoch grants no leases to the replicas that it drops, so it must be decided.
+    /// So must an epoch with a placement, or a sweep could complete a forgotten change days later.
     /// </summary>
-    private Epoch? Undecided => options.HasInSyncSet ? acceptor.Vote.Epoch : null;
+    private Epoch? Undecided =>
+        options.HasInSyncSet || acceptor.Vote.Epoch?.Placement is not null ? acceptor.Vote.Epoch : null;
 
     /// <summary>Starts or schedules a proposal if one is needed. Call it after anything has changed.</summary>
     public void Advance()

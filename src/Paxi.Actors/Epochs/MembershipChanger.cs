@@ -35,25 +35,39 @@ internal sealed class MembershipChanger(
         return TryBegin([.. voters], state.Current.Placement, reply);
     }
 
-    /// <summary>A request for the current placement succeeds at once, so that it can be repeated.</summary>
-    /// <returns>False if the request was answered at once.</returns>
+    /// <summary>
+    /// The request can be repeated at any voter. It then waits for the running change, and rolls it back after a
+    /// timeout. A request for the current placement succeeds when a majority has confirmed the epoch.
+    /// </summary>
+    /// <returns>False if no change has begun.</returns>
     public bool TryBegin(ChangePlacement request, Action<ChangeEnded> reply)
     {
-        var (epoch, error) = (state.Current, default(string));
+        var epoch = state.Current;
+        Placement placement;
         try
         {
-            if (request.ToPlacement() is var placement && (placement != epoch.Placement || epoch.IsJoint || IsActive))
-            {
-                return TryBegin(epoch.Voters, placement, reply);
-            }
+            placement = request.ToPlacement();
         }
         catch (WireFormatException damage)
         {
-            error = $"the placement in the request cannot be read: {damage.Message}";
+            reply(new ChangeEnded(EpochView.Of(epoch), $"the placement cannot be read: {damage.Message}"));
+            return false;
         }
 
-        reply(new ChangeEnded(EpochView.Of(epoch), error));
-        return false;
+        if (_change is { KeepsVoters: true } running && running.Placement == placement)
+        {
+            running.AddWaiter(reply);
+            return false;
+        }
+
+        if (IsActive || !state.IsVoter || placement != epoch.Placement || placement == epoch.PlacementBefore
+            || epoch.Generation.PendingLoss is not null)
+        {
+            return TryBegin(epoch.Voters, placement, reply);
+        }
+
+        Begin(new Change(reply, epoch, epoch.Voters, placement));
+        return true;
     }
 
     /// <summary>
@@ -72,7 +86,7 @@ internal sealed class MembershipChanger(
         }
         else if (_change is { } running && running.Removal?.Zone == request.Zone)
         {
-            running.Reply = reply;
+            running.AddWaiter(reply);
             return false;
         }
         else if (IsActive)
@@ -157,6 +171,12 @@ internal sealed class MembershipChanger(
             return null;
         }
 
+        if (change.KeepsVoters && change.Placement == epoch.Placement)
+        {
+            End(change, error: null);
+            return null;
+        }
+
         return JointEpoch(change) with
         {
             Identity = change.Identity,
@@ -180,7 +200,9 @@ internal sealed class MembershipChanger(
         }
 
         var seconds = options.ChangeTimeout.TotalSeconds.ToString(CultureInfo.InvariantCulture);
-        End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; {change.Unchanged}");
+        BeforeProposal();
+        var outcome = change.IsProposed ? "the change may still complete" : change.Unchanged;
+        End(change, $"not within {seconds} s: {rules.ExplainDelay(change.Voters)}; {outcome}");
         return false;
     }
 
@@ -334,7 +356,9 @@ internal sealed class MembershipChanger(
     private sealed class Change(
         Action<ChangeEnded> reply, Epoch before, ImmutableArray<ReplicaId> voters, Placement? placement)
     {
-        public Action<ChangeEnded> Reply { get; set; } = reply;
+        private const int MaxWaiters = 16;
+
+        private readonly Queue<Action<ChangeEnded>> _waiters = new([reply]);
 
         public Epoch Before => before;
 
@@ -349,9 +373,9 @@ internal sealed class MembershipChanger(
         public ZoneLoss? Loss { get; init; }
 
         /// <summary>The end of an error message.</summary>
-        public string Unchanged => placement == before.Placement || Loss is not null
-            ? "the members are as before"
-            : "the placement is as before";
+        public string Unchanged => KeepsVoters ? "the placement is as before" : "the members are as before";
+
+        public bool KeepsVoters => Loss is null && voters.SequenceEqual(before.Voters);
 
         /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
         public TimeSpan Since { get; set; }
@@ -366,5 +390,23 @@ internal sealed class MembershipChanger(
         public bool IsProposed { get; set; }
 
         public bool HasTimedOut { get; set; }
+
+        /// <summary>Adds a repeated request. Beyond a limit, the oldest one gets no answer.</summary>
+        public void AddWaiter(Action<ChangeEnded> waiter)
+        {
+            _waiters.Enqueue(waiter);
+            if (_waiters.Count > MaxWaiters)
+            {
+                _waiters.Dequeue();
+            }
+        }
+
+        public void Reply(ChangeEnded outcome)
+        {
+            foreach (var waiter in _waiters)
+            {
+                waiter(outcome);
+            }
+        }
     }
 }

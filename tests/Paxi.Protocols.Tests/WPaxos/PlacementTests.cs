@@ -112,6 +112,61 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    public void Requests_without_a_quorum_leave_room_for_the_own_prefix()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, $"{Rules}\nbatch.max-waiting = 16");
+        var client = cluster.ClientAt("1.1");
+        Set[] writes = [.. Enumerable.Range(0, 32).Select(static key => new Set($"account{key}", s_value))];
+        Array.ForEach(writes, write => Done(client, write));
+        CutOffZoneOne(cluster);
+
+        foreach (var write in writes)
+        {
+            cluster.ClientAt("1.1").Send(write, static _ => { });
+        }
+
+        cluster.World.Advance(TimeSpan.FromSeconds(12));
+        Done(client, new Set("one/a", s_value));
+    }
+
+    [Fact]
+    public void A_minority_does_not_confirm_its_outdated_placement()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        var old = cluster.Epochs.Newest.Placement!;
+        CutOffZoneOne(cluster);
+        Assert.Null(Apply(cluster, new Placement(1, null, [old.Rules[0]])));
+
+        Assert.Contains("not heard", Apply(cluster, old, "1.1"));
+    }
+
+    [Fact]
+    public void A_repeated_request_waits_for_the_same_change()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        var first = cluster.ChangePlacement(new ReplicaId(2, 1), new Placement(1, null, []));
+
+        Assert.Null(Apply(cluster, new Placement(1, null, [])));
+        Assert.Null(Assert.Single(first).Error);
+    }
+
+    [Fact]
+    public void The_voters_complete_a_change_whose_driver_crashed_after_asking_for_votes()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        var wanted = new Placement(1, null, []);
+        cluster.ChangePlacement(new ReplicaId(2, 1), wanted);
+
+        // The probe and phase 1 take a round trip each, and the votes are on their way back.
+        cluster.World.Advance(TimeSpan.FromMilliseconds(165));
+        cluster.Node("2.1").Crash();
+        Assert.Equal(1, cluster.Epochs.Newest.Number);
+        cluster.World.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal((3, wanted), (cluster.Epochs.Newest.Number, cluster.Epochs.Newest.Placement));
+    }
+
+    [Fact]
     public void Impossible_changes_are_refused_with_their_reason()
     {
         using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
@@ -153,9 +208,9 @@ public sealed class PlacementTests
         cluster.World.Advance(TimeSpan.FromSeconds(2));
     }
 
-    private static string? Apply(SimulatedCluster cluster, Placement placement)
+    private static string? Apply(SimulatedCluster cluster, Placement placement, string at = "2.1")
     {
-        var answers = cluster.ChangePlacement(new ReplicaId(2, 1), placement);
+        var answers = cluster.ChangePlacement(ReplicaId.Parse(at), placement);
         cluster.World.Advance(TimeSpan.FromSeconds(5));
         return Assert.Single(answers).Error;
     }

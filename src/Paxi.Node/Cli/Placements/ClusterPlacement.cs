@@ -45,8 +45,10 @@ internal sealed record ClusterPlacement(PlacementStatus Status, ReplicaId[] Driv
     }
 
     /// <summary>Why no change can begin now; null if one can be requested.</summary>
-    public string? FindObstacle() => Outdated.Length > 0 ? UpgradeFirst(Outdated)
-        : Status.Next is not null ? "another change is in progress; try again when `paxi placement` no longer shows it"
+    /// <param name="isRepeated">Whether the change in progress is the wanted one.</param>
+    public string? FindObstacle(bool isRepeated) => Outdated.Length > 0 ? UpgradeFirst(Outdated)
+        : Status.Next is not null && !isRepeated
+            ? "another change is in progress; try again when `paxi placement` no longer shows it"
         : Drivers.Length == 0 ? "no voter answers; run `paxi status`"
         : null;
 

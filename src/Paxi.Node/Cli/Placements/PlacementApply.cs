@@ -23,17 +23,20 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
         var found = await ClusterPlacement.ReadAsync(cluster, cancellation);
         var (voters, current) = found.Status.Current.Read();
         var wanted = file.ApplyTo(current, voters);
-        if (wanted != current && found.Status.Next?.Read().Placement == wanted)
-        {
-            return Fail(ExitStatus.Undecided, $"this placement is already being applied; {MayComplete}");
-        }
-
-        if (found.FindObstacle() is { } obstacle)
+        var isRepeated = found.Status.Next?.Read() is { } next
+            && next.Placement == wanted && next.Voters.SequenceEqual(voters);
+        if (found.FindObstacle(isRepeated) is { } obstacle)
         {
             return Fail(ExitStatus.Failed, obstacle);
         }
 
         var changes = Describe(current, wanted, found.Status.Stored);
+        if (!IsDryRun && changes.Count == 0 && 2 * found.Drivers.Length <= voters.Length)
+        {
+            return Fail(ExitStatus.Undecided, $"only a minority of the voters ({string.Join(", ", found.Drivers)}) "
+                + "confirms this placement, and the others may have changed it; try again when a majority answers");
+        }
+
         if (IsDryRun || changes.Count == 0)
         {
             return Report(found.Status, changes, IsDryRun ? PlacedVoters.Of(voters, wanted) : null);

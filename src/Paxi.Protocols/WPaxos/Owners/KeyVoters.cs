@@ -39,7 +39,10 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// </summary>
     public bool HasQuorums { get; private set; }
 
-    /// <summary>Whether, in addition, a phase-1 quorum was heard from recently.</summary>
+    /// <summary>Whether the unsuspected voters form a phase-2 quorum.</summary>
+    public bool CanCommit { get; private set; }
+
+    /// <summary>Whether there are quorums, and a phase-1 quorum was heard from recently.</summary>
     public bool CanPrepare => HasQuorums && Quorums.IsPhase1Quorum(Alive.Except(neighbours.Late));
 
     /// <summary>Whether this replica is a member that does not vote on these keys, or is about to stop voting.</summary>
@@ -111,7 +114,8 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
         }
 
         _needsOtherZone = count > 1;
-        Targets = Quorums.IsPhase2Quorum(targets) ? targets : All;
-        HasQuorums = Quorums.IsPhase1Quorum(Alive) && Quorums.IsPhase2Quorum(Alive);
+        CanCommit = Quorums.IsPhase2Quorum(targets);
+        Targets = CanCommit ? targets : All;
+        HasQuorums = CanCommit && Quorums.IsPhase1Quorum(Alive);
     }
 }

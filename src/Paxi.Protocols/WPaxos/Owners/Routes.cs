@@ -77,6 +77,11 @@ internal sealed class Routes(RouterContext router, OwnerPool owners, PartitionMa
         {
             PassOn(to, request);
         }
+        else if (row.IsOwned && !voters.CanCommit && router.Neighbours.Groups.Length > 1)
+        {
+            // It would wait until the quorum returns, in the room that the keys of other rules need.
+            router.Counts.Dropped.Add(request.Batch.Count);
+        }
         else if (row.IsOwned)
         {
             owners.Give(key, request, ServeMode.IfOwned);
