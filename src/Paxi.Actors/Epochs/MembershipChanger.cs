@@ -225,10 +225,8 @@ internal sealed class MembershipChanger(
             && (change.Loss is null || epoch.Generation.SweptEpoch == epoch.Number))
         {
             // A rollback or a sweep came first, so the removal is planned again for this epoch.
-            var reply = change.Reply;
-            change.Reply = static _ => { };
-            End(change, error: null);
-            TryBegin(request, reply);
+            Stop();
+            TryBegin(request, change.Reply);
         }
         else if (epoch.Number == change.Before.Number + 1 && epoch.Generation.SweptEpoch == epoch.Number)
         {
@@ -342,6 +340,11 @@ internal sealed class MembershipChanger(
             change.Reply(outcome);
         }
 
+        Stop();
+    }
+
+    private void Stop()
+    {
         _change = null;
         host.CancelTimer(Timer);
         proposer.Abandon();
@@ -375,7 +378,7 @@ internal sealed class MembershipChanger(
         /// <summary>The end of an error message.</summary>
         public string Unchanged => KeepsVoters ? "the placement is as before" : "the members are as before";
 
-        public bool KeepsVoters => Loss is null && voters.SequenceEqual(before.Voters);
+        public bool KeepsVoters => Removal is null && voters.SequenceEqual(before.Voters);
 
         /// <summary>When the change was requested, and later when the new voters had caught up.</summary>
         public TimeSpan Since { get; set; }
