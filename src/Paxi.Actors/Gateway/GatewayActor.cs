@@ -277,7 +277,8 @@ public sealed class GatewayActor : UntypedActor, IWithTimers
             _hasWarnedOfLeases = true;
             _log.Warning(
                 "Reads in the mode leader are served as in the mode log, because owner leases are not enabled in this "
-                    + "cluster. To enable them, upgrade every replica and run `paxi placement apply FILE`.");
+                    + "cluster. To enable them, upgrade every replica and run `paxi placement apply FILE`. They also "
+                    + "need grid.rows = off.");
         }
 
         return _context.Quorums.IndexOf(_context.Self) >= 0

@@ -128,7 +128,8 @@ internal sealed class OwnerLeases(RouterContext router, OwnerPool owners)
             }
         }
 
-        return router.VotersOf(place.Object).Quorums.IsPhase2Quorum(granted);
+        return router.VotersOf(place.Object) is { ExcludesSelf: false } voters
+            && voters.Quorums.IsPhase2Quorum(granted);
     }
 
     /// <summary>

@@ -77,7 +77,7 @@ internal sealed class SweeperActor : RoleActor
         !_options.Reclaims ? "store.reclaim = on"
         : _context.Epoch.Identity is null ? "the upgrade of all voters"
         : _context.Epoch.IsJoint || _rank < 0 || _sessions is null ? "the end of a membership change"
-        : _options.HasRows && !_context.Epoch.HasPlacement ? "`paxi placement apply`, because grid.rows is on"
+        : _options.HasRows && !_context.Epoch.HasPlacement ? "a restore into a cluster with grid.rows = off"
         : null;
 
     /// <summary>Sweeps wait for a replica that catches up, but no longer than a membership change does.</summary>

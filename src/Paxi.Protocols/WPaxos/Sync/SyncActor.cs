@@ -65,7 +65,7 @@ internal sealed class SyncActor : RoleActor
                 TellRouter();
                 WaitForLostLocks();
                 break;
-            case LostLocksEnded:
+            case ReportDue:
                 ReportSynced();
                 break;
             case Tick:
@@ -197,7 +197,9 @@ internal sealed class SyncActor : RoleActor
 
         if (!_isSynced && _survivors is null && Awaited.All(IsCopied))
         {
-            ReportSynced();
+            // A removed process with this ID may still read under its lease. See "Epochs" in LeaseMessages.cs.
+            var mayReplaceHolder = IsNeeded && !_context.Epoch.IsJoint && _options.HasLeasesIn(_context.Epoch);
+            ReportSyncedAfter(mayReplaceHolder ? _options.LeaseDuration : TimeSpan.Zero);
         }
     }
 
@@ -206,8 +208,20 @@ internal sealed class SyncActor : RoleActor
     {
         if (_context.Epoch.Generation.PendingLoss is { } loss)
         {
-            var rest = TimeSpan.FromTicks(Math.Max(1, (_startedAt + loss.ClosedFor - Now).Ticks));
-            Timers.StartSingleTimer(nameof(LostLocksEnded), new LostLocksEnded(), rest);
+            ReportSyncedAfter(loss.ClosedFor);
+        }
+    }
+
+    /// <param name="delay">Counts from the start of the sync.</param>
+    private void ReportSyncedAfter(TimeSpan delay)
+    {
+        if (_startedAt + delay - Now is { Ticks: > 0 } rest)
+        {
+            Timers.StartSingleTimer(nameof(ReportDue), new ReportDue(), rest);
+        }
+        else
+        {
+            ReportSynced();
         }
     }
 
@@ -226,5 +240,5 @@ internal sealed class SyncActor : RoleActor
         ("objects", _objects),
         ("refused", _refused));
 
-    private sealed record LostLocksEnded : INoSerializationVerificationNeeded;
+    private sealed record ReportDue : INoSerializationVerificationNeeded;
 }
