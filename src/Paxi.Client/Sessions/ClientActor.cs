@@ -53,6 +53,12 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     /// <summary>The same bound for the session of each other lane.</summary>
     private const long MaxLaneBytes = 16 << 20;
 
+    /// <summary>
+    /// How many blocked sessions of one read mode may be set aside. A key remembers 32,768 commands, which is four full
+    /// windows of the default size. With more sessions, one client could make a busy key evict those of others.
+    /// </summary>
+    private const int MaxSpareSessions = 3;
+
     /// <summary>Deadlines and retries may be late by this much.</summary>
     private static readonly TimeSpan Granularity = TimeSpan.FromMilliseconds(10);
 
@@ -60,6 +66,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private readonly IClientTransport _transport;
     private readonly Random _random;
     private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[5, 4];
+    private readonly List<ClientSession> _spares = [];
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Sink _sink;
@@ -137,6 +144,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
         }
 
+        ReplaceIfBlocked(ReadMode.Log, now);
+        ReplaceIfBlocked(ReadMode.Leader, now);
         Arm(now);
     }
 
@@ -240,7 +249,40 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         {
             var position = first is { } replica ? _settings.Replicas.IndexOf(replica) : 0;
             session = new ClientSession(mode, _settings, _sink, _home, _random, position);
-            _sessions = [.. _byLaneAndMode.OfType<ClientSession>()];
+            _sessions = [.. _byLaneAndMode.OfType<ClientSession>(), .. _spares];
+        }
+
+        return session;
+    }
+
+    /// <summary>
+    /// Continues in another session while a blocked one retries its overdue commands. Sessions are used again, because
+    /// a key forgets the commands of a session only when it gets a later one from the same session.
+    /// </summary>
+    private void ReplaceIfBlocked(ReadMode mode, long now)
+    {
+        ref var current = ref _byLaneAndMode[(int)ClientLane.Ordinary, (int)mode];
+        if (current is { } blocked && blocked.IsBlocked(now) && TakeSpare(mode) is { } next)
+        {
+            current = next;
+            _spares.Add(blocked);
+            blocked.HandOver(next, now);
+        }
+    }
+
+    /// <summary>Returns a spare session that has room, or a new one, or null if the limit is reached.</summary>
+    private ClientSession? TakeSpare(ReadMode mode)
+    {
+        var session = _spares.Where(spare => spare.Mode == mode && spare.HasRoom)
+            .MinBy(static spare => spare.Outstanding);
+        if (session is not null)
+        {
+            _spares.Remove(session);
+        }
+        else if (_spares.Count(spare => spare.Mode == mode) < MaxSpareSessions)
+        {
+            session = new ClientSession(mode, _settings, _sink, _home, _random, first: 0);
+            _sessions = [.. _sessions, session];
         }
 
         return session;

@@ -84,6 +84,9 @@ internal sealed class ClientSession
     /// <summary>Whether one more command would wait for the window, or follow at least a full block.</summary>
     public bool HasBacklog => Waiting >= _window.Room || Bytes >= BlockSender.MaxBytes;
 
+    /// <summary>Whether a new command would not have to wait for earlier ones.</summary>
+    public bool HasRoom => _state is not Expired && !_window.IsFull && Waiting == 0;
+
     /// <summary>The replica that new commands are sent to.</summary>
     public ReplicaId Target => _settings.Replicas[_replicas.Target];
 
@@ -128,6 +131,26 @@ internal sealed class ClientSession
         }
 
         _batching.Stop();
+    }
+
+    /// <summary>
+    /// Whether queued commands wait only for a few overdue ones, such as those for keys without a quorum. With a total
+    /// order, a command cannot stay undecided for long while later ones are answered.
+    /// </summary>
+    public bool IsBlocked(long now) => Waiting > 0 && IsOpen && _replicas.HasNoLeader
+        && _window.Blocker is { } oldest && now - oldest.SentAt >= _settings.RetryInterval.Ticks;
+
+    /// <summary>
+    /// Moves the queued commands to another session. They have no sequence number, so no attempt of a write among them
+    /// can take effect. The commands in flight stay here with their numbers and deadlines.
+    /// </summary>
+    public void HandOver(ClientSession next, long now)
+    {
+        next._replicas.ContinueFrom(_replicas, now);
+        next._timer.OnHeard(now);
+        _queue.TakeAll().ForEach(next.Add);
+        _batching.Stop();
+        next.Flush(now);
     }
 
     /// <summary>Completes the command of each result. Late and duplicate results are ignored.</summary>
@@ -419,6 +442,11 @@ internal sealed class ClientSession
     {
         _window.Remove(command);
         _replicas.OnResult(command.Request, status);
+        if (status == CommandStatus.Done && command.Copies == 1)
+        {
+            _replicas.OnServed(command.Target, command.SentAt);
+        }
+
         if (StoreRequest.IsNeededBy(command.Command))
         {
             _storeRetries.OnResult(command, status, body, from, now);

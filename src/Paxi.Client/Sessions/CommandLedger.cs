@@ -11,6 +11,9 @@ internal sealed class CommandLedger(IRequestSink sink)
 
     public void Add(PendingCommand command) => Bytes += command.Body.Length;
 
+    /// <summary>Releases a command that moves to another session.</summary>
+    public void Remove(PendingCommand command) => Bytes -= command.Body.Length;
+
     /// <summary>Prefixes the body of a command with the continuation that a replica has given.</summary>
     public void Continue(PendingCommand command, ReadOnlyMemory<byte> given) => Bytes += command.Continue(given);
 

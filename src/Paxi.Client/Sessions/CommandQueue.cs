@@ -52,6 +52,16 @@ internal sealed class CommandQueue(CommandLedger ledger)
         }
     }
 
+    /// <summary>Removes all commands from the queue and the ledger, and returns them in order.</summary>
+    public List<PendingCommand> TakeAll()
+    {
+        List<PendingCommand> taken = [.. _commands.Where(static command => !command.IsOver)];
+        taken.ForEach(ledger.Remove);
+        _commands.Clear();
+        _cancelled = 0;
+        return taken;
+    }
+
     public long EarliestDeadline() => _commands.Count == 0 ? long.MaxValue : _commands.Min(static one => one.Deadline);
 
     /// <summary>Ends a command that is in this queue.</summary>

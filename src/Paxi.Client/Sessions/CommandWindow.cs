@@ -30,6 +30,9 @@ internal sealed class CommandWindow(int limit)
 
     public bool IsFull => Room <= 0 || _bytes >= MaxBytes;
 
+    /// <summary>The oldest command, if no number is left although at most an eighth of them are in flight.</summary>
+    public PendingCommand? Blocker => Room <= 0 && Count <= limit / 8 ? Find(Lowest) : null;
+
     /// <summary>The commands in ascending order. The current one may be removed during the enumeration.</summary>
     public IEnumerable<PendingCommand> InFlight
     {

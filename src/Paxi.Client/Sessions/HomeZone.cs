@@ -89,5 +89,9 @@ internal sealed class HomeZone
         return null;
     }
 
+    /// <summary>Like <see cref="FindReachable"/>, for the last two rounds of pings.</summary>
+    public int? FindReachableNow(int after, long now) =>
+        FindReachable(after, now - (2 * IntervalsBetweenPings * _settings.RetryInterval.Ticks));
+
     private int NextLocal(int replica) => _local[(Array.IndexOf(_local, replica) + 1) % _local.Length];
 }

@@ -21,17 +21,14 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
 
     private const int None = -1;
 
-    /// <summary>
-    /// Whether a reply has shown that the protocol has no common log and no leader. A client that has only addresses
-    /// cannot know that from its settings.
-    /// </summary>
-    private bool _hasNoLeader;
-
     /// <summary>The local replica that served the session last. All other local ones are tried after it.</summary>
     private int _lastLocal;
 
     /// <summary>When the session last left its zone or probed it. Earlier answers to pings do not count.</summary>
     private long _triedAt = long.MinValue;
+
+    /// <summary>When the session last left its zone.</summary>
+    private long _leftAt = long.MinValue;
 
     /// <summary>The earliest time of the next probe.</summary>
     private long _probeAt;
@@ -45,6 +42,12 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>The target at the last answer, until a target is abandoned.</summary>
     private int _answeredBy = None;
 
+    /// <summary>
+    /// Whether a reply has shown that the protocol has no common log and no leader. A client that has only addresses
+    /// cannot know that from its settings.
+    /// </summary>
+    public bool HasNoLeader { get; private set; }
+
     /// <summary>The replica that gets new commands and refused ones.</summary>
     public int Target { get; private set; } = first;
 
@@ -54,19 +57,33 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     /// <summary>Whether the session prefers its zone, and uses a replica of another.</summary>
     public bool IsAway => !IsPreferred(Target);
 
-    private bool StaysHome => settings.Own is not null || _hasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
+    private bool StaysHome => settings.Own is not null || HasNoLeader || mode is ReadMode.Any or ReadMode.Quorum;
+
+    /// <summary>
+    /// Whether the other zone has not answered either. The client may be cut off together with its own zone, which was
+    /// silent only because the commands in flight have no quorum.
+    /// </summary>
+    private bool MayBeCutOff => HasNoLeader && IsAway && _answeredBy != Target;
 
     public bool IsProbe(long request) => request == _probeRequest;
 
     /// <summary>Learns from the reply that opened the session whether the protocol has a leader.</summary>
-    public void OnOpened(ClientReplies from) => _hasNoLeader = from.Slot == 0 && from.Ballot == Ballot.Zero;
+    public void OnOpened(ClientReplies from) => HasNoLeader = from.Slot == 0 && from.Ballot == Ballot.Zero;
 
     /// <summary>
     /// A session for leader reads is never opened. It learns the same from the answer of an object's owner, which has
     /// the object's slot but no position in a common log.
     /// </summary>
     public void OnAnswer(ClientReplies from) =>
-        _hasNoLeader |= mode == ReadMode.Leader && from is { Slot: > 0, Executed: 0 };
+        HasNoLeader |= mode == ReadMode.Leader && from is { Slot: > 0, Executed: 0 };
+
+    /// <summary>Continues at the replica that has served another session of the same read mode.</summary>
+    public void ContinueFrom(ReplicaSelector other, long now)
+    {
+        (HasNoLeader, _lastLocal) = (other.HasNoLeader, other._lastLocal);
+        MoveTo(other._answeredBy == other.Target ? other.Target : _lastLocal, now);
+        (RetryTarget, _answeredBy) = (Target, Target);
+    }
 
     /// <summary>Follows a leader hint. A session that stays home follows hints only within its zone.</summary>
     public void Follow(ReplicaId leader)
@@ -151,7 +168,10 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     public void PingHome(long now) => home.Ping(now);
 
     /// <summary>The local replica to probe now, if a probe is due and one has answered a ping.</summary>
-    public int? FindProbeTarget(long now) => now < _probeAt ? null : home.FindReachable(_probeTarget, _triedAt);
+    public int? FindProbeTarget(long now) =>
+        MayBeCutOff ? home.FindReachableNow(_probeTarget, now)
+        : now < _probeAt ? null
+        : home.FindReachable(_probeTarget, _triedAt);
 
     public void StartProbe(int replica, long request, long now)
     {
@@ -170,6 +190,18 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         }
     }
 
+    /// <summary>
+    /// Notes that a replica has served the only attempt of a command. A session that may be cut off sends every new
+    /// block as a probe, and returns when any of them is served.
+    /// </summary>
+    public void OnServed(int replica, long sentAt)
+    {
+        if (MayBeCutOff && IsPreferred(replica) && sentAt >= _leftAt)
+        {
+            (Target, RetryTarget, _probeRequest) = (replica, replica, None);
+        }
+    }
+
     private bool IsPreferred(int replica) => !StaysHome || home.Contains(replica);
 
     private int After(int replica) =>
@@ -179,6 +211,7 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
     {
         if (!IsAway && !IsPreferred(replica))
         {
+            _leftAt = now;
             (_triedAt, _probeAt) = (now, Math.Max(_probeAt, now + settings.RetryInterval.Ticks));
         }
 
