@@ -45,7 +45,7 @@ internal sealed class KeyVoters(ReplicaId self, KeyGroup group, Neighbours neigh
     /// <summary>Whether there are quorums, and a phase-1 quorum was heard from recently.</summary>
     public bool CanPrepare => HasQuorums && Quorums.IsPhase1Quorum(Alive.Except(neighbours.Late));
 
-    /// <summary>Whether this replica is a member that does not vote on these keys, or is about to stop voting.</summary>
+    /// <summary>Whether this replica is a member that has no vote on these keys, or is about to lose it.</summary>
     public bool ExcludesSelf => _self >= 0 && !group.NewVoters.Contains(_self);
 
     /// <summary>

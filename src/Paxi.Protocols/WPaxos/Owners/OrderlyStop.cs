@@ -97,7 +97,8 @@ internal sealed class OrderlyStop(
             }
         }
 
-        if (_step == Step.HandingOver && !(mayHandOver && SendHandovers(key => heirs[router.VotersOf(key).Group.Index])))
+        if (_step == Step.HandingOver
+            && !(mayHandOver && SendHandovers(key => heirs[router.VotersOf(key).Group.Index])))
         {
             Announce();
         }

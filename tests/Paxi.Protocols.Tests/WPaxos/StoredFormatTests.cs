@@ -1,0 +1,64 @@
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
+using Paxi.Actors.StateMachines;
+using Paxi.Core.Commands;
+using Paxi.Protocols.WPaxos;
+using Paxi.Protocols.WPaxos.Messages;
+using Paxi.Protocols.WPaxos.Shared;
+using Xunit;
+
+namespace Paxi.Protocols.Tests.WPaxos;
+
+/// <summary>Samples of what a cluster with a placement stores. They must stay readable, so never change them.</summary>
+public sealed class StoredFormatTests
+{
+    private static readonly byte[] s_epoch = Bytes(
+        "09 00 02 "                            // epoch 9 in format 2
+        + "01 00 01 0363612f 01 01 00 00 "     // fz = 1, and "ca/" in zone 1; no earlier placement
+        + "02 05 10 20 00 "                    // the generation, without a pending loss
+        + "01 03 07 02 0000 0176 01 00 10 20 " // zone 3 was lost, and the prefix "v" was restored
+        + "01 2a00000000000000 "               // its journal
+        + "02 01000100 02000200 00");          // the voters
+
+    private static Epoch Epoch => new PlacementAnswer(s_epoch).ToEpoch();
+
+    [Fact]
+    public void An_epoch_of_format_2_is_read_and_written_unchanged()
+    {
+        var generation = Epoch.Generation;
+
+        Assert.Equal(new Placement(1, null, [new("ca/", [1], 0)]), Epoch.Placement);
+        Assert.Equal("1.1 2.2", string.Join(' ', Epoch.Voters));
+        Assert.Equal((5, 16, 32), (generation.SweptEpoch, generation.RevisionFloor, generation.FenceFloor));
+        Assert.True(generation.LastLoss is { Zone: 3, JointEpoch: 7 } loss && loss.Restores(new ObjectKey("va")));
+        Assert.Equal(42UL, Assert.Single(generation.LostJournals.Ids));
+        Assert.Equal(s_epoch, PlacementAnswer.Of(Epoch).Encoded);
+    }
+
+    [Fact]
+    public void The_records_of_sweeps_and_of_a_lost_zone_in_format_1_are_read()
+    {
+        using var store = new MemoryJournalStore();
+        JournalWrite[] records =
+        [
+            JournalWrite.Put(5, Bytes("0000000000000001"), Bytes("01 016b 01 02")),
+            JournalWrite.Put(6, "seal"u8.ToArray(), Bytes("01 0a 0300000000000000")),
+            JournalWrite.Put(6, "swept"u8.ToArray(), Bytes("01 05")),
+            JournalWrite.Put(6, "sessions"u8.ToArray(), Bytes("01 0000000000000000 01 0400000000000000 0b 05")),
+            JournalWrite.Put(8, Bytes("00"), Bytes("01 07 00")),
+        ];
+        store.Commit(records, static fault => Assert.Null(fault));
+
+        Assert.Equal([new FrozenLog(new ObjectKey("k"), 1, 2)], SweepJournal.ReadList(store));
+        Assert.Equal((10, 3UL), SweepJournal.ReadSeal(store));
+        Assert.Equal(11, SweepJournal.ReadSessions(store, Epoch)!.HighestOf(4));
+        Assert.Empty(SweepJournal.Prepare(store, Epoch));
+        Assert.Empty(LossJournal.Prepare(store, Epoch, static () => null!));
+    }
+
+    [Fact]
+    public void The_floors_of_a_write_are_read() =>
+        Assert.Equal(new CreationFloors(16, 32), CreationFloors.Read(Bytes("20 1000000000000000 2000000000000000")));
+
+    private static byte[] Bytes(string hex) => Convert.FromHexString(string.Concat(hex.Split(' ')));
+}
