@@ -11,7 +11,7 @@ namespace Paxi.Protocols.Tests.WPaxos;
 
 /// <summary>Zone 3 is cut off link by link, lost and removed, while clients work and survivors crash.</summary>
 [Trait("Category", "swarm")]
-public sealed class AcceptLossSwarmTests
+public sealed class AcceptLossSwarmTests : IDisposable
 {
     /// <summary>The highest revision of each key that a client has seen.</summary>
     private readonly Dictionary<string, long> _revisions = [];
@@ -33,6 +33,8 @@ public sealed class AcceptLossSwarmTests
         return [.. Enumerable.Range(bounds[0], bounds[^1] - bounds[0] + 1)];
     }
 
+    public void Dispose() => _zones?.Dispose();
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public void Only_the_writes_of_the_lost_zone_are_lost(int seed)
@@ -41,7 +43,7 @@ public sealed class AcceptLossSwarmTests
         var settings = $"{(hasRules ? LossCluster.Rules : "")}snapshot.every-slots = {(seed % 4 < 2 ? 16 : 10_000)}\n"
             + (seed % 3 == 2 ? "read = leader" : "");
         var options = new ClusterOptions { Seed = (ulong)seed, Network = new NetworkOptions { Loss = 0.01 } };
-        using var zones = _zones = new LossCluster(settings, nodes: seed % 2 == 0 ? 3 : 1, options);
+        var zones = _zones = new LossCluster(settings, nodes: seed % 2 == 0 ? 3 : 1, options);
         var cluster = zones.Cluster;
         _random = cluster.World.Random.Fork("test");
         Array.ForEach([1, 1, 2, 2, 3, 3], WriteAffected);
