@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Actor;
-using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Epochs;
 
@@ -42,18 +41,7 @@ internal sealed class MembershipChanger(
     /// <returns>False if no change has begun.</returns>
     public bool TryBegin(ChangePlacement request, Action<ChangeEnded> reply)
     {
-        var epoch = state.Current;
-        Placement placement;
-        try
-        {
-            placement = request.ToPlacement();
-        }
-        catch (WireFormatException damage)
-        {
-            reply(new ChangeEnded(EpochView.Of(epoch), $"the placement cannot be read: {damage.Message}"));
-            return false;
-        }
-
+        var (epoch, placement) = (state.Current, request.Placement);
         if (_change is { KeepsVoters: true } running && running.Placement == placement)
         {
             running.AddWaiter(reply);
@@ -88,6 +76,13 @@ internal sealed class MembershipChanger(
         {
             running.AddWaiter(reply);
             return false;
+        }
+        else if (_change is { Removal: null } other && epoch.IsJoint
+            && epoch.Members.Any(member => member.Zone == request.Zone))
+        {
+            // That change may wait for the zone until its timeout, so it is rolled back now.
+            other.AddWaiter(_ => TryBegin(request, reply));
+            return OnTimeout();
         }
         else if (IsActive)
         {
@@ -330,6 +325,7 @@ internal sealed class MembershipChanger(
 
     private void End(Change change, string? error)
     {
+        Stop();
         var outcome = new ChangeEnded(EpochView.Of(state.Current), error);
         if (error is null)
         {
@@ -339,8 +335,6 @@ internal sealed class MembershipChanger(
         {
             change.Reply(outcome);
         }
-
-        Stop();
     }
 
     private void Stop()

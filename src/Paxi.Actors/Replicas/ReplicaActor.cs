@@ -633,7 +633,7 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
                 Sender.Tell(EpochView.Of(_epoch));
                 break;
             case PlacementRequest:
-                Sender.Tell(PlacementAnswer.Of(_epoch));
+                Sender.Tell(new PlacementAnswer(_epoch));
                 break;
             case ChangeMembers or ChangePlacement or RemoveLostZone or LossQuery:
                 OnChangeRequest(message);

@@ -66,7 +66,9 @@ public sealed record Placement
     /// <summary>A short summary with a hash of the rules, which becomes part of an epoch's fingerprint.</summary>
     public override string ToString()
     {
-        var hash = Convert.ToHexStringLower(SHA256.HashData(ToBytes()), 0, 4);
+        var writer = new WireWriter();
+        Write(writer);
+        var hash = Convert.ToHexStringLower(SHA256.HashData(writer.WrittenSpan), 0, 4);
         return string.Create(CultureInfo.InvariantCulture,
             $"placement {hash} (fz = {ZoneFaults}, {Rules.Length} {(Rules.Length == 1 ? "rule" : "rules")})");
     }
@@ -86,13 +88,6 @@ public sealed record Placement
 
             _ = QuorumsOf(rule, voters);
         }
-    }
-
-    internal byte[] ToBytes()
-    {
-        var writer = new WireWriter();
-        Write(writer);
-        return writer.ToArray();
     }
 
     internal void Write(WireWriter writer)

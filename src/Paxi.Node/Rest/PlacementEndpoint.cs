@@ -97,14 +97,17 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
         }
 
         var epoch = await EpochAsync(context);
-        if (basis != epoch.Number.ToString(CultureInfo.InvariantCulture))
+
+        // A sweep changes neither the voters nor the rules, so it may have overtaken the request.
+        var earliest = epoch.Number - (epoch.Generation.SweptEpoch == epoch.Number ? 1 : 0);
+        if (!long.TryParse(basis, CultureInfo.InvariantCulture, out var seen) || seen < earliest || seen > epoch.Number)
         {
             return (StatusCodes.Status409Conflict,
                 $"the cluster is now in epoch {epoch.Number}, so nothing was changed; try again");
         }
 
         var ended = await access.Replica.Ask<ChangeEnded>(
-            ChangePlacement.To(placement), TimeoutOf(settings), context.RequestAborted);
+            new ChangePlacement(placement), TimeoutOf(settings), context.RequestAborted);
 
         // A proposal that has timed out may still be decided when the other voters return.
         return ended.Error is not { } error ? null
@@ -115,5 +118,5 @@ internal sealed class PlacementEndpoint(ReplicaAccess access, Config settings)
 
     private async Task<Epoch> EpochAsync(HttpContext context) =>
         (await access.Replica.Ask<PlacementAnswer>(PlacementRequest.Instance, s_askTimeout, context.RequestAborted))
-        .ToEpoch();
+        .Epoch;
 }

@@ -23,9 +23,6 @@ public static class KernelMessages
         types.Add(typeof(EpochView), typeof(ReplicaId[]));
         types.Add(typeof(ChangeMembers));
         types.Add(typeof(ChangeEnded));
-        types.Add(typeof(ChangePlacement));
-        types.Add(typeof(PlacementRequest));
-        types.Add(typeof(PlacementAnswer));
         return types;
     }
 }

@@ -146,10 +146,10 @@ internal sealed partial class ClientFilter(
     {
         null => (null, null),
         EpochRequest => (MayAny() ? payload : null, null),
-        StatusRequest or PlacementRequest => (May(Rights.Read) ? payload : null, null),
+        StatusRequest => (May(Rights.Read) ? payload : null, null),
         InjectFault => (May(Rights.Faults) ? payload : null, null),
-        ChangeMembers or ChangePlacement when May(Rights.Members) => (payload, null),
-        ChangeMembers or ChangePlacement => (null, Write(new ChangeEnded(
+        ChangeMembers when May(Rights.Members) => (payload, null),
+        ChangeMembers => (null, Write(new ChangeEnded(
             new EpochView(0, Array.Empty<ReplicaId>(), Array.Empty<ReplicaId>()), Refusal(Rights.Members)))),
         var other => throw new WireFormatException($"a {other.GetType().Name}"),
     };

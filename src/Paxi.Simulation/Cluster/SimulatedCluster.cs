@@ -315,7 +315,7 @@ public sealed class SimulatedCluster : IDisposable
 
     /// <summary>Like <see cref="ChangePlacement"/>, while the world runs.</summary>
     internal void AskToChange(ReplicaId at, Placement placement, Action<ChangeEnded> answer) =>
-        Tell(at, Actors.Epochs.ChangePlacement.To(placement), message => answer((ChangeEnded)message));
+        Tell(at, new ChangePlacement(placement), message => answer((ChangeEnded)message));
 
     /// <summary>Like <see cref="ChangeMembers"/>, while the world runs.</summary>
     internal void AskToChange(

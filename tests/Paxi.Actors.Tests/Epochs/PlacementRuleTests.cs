@@ -4,6 +4,7 @@ using Akka.Configuration;
 using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -57,15 +58,15 @@ public sealed class PlacementRuleTests
 
     [Fact]
     public void An_epoch_is_read_as_it_was_written() =>
-        s_jointEpochs.ForAll(200, static epoch => Assert.Equal(epoch, PlacementAnswer.Of(epoch).ToEpoch()));
+        s_jointEpochs.ForAll(200, static epoch => Assert.Equal(epoch, Decode(Encode(epoch))));
 
     [Fact]
     public void A_damaged_epoch_is_read_or_refused() =>
         Gen.Select(s_jointEpochs, Gen.Int[0, 1000], Gen.Byte).ForAll(500, static sample =>
         {
-            var answer = PlacementAnswer.Of(sample.Item1);
-            answer.Encoded[sample.Item2 % answer.Encoded.Length] = sample.Item3;
-            Assert.True(Record.Exception(answer.ToEpoch) is null or WireFormatException);
+            var bytes = Encode(sample.Item1);
+            bytes[sample.Item2 % bytes.Length] = sample.Item3;
+            Assert.True(Record.Exception(() => Decode(bytes)) is null or WireFormatException);
         });
 
     [Fact]
@@ -96,6 +97,14 @@ public sealed class PlacementRuleTests
 
     private static Placement? Read(string settings) =>
         PlacementSettings.ForBootstrap(Reference.Section(ConfigurationFactory.ParseString(settings)));
+
+    private static byte[] Encode(Epoch epoch) => EpochJournal.Decided(epoch).Value.ToArray();
+
+    private static Epoch Decode(byte[] bytes)
+    {
+        var reader = new WireReader(bytes);
+        return Epoch.Read(ref reader);
+    }
 
     private static Epoch EpochOf(Placement placement) => new(1, s_voters) { Placement = placement };
 

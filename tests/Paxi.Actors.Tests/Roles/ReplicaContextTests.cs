@@ -13,11 +13,11 @@ public sealed class ReplicaContextTests
     {
         string[] expected =
         [
-            "Add", "CountTowardsQuota", "DiskAllowance", "EndsEpoch", "Epoch", "FindRole", "IsDiskStalled",
-            "IsNextEpoch", "Journal", "KeepForNextEpoch", "KeptFromLastEpoch", "Links", "LogName", "Members",
-            "ObjectStates", "Observer", "OldQuorums", "OwnStateMachine", "Quorums", "Random", "ReplicatedState",
-            "ReportTerm", "Role", "Saturation", "Self", "Settings", "StateMachine", "StateMachineOf", "Store",
-            "WithOwnRoles",
+            "Add", "CountTowardsQuota", "DiskAllowance", "EndsEpoch", "Epoch", "FindRole", "HasKeyValueStore",
+            "IsDiskStalled", "IsNextEpoch", "Journal", "KeepForNextEpoch", "KeepStateMachineIf", "KeptFromLastEpoch",
+            "KeyQuorums", "Links", "LogName", "Members", "NextEpoch", "ObjectStates", "Observer", "OldQuorums",
+            "OwnStateMachine", "Quorums", "QuotaUsage", "Random", "ReplicatedState", "ReportReclaiming", "ReportTerm",
+            "Role", "Saturation", "Self", "Settings", "StateMachine", "StateMachineOf", "Store", "WithOwnRoles",
         ];
         var visible = typeof(ReplicaContext).GetMembers()
             .Where(static member => member is PropertyInfo or MethodInfo { IsSpecialName: false })

@@ -110,7 +110,11 @@ public sealed class PlacementVerbTests : CommandLineSpec
         _status = _status with { Next = s_current with { Placement = s_current.Placement with { Fz = 1 } } };
 
         Assert.Contains("A change is in progress", (await RunAsync("placement")).Out, StringComparison.Ordinal);
-        Assert.Equal((1, 3), ((await ApplyAsync("grid.fz = 0")).Status, (await ApplyAsync("grid.fz = 1")).Status));
+        Assert.Equal((1, 0), ((await ApplyAsync("grid.fz = 0")).Status, ChangeRequests));
+
+        // The same change is requested again, to wait for its outcome.
+        _changeCode = HttpStatusCode.ServiceUnavailable;
+        Assert.Equal((3, 1), ((await ApplyAsync("grid.fz = 1")).Status, ChangeRequests));
     }
 
     [Fact]

@@ -104,7 +104,7 @@ public sealed class AbsentReadTests
     {
         using var cluster = Regions.Start(
             Filtered(static (_, message) => message is not Confirm { Places: [{ Ballot.IsZero: true }, ..] }),
-            "store.quota = 1M");
+            "store.quota = 1M, store.reclaim = off");
         Assert.Equal(Outcome.Done, cluster.ClientAt("1.1").Execute(new Set("first", Value)).Outcome);
         Miss(cluster, "1.1", count: 900, nameLength: 1000);
         cluster.World.Advance(TimeSpan.FromSeconds(1));

@@ -3,6 +3,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -143,7 +144,7 @@ public sealed class AcceptLossTests
             // The zone drives a change that waits for its own state, so only the removal can end that.
             zones.Leaks = static (_, message) => message is Holdings ? null : message;
             var rules = zones.Cluster.Epochs.Newest.Placement!.Rules.Where(static rule => rule.Prefix != "follow/");
-            zones.Send(ChangePlacement.To(new Placement(1, null, rules)), s_lost);
+            zones.Send(new ChangePlacement(new Placement(1, null, rules)), s_lost);
             zones.Advance(2);
             Assert.True(zones.Cluster.Epochs.Newest.IsJoint);
             Assert.Contains("follow/", zones.Ask<LossReport>(new LossQuery(3)).Text, StringComparison.Ordinal);
@@ -154,6 +155,20 @@ public sealed class AcceptLossTests
         zones.Advance(0.2);
         zones.LoseAndRemove();
         Assert.All(keys, key => Assert.NotNull(zones.Read(1, key)));
+    }
+
+    [Fact]
+    public void A_survivor_rolls_back_its_own_change_for_the_removal()
+    {
+        using var zones = new LossCluster();
+        zones.Leaks = static (_, message) => message is Holdings ? null : message;
+        var change = zones.Cluster.ChangePlacement(zones.Cluster.Replicas[0], new Placement(1, null, []));
+        zones.Advance(2);
+        Assert.True(zones.Cluster.Epochs.Newest.IsJoint);
+
+        zones.LoseAndRemove();
+
+        Assert.EndsWith("the placement is as before", Assert.Single(change).Error, StringComparison.Ordinal);
     }
 
     /// <param name="between">How many keys sort between the two, to put them into different batches.</param>
@@ -370,7 +385,7 @@ public sealed class AcceptLossTests
                 Generation = new KeyGeneration { PendingLoss = loss },
             };
             Assert.All([joint, joint.ToFinal(), joint.ToAborted()],
-                static epoch => Assert.Equal(epoch, PlacementAnswer.Of(epoch).ToEpoch()));
+                static epoch => Assert.Equal(epoch, StoredFormatTests.Decode(EpochJournal.Decided(epoch).Value)));
         });
     }
 

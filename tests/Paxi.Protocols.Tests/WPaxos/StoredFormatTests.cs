@@ -1,6 +1,7 @@
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Wire;
 using Paxi.Core.Commands;
 using Paxi.Protocols.WPaxos;
 using Paxi.Protocols.WPaxos.Messages;
@@ -20,7 +21,7 @@ public sealed class StoredFormatTests
         + "01 2a00000000000000 "               // its journal
         + "02 01000100 02000200 00");          // the voters
 
-    private static Epoch Epoch => new PlacementAnswer(s_epoch).ToEpoch();
+    private static Epoch Epoch => Decode(s_epoch);
 
     [Fact]
     public void An_epoch_of_format_2_is_read_and_written_unchanged()
@@ -32,7 +33,7 @@ public sealed class StoredFormatTests
         Assert.Equal((5, 16, 32), (generation.SweptEpoch, generation.RevisionFloor, generation.FenceFloor));
         Assert.True(generation.LastLoss is { Zone: 3, JointEpoch: 7 } loss && loss.Restores(new ObjectKey("va")));
         Assert.Equal(42UL, Assert.Single(generation.LostJournals.Ids));
-        Assert.Equal(s_epoch, PlacementAnswer.Of(Epoch).Encoded);
+        Assert.Equal(s_epoch, EpochJournal.Decided(Epoch).Value.ToArray());
     }
 
     [Fact]
@@ -59,6 +60,12 @@ public sealed class StoredFormatTests
     [Fact]
     public void The_floors_of_a_write_are_read() =>
         Assert.Equal(new CreationFloors(16, 32), CreationFloors.Read(Bytes("20 1000000000000000 2000000000000000")));
+
+    internal static Epoch Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new WireReader(bytes);
+        return Epoch.Read(ref reader);
+    }
 
     private static byte[] Bytes(string hex) => Convert.FromHexString(string.Concat(hex.Split(' ')));
 }

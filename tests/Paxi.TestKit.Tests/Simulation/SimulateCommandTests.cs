@@ -58,7 +58,8 @@ public sealed class SimulateCommandTests
     [InlineData("nothing", "swarm", 3, "algorithm = nothing is unknown")]
     [InlineData("primary-copy", "thunder", 3,
         "--faults thunder is unknown; expected none, swarm, swarm,lasting, swarm,swap, swarm,corrupt, "
-        + "swarm,olddisk, swarm,dupdisk, swarm,degraded, swarm,large, swarm,transfer, swarm,leases, or any of loss,")]
+        + "swarm,olddisk, swarm,dupdisk, swarm,degraded, swarm,large, swarm,transfer, swarm,placement, swarm,leases, "
+        + "or any of loss,")]
     [InlineData("primary-copy", "swarm,transfer,swap", 3,
         "--faults swarm,transfer,swap: swarm can be followed by only one of lasting, swap,")]
     [InlineData("primary-copy", "swarm", 0, "--nodes is 0; it must be from 1 to 9")]
