@@ -33,6 +33,10 @@ internal sealed class LossJournal
     private readonly ObjectStates _states;
     private readonly VoteReplay _replay;
     private readonly List<JournalWrite> _writes = [];
+
+    /// <summary>The next object with votes, for each length of a name, which is how the votes are sorted.</summary>
+    private readonly Dictionary<int, ObjectKey?> _nextVoted = [];
+
     private long _bytes;
 
     private LossJournal(ReplicaContext context, ZoneLoss loss)
@@ -150,7 +154,7 @@ internal sealed class LossJournal
             _replay.Restore(place, state);
         }
 
-        foreach (var (_, vote) in WPaxosJournal.ReadVotes(_store, key))
+        foreach (var (_, vote) in HasVotes(key) ? WPaxosJournal.ReadVotes(_store, key) : [])
         {
             _replay.TryExecute(vote);
             _writes.Add(WPaxosJournal.DeleteVote(key, vote.Place.Slot));
@@ -170,6 +174,17 @@ internal sealed class LossJournal
         var isAwaited = tie is { Kind: ShareKind.Commit } && !tie.Objects().All(_loss.Restores);
         _writes.Add(WPaxosJournal.State(last, _states, isAwaited ? tie : null));
         _bytes += _writes[^1].Value.Length;
+    }
+
+    /// <summary>Few objects have votes, and all requests would wait for a seek for each of the others.</summary>
+    private bool HasVotes(ObjectKey key)
+    {
+        if (!_nextVoted.TryGetValue(key.Length, out var next) || next < key)
+        {
+            _nextVoted[key.Length] = next = WPaxosJournal.FindVoted(_store, key);
+        }
+
+        return next == key;
     }
 
     private bool IsCommitted(TransactionId id) => _replay.Committed.Contains(id)

@@ -123,6 +123,11 @@ internal static class WPaxosJournal
         }
     }
 
+    /// <summary>The first object with votes, from this one on among the names of its length; null if none.</summary>
+    public static ObjectKey? FindVoted(IJournalStore store, ObjectKey first) =>
+        store.Read(VoteTable, VoteKey(first, 0)).FirstOrDefault().Key is { } key
+            && ParseVoteKey(key).Name is var name && name.Length == first.Length ? name : null;
+
     /// <summary>The checkpoints; the states are what <see cref="WPaxosWire.WriteTied"/> wrote.</summary>
     /// <exception cref="JournalException">The stored data is inconsistent.</exception>
     public static IEnumerable<(Place Place, ReadOnlyMemory<byte> State)> ReadStates(
