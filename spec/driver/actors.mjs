@@ -22,7 +22,7 @@ const BUGS = {
   'catch-up with undecided votes': /decide/,
   'thief that skips what was accepted': /^propose/,
   'stealing without the ballot check': /^(promise|vote)/,
-  'grid quorums as the paper prints them': /^own|decide/,
+  'grid quorums as the paper prints them': /^(own|propose)|decide/,
 }
 
 const TAMPERINGS = [

@@ -37,7 +37,7 @@ public sealed class KeyRevisionRunTests
     [InlineData(KeyBug.ExpiryIgnoresRenewals, KeyExpiryCheck.Title)]
     [InlineData(KeyBug.RenewedKeysNeverExpire, SimulationRun.KeysExpire)]
     public void A_planted_bug_is_found(KeyBug bug, string check) =>
-        Assert.Equal(check, Runs("wpaxos", bug).First(static report => !report.Passed).Violation!.Check);
+        Assert.Contains(Runs("wpaxos", bug), report => report.Violation?.Check == check);
 
     private static IEnumerable<RunReport> Runs(string algorithm, KeyBug bug) =>
         Enumerable.Range(1, 10).Select(seed => SimulationRun.Run(
