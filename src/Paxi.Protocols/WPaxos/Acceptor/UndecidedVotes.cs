@@ -45,8 +45,10 @@ internal sealed class UndecidedVotes(
     public void ReportOverdue(IActorRef sender)
     {
         var unsettled = new List<(ObjectKey, Ballot)>();
+        var overlooked = new List<(ObjectKey, Ballot)>();
         for (var left = _tracked.Count;
-            left > 0 && unsettled.Count < MaxUnsettled && _tracked.TryPeek(out var tracked) && tracked.Until <= Now;
+            left > 0 && unsettled.Count + overlooked.Count < MaxUnsettled
+                && _tracked.TryPeek(out var tracked) && tracked.Until <= Now;
             left--)
         {
             _tracked.Dequeue();
@@ -57,7 +59,7 @@ internal sealed class UndecidedVotes(
                 var since = isUnchanged ? tracked.Since : Now;
                 if (isUnchanged && !context.Saturation.MayBeQueued(since, Now))
                 {
-                    unsettled.Add((tracked.Object, row.Ballot));
+                    (IsOverlooked(in row, since) ? overlooked : unsettled).Add((tracked.Object, row.Ballot));
                 }
 
                 _tracked.Enqueue(new TrackedObject(tracked.Object, row.Decided, row.Ballot, since, NextDeadline()));
@@ -74,11 +76,24 @@ internal sealed class UndecidedVotes(
             context.Role(WPaxosRoles.Owners).Tell(new Unsettled(unsettled), sender);
         }
 
+        if (overlooked.Count > 0)
+        {
+            context.Role(WPaxosRoles.Owners).Tell(new Unsettled(overlooked) { AreOverlooked = true }, sender);
+        }
+
         if (_tracked.Count == 0)
         {
             role.Timers.Cancel(CheckDue.Instance);
         }
     }
+
+    /// <summary>
+    /// Whether a later owner has won without this acceptor, and has not settled its vote when asked. Taking the object
+    /// from that owner is worthwhile only if such votes use much memory.
+    /// </summary>
+    private bool IsOverlooked(in AcceptorRow row, TimeSpan since) =>
+        table.Bytes - table.SettledBytes >= options.SnapshotEveryBytes && Now - since > 8 * options.ElectionTimeout
+        && row.TryGetVote(row.Last, out var vote) && vote.Ballot < row.Ballot;
 
     internal sealed record CheckDue : INoSerializationVerificationNeeded
     {

@@ -127,7 +127,11 @@ internal sealed record DecidedHere(IReadOnlyList<Place> Places) : INoSerializati
 /// Each with the highest ballot that the sender knows, or zero. A restarted router does not know the stored ballots.
 /// </param>
 internal sealed record Unsettled(IReadOnlyList<(ObjectKey Object, Ballot Ballot)> Objects)
-    : INoSerializationVerificationNeeded;
+    : INoSerializationVerificationNeeded
+{
+    /// <summary>Whether the owners do not know of the votes, so that only this replica's phase 1 finds them.</summary>
+    public bool AreOverlooked { get; init; }
+}
 
 /// <summary>
 /// Router → acceptor: which objects, from the one at this index on, had an owner that is no voter any more? Answered at
