@@ -58,12 +58,11 @@ internal static class GrowingCommands
     }
 
     private static Growth OfStore(ReadOnlyMemory<byte> command, bool hasTotalOrder) =>
-        StoreBodies.CodeOf(command.Span) switch
+        StoreBodies.InnerCodeOf(command.Span) switch
         {
             StoreCode.Put or StoreCode.RestoreEntries => Growth.Data,
-            StoreCode.Large when StoreBodies.CodeInLarge(command.Span) == StoreCode.None => OfPlain(command.Span),
-            StoreCode.Conditional or StoreCode.Large or StoreCode.GrantLease =>
-                Of(StoreCommandReader.Read(command), null, hasTotalOrder),
+            StoreCode.None when StoreBodies.IsLarge(command.Span) => OfPlain(command.Span),
+            StoreCode.Conditional or StoreCode.GrantLease => Of(StoreCommandReader.Read(command), null, hasTotalOrder),
             _ => Growth.None,
         };
 

@@ -209,6 +209,12 @@ internal sealed class StoreAdmission(
         is KeyValueOperation.Set or KeyValueOperation.Delete or KeyValueOperation.CompareAndSet
         or KeyValueOperation.Transaction;
 
+    private static string LimitsWithout(StoreCode wrapper) => wrapper == StoreCode.Large
+        ? $"a key has at most {KeyValueLimits.MaxKeyBytes} bytes and a value at most "
+            + $"{KeyValueLimits.MaxValueBytes} bytes"
+        : $"a key must be UTF-8, a transaction has at most {StoreLimits.Parts} conditions and operations, and there is "
+            + "no bulk delete";
+
     private bool IsGated(ReadOnlySpan<byte> body) =>
         StoreRequest.IsOne(body) || (StoreBodies.CodeOf(body) != StoreCode.None && IsStore);
 
@@ -401,11 +407,10 @@ internal sealed class StoreAdmission(
 
         // Neither must a large read. It cannot be answered as for an absent key, because this replica may only have
         // missed that the level has begun. Without the request wrapper, another gateway has already admitted it.
-        if (code == StoreCode.Large && StoreRequest.IsOne(body.Span) && StoreBodies.IsReadOnly(command))
+        if (StoreBodies.IsLarge(command) && StoreRequest.IsOne(body.Span) && StoreBodies.IsReadOnly(command))
         {
             return new(Route.Refuse, StoreRefusals.Body(StoreFault.TooLarge,
-                $"in a read, a key has at most {KeyValueLimits.MaxKeyBytes} bytes and a value at most "
-                + $"{KeyValueLimits.MaxValueBytes} bytes until this replica knows that a larger one was written"),
+                $"in a read, {LimitsWithout(code)} until this replica knows of a write that exceeds these limits"),
                 CommandStatus.Invalid);
         }
 
@@ -441,8 +446,7 @@ internal sealed class StoreAdmission(
         if (StoreBodies.IsLarge(command) && !_hasTotalOrder)
         {
             return StoreRefusals.Body(StoreFault.TooLarge,
-                $"{protocol.Name} has no total order, so a key has at most {KeyValueLimits.MaxKeyBytes} bytes and a "
-                + $"value at most {KeyValueLimits.MaxValueBytes} bytes");
+                $"{protocol.Name} has no total order, so {LimitsWithout(StoreBodies.CodeOf(command))}");
         }
 
         if (_hasKeyLogs && (StoreBodies.CodeOf(command) == StoreCode.Keyed || StoreBodies.IsForKeyRevisions(command)))

@@ -1,9 +1,9 @@
-using System.Text;
 using Akka.Configuration;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Replicas;
@@ -108,7 +108,7 @@ public sealed class JournalReplay
         store.Keys().Select(key =>
         {
             var (value, lease) = store.Newest(key);
-            return (Encoding.UTF8.GetString(key.Span), value, lease);
+            return (KeyEncoding.GetString(key.Span), value, lease);
         }));
 }
 

@@ -111,5 +111,5 @@ internal sealed class StoreRetries(ClientSettings settings, IRequestSink sink, C
         refusal.SequenceEqual(StoreRequest.Unknown)
         || (command.Command is GetRetention or SetRetention or BumpRevision or ScanKeys or RestoreEntries
             && StoreRefusals.IsUnknown(Encoding.UTF8.GetString(refusal)))
-        || refusal.SequenceEqual(StoreRequest.UnknownLarge);
+        || refusal.SequenceEqual(StoreRequest.UnknownLarge) || refusal.SequenceEqual(StoreRequest.UnknownExtended);
 }

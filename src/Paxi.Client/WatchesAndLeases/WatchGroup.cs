@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Paxi.Actors.Store;
 
 /// <summary>The watches that one <see cref="ReadChanges"/> serves.</summary>
@@ -67,7 +65,7 @@ internal sealed class WatchGroup(Dictionary<KeyRange, HashSet<Watch>> watches, b
 
     private static (byte[] Key, int Place)[] SortedByKey(IReadOnlyList<KeyChange> changes)
     {
-        var sorted = changes.Select(static (change, place) => (Key: Encoding.UTF8.GetBytes(change.Key), place))
+        var sorted = changes.Select(static (change, place) => (Key: KeyEncoding.GetBytes(change.Key), place))
             .ToArray();
         Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         return sorted;

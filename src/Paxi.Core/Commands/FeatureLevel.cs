@@ -22,6 +22,9 @@ internal enum FeatureLevel : byte
     /// <summary>Keys and values within <c>EntryLimits.Large</c> where there is a total order, since 0.3.0.</summary>
     LargeEntries = PerKey,
 
+    /// <summary>Binary keys, bulk deletes and longer transactions, as <c>EntryLimits.Extended</c> allows.</summary>
+    Extended = 4,
+
     /// <summary>The highest level that this version executes.</summary>
-    Supported = PerKey,
+    Supported = Extended,
 }

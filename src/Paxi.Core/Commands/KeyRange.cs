@@ -1,9 +1,7 @@
-using System.Text;
-
 namespace Paxi.Actors.Store;
 
 /// <summary>
-/// A range of keys, in the order of their UTF-8 bytes. The bounds are arbitrary bytes and need not be valid keys.
+/// A range of keys, in the order of their bytes. Strings stand for bytes as in <see cref="KeyEncoding"/>.
 /// </summary>
 /// <param name="Start">The inclusive lower bound.</param>
 /// <param name="End">
@@ -24,7 +22,7 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     public bool IsEndless => End.Span is [0];
 
     /// <summary>The range that contains only this key.</summary>
-    public static KeyRange Of(string key) => new(Encoding.UTF8.GetBytes(key), default);
+    public static KeyRange Of(string key) => new(KeyEncoding.GetBytes(key), default);
 
     /// <summary>The keys that start with the prefix. An empty prefix selects all keys.</summary>
     public static KeyRange Prefix(string prefix)
@@ -34,24 +32,22 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
             return All;
         }
 
-        // No byte of UTF-8 is 255, so there is nothing to carry.
-        var end = Encoding.UTF8.GetBytes(prefix);
-        end[^1]++;
-        return new KeyRange(Encoding.UTF8.GetBytes(prefix), end);
+        var start = KeyEncoding.GetBytes(prefix);
+        return new KeyRange(start, EndOfPrefix(start));
     }
 
     /// <summary>This key and all greater keys.</summary>
-    public static KeyRange From(string key) => key.Length == 0 ? All : new(Encoding.UTF8.GetBytes(key), NoEnd);
+    public static KeyRange From(string key) => key.Length == 0 ? All : new(KeyEncoding.GetBytes(key), NoEnd);
 
     /// <summary>The keys from <paramref name="start"/> (inclusive) to <paramref name="end"/> (exclusive).</summary>
     /// <exception cref="ArgumentException">The end is empty.</exception>
     public static KeyRange Between(string start, string end)
     {
         ArgumentException.ThrowIfNullOrEmpty(end);
-        return From(start) with { End = Encoding.UTF8.GetBytes(end) };
+        return From(start) with { End = KeyEncoding.GetBytes(end) };
     }
 
-    /// <summary>Whether the range contains the key, which is given in UTF-8.</summary>
+    /// <summary>Whether the range contains the key with these bytes.</summary>
     public bool Contains(ReadOnlySpan<byte> key) => IsSingle
         ? key.SequenceEqual(Start.Span)
         : key.SequenceCompareTo(Start.Span) >= 0 && (IsEndless || key.SequenceCompareTo(End.Span) < 0);
@@ -59,12 +55,16 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
     /// <summary>The rest of the range after the given key. Use it to read the next page.</summary>
     public KeyRange After(string key)
     {
-        var next = Encoding.UTF8.GetBytes(key + '\0');
+        var next = KeyEncoding.GetBytes(key + '\0');
         if (next.Length == Revisions.StoreLimits.BoundBytes + 1)
         {
             // That bound would be too long. No key is longer than this one, so none lies before the next prefix.
-            next = next[..^1];
-            next[^1]++;
+            var last = next[..^1];
+            next = EndOfPrefix(last);
+            if (next is [0])
+            {
+                return new KeyRange(last, last);
+            }
         }
 
         return new KeyRange(next, IsSingle ? next : End);
@@ -85,6 +85,10 @@ public readonly record struct KeyRange(ReadOnlyMemory<byte> Start, ReadOnlyMemor
 
     /// <inheritdoc/>
     public override string ToString() => IsSingle
-        ? Encoding.UTF8.GetString(Start.Span)
-        : $"[{Encoding.UTF8.GetString(Start.Span)}, {(IsEndless ? "" : Encoding.UTF8.GetString(End.Span))})";
+        ? KeyEncoding.GetString(Start.Span)
+        : $"[{KeyEncoding.GetString(Start.Span)}, {(IsEndless ? "" : KeyEncoding.GetString(End.Span))})";
+
+    /// <summary>The least bound above all keys with the prefix; a single zero byte if there is none.</summary>
+    internal static byte[] EndOfPrefix(ReadOnlySpan<byte> prefix) =>
+        prefix.TrimEnd(byte.MaxValue) is [.. var head, var last] ? [.. head, (byte)(last + 1)] : NoEnd;
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
@@ -17,29 +16,28 @@ public static class KeyValueCodec
     /// <summary>Leaves room for the wrappers. Only a compare-and-set with two large values can exceed it.</summary>
     private const int MaxLargeCommandBytes = BatchReader.MaxCommandBytes - 32;
 
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     /// <summary>Writes the encoded command.</summary>
     /// <exception cref="InvalidCommandException">
     /// A key, a value or the command exceeds its limit. The message says which. Nothing was written.
     /// </exception>
     public static void Write(Command command, WireWriter writer)
     {
-        if (!EntryLimits.IsLarge(command))
+        var limits = EntryLimits.NeededBy(command);
+        if (limits == EntryLimits.Base)
         {
-            Write(command, writer, EntryLimits.Base);
+            Write(command, writer, limits);
             return;
         }
 
         var body = new WireWriter();
-        Write(command, body, EntryLimits.Large);
+        Write(command, body, limits);
         if (body.Length > MaxLargeCommandBytes)
         {
             throw new InvalidCommandException(string.Create(CultureInfo.InvariantCulture,
                 $"a command has at most {MaxLargeCommandBytes} bytes; this one has {body.Length}"));
         }
 
-        writer.Byte((byte)StoreCode.Large);
+        writer.Byte((byte)limits.Wrapper);
         writer.Raw(StoreBodies.Signature);
         writer.Raw(body.WrittenSpan);
     }
@@ -121,16 +119,7 @@ public static class KeyValueCodec
     private static void Validate(KeyCommand command, EntryLimits limits)
     {
         _ = OperationOf(command);
-        var bytes = 0;
-        try
-        {
-            bytes = Utf8.GetByteCount(command.Key);
-        }
-        catch (EncoderFallbackException)
-        {
-            throw new InvalidCommandException("a key is Unicode text; this one has half a surrogate pair");
-        }
-
+        var bytes = limits.Measure(command.Key);
         if (bytes == 0 || bytes > limits.KeyBytes)
         {
             throw new InvalidCommandException(limits.KeyError(bytes));
@@ -181,7 +170,7 @@ public static class KeyValueCodec
     private static void WriteSingle(KeyCommand command, WireWriter writer)
     {
         writer.Byte((byte)OperationOf(command));
-        writer.Text(command.Key);
+        KeyEncoding.Write(command.Key, writer);
         switch (command)
         {
             case Set set:
@@ -221,7 +210,7 @@ public static class KeyValueCodec
     private static long Size(KeyCommand command)
     {
         var (value, expected) = Operands(command);
-        return 11L + Utf8.GetByteCount(command.Key) + value.Length + expected.GetValueOrDefault().Length;
+        return 11L + KeyEncoding.GetByteCount(command.Key) + value.Length + expected.GetValueOrDefault().Length;
     }
 
     private static bool AllReads(IReadOnlyList<KeyCommand> commands)

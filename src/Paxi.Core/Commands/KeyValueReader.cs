@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Unicode;
 using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.StateMachines;
@@ -43,9 +42,8 @@ internal ref struct KeyValueReader
     /// </exception>
     public KeyValueReader(ReadOnlySpan<byte> input)
     {
-        var isLarge = StoreBodies.IsLarge(input);
-        _limits = isLarge ? EntryLimits.Large : EntryLimits.Base;
-        _input = input = isLarge ? input[StoreBodies.LargeBytes..] : StoreBodies.Unwrapped(input);
+        _limits = EntryLimits.Of(input);
+        _input = input = _limits == EntryLimits.Base ? StoreBodies.Unwrapped(input) : input[StoreBodies.LargeBytes..];
         IsTransaction = input.Length > 0 && input[0] == (byte)KeyValueOperation.Transaction;
         if (!IsTransaction)
         {
@@ -153,7 +151,7 @@ internal ref struct KeyValueReader
     {
         var length = Length(_limits.KeyBytes);
         var key = Take(length);
-        if (length == 0 || !Utf8.IsValid(key))
+        if (length == 0 || !_limits.AllowsBytesOf(key))
         {
             throw new InvalidCommandException(
                 length == 0 ? _limits.KeyError(length) : "a key is UTF-8 text; this one is not");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -40,7 +41,7 @@ public static class KeyValueText
 
     private static string Single(in KeyValueReader reader)
     {
-        var key = Encoding.UTF8.GetString(reader.Key);
+        var key = KeyEncoding.Show(KeyEncoding.GetString(reader.Key));
         return reader.Operation switch
         {
             KeyValueOperation.Get => $"get {key}",

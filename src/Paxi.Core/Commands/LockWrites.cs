@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
@@ -26,7 +25,7 @@ internal static class LockWrites
     public static bool IsLockLease(long lease) => lease >> LeaseRandomBits == LeasePrefix;
 
     /// <summary>Whether a key with that lease, or 0 for none, belongs to a lock.</summary>
-    public static bool IsLockKey(string key, long lease) => IsLockKey(Encoding.UTF8.GetBytes(key), lease);
+    public static bool IsLockKey(string key, long lease) => IsLockKey(KeyEncoding.GetBytes(key), lease);
 
     /// <inheritdoc cref="IsLockKey(string, long)"/>
     public static bool IsLockKey(ReadOnlySpan<byte> key, long lease) => lease == 0
@@ -37,7 +36,7 @@ internal static class LockWrites
     public static bool IsStateKey(ReadOnlySpan<byte> key) => key.EndsWith("/.lock/state"u8);
 
     /// <summary>Whether the key contains the default prefix of Paxi.Coordination.</summary>
-    public static bool IsAkkaLease(string key) => IsAkkaLease(Encoding.UTF8.GetBytes(key));
+    public static bool IsAkkaLease(string key) => IsAkkaLease(KeyEncoding.GetBytes(key));
 
     /// <summary>Whether the conditions ensure that the key exists. One on the value fails for an absent key.</summary>
     public static bool ReplacesRecord(Put put, IReadOnlyList<Condition> when) =>

@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -28,7 +26,7 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
         create >= 1 && create <= mod && mod <= revision && version is >= 1 and <= StoreLimits.MaxBumpedRevision;
 
     /// <summary>Reads what follows the signature.</summary>
-    public static RestoreEntries Read(ref WireReader reader)
+    public static RestoreEntries Read(ref WireReader reader, EntryLimits limits)
     {
         var (revision, count) = ((long)reader.VarUInt(), reader.Count());
         StoreCommandRules.AtMost(count, MaxEntries, "restored keys in a command");
@@ -37,7 +35,9 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
         {
             var key = reader.Bytes().Span;
             entries[index] = new StoreEntry(
-                Utf8.IsValid(key) ? Encoding.UTF8.GetString(key) : throw new WireFormatException("a key is not UTF-8"),
+                limits.AllowsBytesOf(key)
+                    ? KeyEncoding.GetString(key)
+                    : throw new WireFormatException("a key is not UTF-8"),
                 CreateRevision: (long)reader.VarUInt(), ModRevision: (long)reader.VarUInt(),
                 Version: (long)reader.VarUInt(), Lease: (long)reader.VarUInt(), Value: reader.Bytes());
         }
@@ -53,7 +53,7 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
         writer.VarInt(Entries.Count);
         foreach (var entry in Entries)
         {
-            writer.Text(entry.Key);
+            KeyEncoding.Write(entry.Key, writer);
             writer.VarUInt((ulong)entry.CreateRevision);
             writer.VarUInt((ulong)entry.ModRevision);
             writer.VarUInt((ulong)entry.Version);
@@ -72,7 +72,7 @@ internal sealed record RestoreEntries(long Revision, IReadOnlyList<StoreEntry> E
 
         foreach (var entry in Entries)
         {
-            StoreCommandRules.AtMost(Encoding.UTF8.GetByteCount(entry.Key), MaxKeyBytes, "bytes in a key");
+            StoreCommandRules.AtMost(KeyEncoding.GetByteCount(entry.Key), MaxKeyBytes, "bytes in a key");
             StoreCommandRules.AtMost(entry.Value.Length, MaxValueBytes, "bytes in a value");
             if (entry.Key.Length == 0 || !AreInOrder(entry.CreateRevision, entry.ModRevision, entry.Version, Revision))
             {

@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
@@ -66,7 +65,7 @@ internal static class SingleKeys
     private static bool Add(
         StoreCommand command, bool hasRevisions, SortedDictionary<ObjectKey, bool> keys) => command switch
         {
-            Put put => (hasRevisions || put.Lease == 0) && Add(Encoding.UTF8.GetBytes(put.Key), true, keys),
+            Put put => (hasRevisions || put.Lease == 0) && Add(KeyEncoding.GetBytes(put.Key), true, keys),
             ExpireKey expire => Add(expire.Key.Span, true, keys),
             DeleteRange { Range.IsSingle: true } delete => Add(delete.Range.Start.Span, true, keys),
             Scan { Range.IsSingle: true, Revision: 0 } scan =>

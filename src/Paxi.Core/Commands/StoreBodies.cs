@@ -53,6 +53,11 @@ internal enum StoreCode : byte
     /// <summary>No command: it ends the wrapper <see cref="Keyed"/> if that has floors for new keys.</summary>
     CreationFloors = 32,
 
+    /// <summary>
+    /// Like <see cref="Large"/>, for <see cref="EntryLimits.Extended"/>. It may also contain a delete or a restore.
+    /// </summary>
+    Extended = 33,
+
     /// <summary>A gateway answers it, so it is in no log.</summary>
     ScanKeys = 40,
 }
@@ -77,15 +82,22 @@ internal static class StoreBodies
     /// <summary>How many bytes <see cref="Keyed"/> adds.</summary>
     public static int KeyedBytes(long floor = 0) => 1 + Signature.Length + (floor > 0 ? FloorBytes : 0);
 
-    /// <summary>The length of the wrapper <see cref="StoreCode.Large"/>.</summary>
+    /// <summary>The length of a wrapper that raises the limits.</summary>
     public static int LargeBytes => 1 + Signature.Length;
 
-    /// <summary>Whether it starts with the wrapper <see cref="StoreCode.Large"/>.</summary>
+    /// <summary>Whether it starts with a wrapper that raises the limits.</summary>
     public static bool IsLarge(ReadOnlySpan<byte> body) =>
-        body is [(byte)StoreCode.Large, ..] && body[1..].StartsWith(Signature);
+        body is [(byte)StoreCode.Large or (byte)StoreCode.Extended, ..] && body[1..].StartsWith(Signature);
 
-    /// <summary>The code of the command inside the wrapper <see cref="StoreCode.Large"/>.</summary>
-    public static StoreCode CodeInLarge(ReadOnlySpan<byte> body) => CodeOf(body[LargeBytes..]);
+    /// <summary>
+    /// The code of the command inside such a wrapper. A nested <see cref="StoreCode.Extended"/> counts as a malformed
+    /// plain command, so that it is rejected with the same text as in release 0.3.0.
+    /// </summary>
+    public static StoreCode CodeInLarge(ReadOnlySpan<byte> body) =>
+        CodeOf(body[LargeBytes..]) is not StoreCode.Extended and var code ? code : StoreCode.None;
+
+    /// <summary>The code of the command itself, whether or not a wrapper raises its limits.</summary>
+    public static StoreCode InnerCodeOf(ReadOnlySpan<byte> body) => IsLarge(body) ? CodeInLarge(body) : CodeOf(body);
 
     /// <summary>Finds the code from the first bytes, without validating the rest.</summary>
     public static StoreCode CodeOf(ReadOnlySpan<byte> body) => (StoreCode)(body.IsEmpty ? 0 : body[0]) switch
@@ -93,7 +105,7 @@ internal static class StoreBodies
         < StoreCode.Begin => StoreCode.None,
         <= StoreCode.Tick and var code => code,
         StoreCode.RevisionFloor => StoreCode.None,
-        <= StoreCode.Large and var code when body[1..].StartsWith(Signature) => code,
+        (<= StoreCode.Large or StoreCode.Extended) and var code when body[1..].StartsWith(Signature) => code,
         StoreCode.ScanKeys when body[1..].StartsWith(Signature) => StoreCode.ScanKeys,
         _ => StoreCode.None,
     };
@@ -105,6 +117,7 @@ internal static class StoreBodies
         <= StoreCode.Tick => FeatureLevel.Revisions,
         <= StoreCode.BumpRevision => FeatureLevel.Retention,
         StoreCode.Large => FeatureLevel.LargeEntries,
+        StoreCode.Extended => FeatureLevel.Extended,
         _ => FeatureLevel.PerKey,
     };
 
@@ -211,9 +224,9 @@ internal static class StoreBodies
             true,
         StoreCode.GetRetention or StoreCode.ScanKeys => true,
         StoreCode.Conditional or StoreCode.MarkedConditional => body is [_, 1, ..] && TryConditional(body) is not null,
-        StoreCode.Large when CodeInLarge(body) == StoreCode.Conditional =>
+        StoreCode.Large or StoreCode.Extended when CodeInLarge(body) == StoreCode.Conditional =>
             body[LargeBytes..] is [_, 1, ..] && TryConditional(body) is not null,
-        StoreCode.Large => KeyValueReader.OnlyReads(body),
+        StoreCode.Large or StoreCode.Extended => KeyValueReader.OnlyReads(body),
         _ => false,
     };
 
@@ -236,7 +249,7 @@ internal static class StoreBodies
     {
         try
         {
-            return CodeOf(body) is StoreCode.Conditional or StoreCode.MarkedConditional or StoreCode.Large
+            return InnerCodeOf(body) is StoreCode.Conditional or StoreCode.MarkedConditional
                 ? StoreCommandReader.Read(body.ToArray()) as Conditional
                 : null;
         }

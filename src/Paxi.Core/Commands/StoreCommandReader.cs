@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
@@ -10,6 +8,7 @@ namespace Paxi.Actors.Revisions;
 internal ref struct StoreCommandReader
 {
     private WireReader _reader;
+    private EntryLimits _limits;
     private int _parts;
 
     /// <summary>Decodes a command. Its values and ranges are slices of the body.</summary>
@@ -18,18 +17,18 @@ internal ref struct StoreCommandReader
     /// </exception>
     public static StoreCommand Read(ReadOnlyMemory<byte> body)
     {
-        var limits = EntryLimits.Base;
-        if (StoreBodies.IsLarge(body.Span))
+        var limits = EntryLimits.Of(body.Span);
+        if (limits != EntryLimits.Base)
         {
-            (limits, body) = StoreBodies.CodeInLarge(body.Span) is StoreCode.Put or StoreCode.Conditional
-                ? (EntryLimits.Large, body[StoreBodies.LargeBytes..])
+            body = StoreBodies.CodeInLarge(body.Span) is not StoreCode.None and var code && limits.Wraps(code)
+                ? body[StoreBodies.LargeBytes..]
                 : throw Malformed();
         }
 
         StoreCommandRules.AtMost(body.Length, StoreLimits.PageBytes, "bytes in a command");
         try
         {
-            var reader = new StoreCommandReader { _reader = new WireReader(body) };
+            var reader = new StoreCommandReader { _reader = new WireReader(body), _limits = limits };
             var command = reader.Command();
             StoreCommandRules.Check(command, limits);
             return reader._reader.End ? command : throw Malformed();
@@ -77,7 +76,7 @@ internal ref struct StoreCommandReader
             },
             StoreCode.TrimVersions => new TrimVersions(Number()),
             StoreCode.BumpRevision => new BumpRevision(Number()) { ExpiresLeases = _reader.Bool() },
-            StoreCode.RestoreEntries => RestoreEntries.Read(ref _reader),
+            StoreCode.RestoreEntries => RestoreEntries.Read(ref _reader, _limits),
             _ => Operation(code, 1),
         };
     }
@@ -85,7 +84,7 @@ internal ref struct StoreCommandReader
     private StoreOperation Operation(StoreCode code, int depth) => code switch
     {
         StoreCode.Put => Put(_reader.Byte(7)),
-        StoreCode.DeleteRange => Delete(_reader.Bool()),
+        StoreCode.DeleteRange => Delete(_reader.Byte(_limits.IsExtended ? (byte)3 : (byte)1)),
         StoreCode.Scan => Scan(_reader.Byte(7), (EntryField)_reader.Byte()),
         StoreCode.Conditional => Branches(depth),
         _ => throw Malformed(),
@@ -94,12 +93,12 @@ internal ref struct StoreCommandReader
     private Put Put(byte flags)
     {
         var key = _reader.Bytes().Span;
-        if (!Utf8.IsValid(key))
+        if (!_limits.AllowsBytesOf(key))
         {
             throw new InvalidCommandException("a key is UTF-8 text; this one is not");
         }
 
-        return new Put(Encoding.UTF8.GetString(key), _reader.Bytes())
+        return new Put(KeyEncoding.GetString(key), _reader.Bytes())
         {
             Lease = Number(),
             WantsPrevious = (flags & 1) != 0,
@@ -108,7 +107,8 @@ internal ref struct StoreCommandReader
         };
     }
 
-    private DeleteRange Delete(bool wantsPrevious) => new(Range()) { WantsPrevious = wantsPrevious };
+    private DeleteRange Delete(byte flags) =>
+        new(Range()) { WantsPrevious = (flags & 1) != 0, IsBulk = (flags & 2) != 0 };
 
     private Scan Scan(byte flags, EntryField sortBy) => new(Range())
     {
@@ -161,7 +161,7 @@ internal ref struct StoreCommandReader
     private int Parts()
     {
         var count = _reader.Count();
-        StoreCommandRules.AtMost(_parts += count, StoreLimits.Parts, "conditions and operations in a transaction");
+        StoreCommandRules.AtMost(_parts += count, _limits.Parts, "conditions and operations in a transaction");
         return count;
     }
 

@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using static System.FormattableString;
@@ -11,8 +10,6 @@ namespace Paxi.Actors.Revisions;
 /// </summary>
 internal static class StoreCommandRules
 {
-    private static readonly UTF8Encoding Utf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
-
     /// <exception cref="InvalidCommandException">The command is invalid.</exception>
     public static void Check(StoreCommand command, EntryLimits limits)
     {
@@ -95,10 +92,10 @@ internal static class StoreCommandRules
                 Check(put, limits);
                 break;
             case DeleteRange delete:
-                Check(delete.Range);
+                Check(delete.Range, ref tally);
                 break;
             case Scan scan:
-                Check(scan.Range);
+                Check(scan.Range, ref tally);
                 Require(scan.SortBy <= EntryField.Value,
                     "a scan is sorted by key, version, create revision, mod revision or value");
                 Require((scan.Revision | scan.Limit | scan.MinModRevision | scan.MaxModRevision | scan.MinCreateRevision
@@ -113,9 +110,10 @@ internal static class StoreCommandRules
             case Conditional conditional:
                 AtMost(depth, StoreLimits.Depth, "transactions in one another");
                 tally.Parts += conditional.When.Count + conditional.Then.Count + conditional.Else.Count;
-                AtMost(tally.Parts, StoreLimits.Parts, "conditions and operations in a transaction");
+                AtMost(tally.Parts, limits.Parts, "conditions and operations in a transaction");
                 foreach (var condition in conditional.When)
                 {
+                    Check(condition.Range, ref tally);
                     Check(condition, limits);
                 }
 
@@ -133,16 +131,7 @@ internal static class StoreCommandRules
 
     private static void Check(Put put, EntryLimits limits)
     {
-        int bytes;
-        try
-        {
-            bytes = Utf8.GetByteCount(put.Key);
-        }
-        catch (EncoderFallbackException)
-        {
-            throw new InvalidCommandException("a key is Unicode text; this one has half a surrogate pair");
-        }
-
+        var bytes = limits.Measure(put.Key);
         if (bytes == 0 || bytes > limits.KeyBytes)
         {
             throw bytes == 0
@@ -157,7 +146,6 @@ internal static class StoreCommandRules
 
     private static void Check(Condition condition, EntryLimits limits)
     {
-        Check(condition.Range);
         Check(condition.Value, limits);
         Require(condition.Field is > EntryField.Key and <= EntryField.Lease,
             "a condition is on the version, create revision, mod revision, value or lease");
@@ -172,6 +160,12 @@ internal static class StoreCommandRules
         {
             throw StoreRefusals.Of(StoreFault.TooLarge, limits.ValueError(value.Length));
         }
+    }
+
+    private static void Check(KeyRange range, ref Tally tally)
+    {
+        Check(range);
+        AtMost(tally.Ranges += range.IsSingle ? 0 : 1, StoreLimits.Parts, "ranges of keys in a transaction");
     }
 
     private static void Check(KeyRange range) =>
@@ -190,6 +184,7 @@ internal static class StoreCommandRules
     private struct Tally
     {
         public int Parts;
+        public int Ranges;
         public int PastScans;
 
         /// <summary>

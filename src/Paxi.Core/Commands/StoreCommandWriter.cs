@@ -15,7 +15,7 @@ namespace Paxi.Actors.Revisions;
 /// operation   := code, put | delete | scan | branches
 /// condition   := range, field byte, relation byte, number, value
 /// put         := flags (previous, keeps value, keeps lease), key, value, lease
-/// delete      := flags (previous), range
+/// delete      := flags (previous, bulk), range
 /// scan        := flags (keys only, count only, descending), field byte, range, revision, limit,
 ///                min and max mod, min and max create
 /// changes     := flags (previous), range*, revision, index
@@ -67,12 +67,12 @@ internal static class StoreCommandWriter
         {
             case Put put:
                 Head(writer, StoreCode.Put, put.WantsPrevious, put.KeepsValue, put.KeepsLease);
-                writer.Text(put.Key);
+                KeyEncoding.Write(put.Key, writer);
                 writer.Bytes(put.Value.Span);
                 Numbers(writer, put.Lease);
                 break;
             case DeleteRange delete:
-                Head(writer, StoreCode.DeleteRange, delete.WantsPrevious);
+                Head(writer, StoreCode.DeleteRange, delete.WantsPrevious, delete.IsBulk);
                 Range(writer, delete.Range);
                 break;
             case Scan scan:

@@ -79,6 +79,12 @@ public sealed record DeleteRange(KeyRange Range) : StoreOperation
 {
     /// <summary>Whether the result includes the entries that were deleted.</summary>
     public bool WantsPrevious { get; init; }
+
+    /// <summary>
+    /// Whether it may delete up to 1,000,000 keys instead of 25,000. All other commands wait meanwhile, which can take
+    /// seconds. It needs a protocol with a total order and feature level 4.
+    /// </summary>
+    public bool IsBulk { get; init; }
 }
 
 /// <summary>

@@ -30,6 +30,12 @@ internal static class StoreLimits
     public const int Depth = 16;
 
     /// <summary>
+    /// The same with <c>EntryLimits.Extended</c>. Only <see cref="Parts"/> of them may name a range of keys, because
+    /// the time to count a range grows with the store.
+    /// </summary>
+    public const int ExtendedParts = 32_768;
+
+    /// <summary>
     /// How many scans at a past revision one transaction may contain, because each may read the entire history. The
     /// first scan of each single key is not counted.
     /// </summary>
@@ -44,6 +50,9 @@ internal static class StoreLimits
     /// <summary>A key that is deleted, or sorted by its value, counts as this many visited keys.</summary>
     public const int HeavyVisit = 4;
     public const int DeletedKeys = VisitedKeys / HeavyVisit;
+
+    /// <summary>How many keys the bulk deletes of one command may delete. They do not count as visited.</summary>
+    public const int BulkDeletedKeys = 1_000_000;
 
     /// <summary>
     /// How many bytes a transaction may overwrite and delete. They are kept until it ends, for a rollback.

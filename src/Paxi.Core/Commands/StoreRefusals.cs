@@ -21,6 +21,12 @@ internal static partial class StoreRefusals
     /// <summary>The start of the line of a refusal because the result would exceed a page.</summary>
     public const string LargeResult = "a result has at most";
 
+    /// <summary>The start of the line of a refusal because a range has too many keys to delete.</summary>
+    public const string ManyDeleted = "a command deletes at most";
+
+    /// <summary>The start of the line of a refusal because a command compares, sorts or deletes too much.</summary>
+    public const string ManyVisited = "a command visits at most";
+
     /// <summary>Creates the exception that the store throws.</summary>
     public static InvalidCommandException Of(StoreFault fault, string line, long oldest = 0, long revision = 0) =>
         new(Reason(fault, line, oldest, revision));

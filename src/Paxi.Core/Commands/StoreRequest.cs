@@ -23,14 +23,18 @@ internal static class StoreRequest
     /// <summary>The error of release 0.2.0 for <see cref="Revisions.StoreCode.Large"/>.</summary>
     public static ReadOnlySpan<byte> UnknownLarge => "31 is not a command of the key-value store"u8;
 
+    /// <summary>The error of releases 0.2.0 and 0.3.0 for <see cref="Revisions.StoreCode.Extended"/>.</summary>
+    public static ReadOnlySpan<byte> UnknownExtended => "33 is not a command of the key-value store"u8;
+
     /// <summary>The error of a gate whose replica runs a custom state machine.</summary>
     public static ReadOnlySpan<byte> NoStore =>
         "the replicas run a state machine of their own, and this is a command of the key-value store"u8;
 
     private const byte First = 201;
 
-    /// <summary>A plain command needs the prefix only if it has a large key or value.</summary>
-    public static bool IsNeededBy(Command? command) => command is Store.StoreCommand || EntryLimits.IsLarge(command);
+    /// <summary>A plain command needs the prefix only if it exceeds <see cref="EntryLimits.Base"/>.</summary>
+    public static bool IsNeededBy(Command? command) =>
+        command is Store.StoreCommand || EntryLimits.NeededBy(command) != EntryLimits.Base;
 
     public static bool IsOne(ReadOnlySpan<byte> body) =>
         body is [First, ..] && body.Length > Mark.Length && body.StartsWith(Mark);

@@ -9,7 +9,7 @@ namespace Paxi.Actors.Revisions;
 /// <code>
 /// put         := 0 | 1 entry
 /// delete      := deleted, (1 entry)*, 0
-/// scan        := count, (1 entry)*, 0, more (0 | 1)
+/// scan        := count, (1 entry)*, 0, flags (more, has a binary key)
 /// scan-keys   := (1 key, 0 | 1 state)*, 0, 0 | 1 start of the rest, has key revisions (0 | 1)
 /// conditional := succeeded (0 | 1), what each operation of that branch gave
 /// changes     := count, (revision, key, 0 | 1 state, 0 | 1 previous state){count}, next revision, next index
@@ -45,9 +45,12 @@ internal ref struct StoreResultReader
 
     private StoreResult Result(StoreCommand command) => command switch
     {
-        Put => new PutResult(_reader.Bool() ? State(_reader.Text()) : null) { Revision = _revision },
+        Put => new PutResult(_reader.Bool() ? State(Key()) : null) { Revision = _revision },
         DeleteRange => new DeleteResult(Number(), Entries()) { Revision = _revision },
-        Scan => new ScanResult(Count: Number(), Entries: Entries(), HasMore: _reader.Bool()) { Revision = _revision },
+        Scan => new ScanResult(Count: Number(), Entries: Entries(), HasMore: (_reader.Byte(3) & 1) != 0)
+        {
+            Revision = _revision,
+        },
         ScanKeys scan =>
             new KeyPage(PageKeys(), _reader.Bool() ? scan.Range with { Start = _reader.Bytes().ToArray() } : null)
             { HasKeyRevisions = _reader.Bool() },
@@ -83,7 +86,7 @@ internal ref struct StoreResultReader
         var entries = new List<StoreEntry>();
         while (_reader.Bool())
         {
-            entries.Add(State(_reader.Text()));
+            entries.Add(State(Key()));
         }
 
         return entries;
@@ -94,7 +97,7 @@ internal ref struct StoreResultReader
         var keys = new List<PageKey>();
         while (_reader.Bool())
         {
-            var key = _reader.Text();
+            var key = Key();
             keys.Add(new PageKey(key, _reader.Bool() ? State(key) : null));
         }
 
@@ -106,7 +109,7 @@ internal ref struct StoreResultReader
         var changes = new KeyChange[_reader.Count()];
         for (var index = 0; index < changes.Length; index++)
         {
-            var (revision, key) = (Number(), _reader.Text());
+            var (revision, key) = (Number(), Key());
             changes[index] = new KeyChange(key, revision, Copied(key), Copied(key));
         }
 
@@ -128,7 +131,7 @@ internal ref struct StoreResultReader
         var keys = new string[_reader.Count()];
         for (var index = 0; index < keys.Length; index++)
         {
-            keys[index] = _reader.Text();
+            keys[index] = Key();
         }
 
         return keys;
@@ -144,6 +147,8 @@ internal ref struct StoreResultReader
 
         return numbers;
     }
+
+    private string Key() => KeyEncoding.GetString(_reader.Bytes().Span);
 
     private TimeSpan Time() => new(Number());
 

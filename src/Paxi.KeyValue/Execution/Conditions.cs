@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.KeyValue.Execution;
 
 namespace Paxi.Actors.Revisions;
 
@@ -44,7 +46,32 @@ internal static class Conditions
     /// Checks that no combination of branches puts a key twice, or both puts and deletes it. Deletes may overlap.
     /// </summary>
     /// <exception cref="InvalidCommandException">A key may be written twice.</exception>
-    public static void CheckWrites(Conditional conditional, MvccStore store) => Collect(conditional, store, []);
+    public static void CheckWrites(Conditional conditional, MvccStore store)
+    {
+        // Sessions store the error, so a transaction that earlier releases accept must name the key that they name.
+        if (CountOperations(conditional.Then) + CountOperations(conditional.Else) <= StoreLimits.Parts)
+        {
+            Collect(conditional, store, []);
+        }
+        else if (SortedWrites.FindDuplicate(conditional) is { } key)
+        {
+            throw Duplicate(key, store);
+        }
+    }
+
+    private static int CountOperations(IReadOnlyList<StoreOperation> branch)
+    {
+        var count = branch.Count;
+        for (var index = 0; index < branch.Count; index++)
+        {
+            count += branch[index] is Conditional inner ? CountOperations(inner.Then) + CountOperations(inner.Else) : 0;
+        }
+
+        return count;
+    }
+
+    private static InvalidCommandException Duplicate(ReadOnlySpan<byte> key, MvccStore store) =>
+        store.Refusal(StoreFault.DuplicateKey, $"a transaction would write the key {Shown(key)} twice");
 
     private static void Collect(StoreOperation operation, MvccStore store, List<Write> writes)
     {
@@ -92,16 +119,18 @@ internal static class Conditions
             var (put, other) = later.IsPut ? (later, earlier) : (earlier, later);
             if (put.IsPut && other.Range.Contains(put.Range.Start.Span))
             {
-                throw store.Refusal(StoreFault.DuplicateKey,
-                    $"a transaction would write the key {Shown(put.Range.Start.Span)} twice");
+                throw Duplicate(put.Range.Start.Span, store);
             }
         }
     }
 
     /// <summary>Formats a key for an error message: quoted, shortened and on one line.</summary>
-    public static string Shown(ReadOnlySpan<byte> key) =>
-        $"\"{Encoding.UTF8.GetString(key[..Math.Min(key.Length, 100)]).ReplaceLineEndings(" ")}"
-        + $"{(key.Length > 100 ? "…" : "")}\"";
+    public static string Shown(ReadOnlySpan<byte> key)
+    {
+        var head = key[..Math.Min(key.Length, 100)];
+        var text = Utf8.IsValid(key) ? Encoding.UTF8.GetString(head) : KeyEncoding.Show(KeyEncoding.GetString(head));
+        return $"\"{text.ReplaceLineEndings(" ")}{(key.Length > head.Length ? "…" : "")}\"";
+    }
 
     private static bool Holds(Condition condition, MvccStore store, WorkBudget budget)
     {

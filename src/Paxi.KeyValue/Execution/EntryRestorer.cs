@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
@@ -17,7 +16,7 @@ internal static class EntryRestorer
 
         var entries = restore.Entries
             .Where(entry => entry.Lease == 0 || store.Leases.Find(entry.Lease) >= 0)
-            .Select(static entry => (Key: Encoding.UTF8.GetBytes(entry.Key), Entry: entry))
+            .Select(static entry => (Key: KeyEncoding.GetBytes(entry.Key), Entry: entry))
             .ToList();
         CheckRoom(entries, store, maxBytes);
         store.Frozen.FailAll("a restore has replaced keys");

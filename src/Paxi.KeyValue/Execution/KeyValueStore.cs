@@ -36,7 +36,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public const int MaxValueBytes = KeyValueLimits.MaxValueBytes;
 
     /// <summary>
-    /// The maximum size of a key, in bytes of UTF-8. A key above <see cref="MaxKeyBytes"/> needs a protocol with a
+    /// The maximum size of a key, in bytes. A key above <see cref="MaxKeyBytes"/> needs a protocol with a
     /// total order, and release 0.3.0 or later on every voter.
     /// </summary>
     public const int MaxLargeKeyBytes = KeyValueLimits.MaxLargeKeyBytes;
@@ -126,7 +126,7 @@ public sealed partial class KeyValueStore : IBuiltInStore
     public void Execute(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
         var code = StoreBodies.CodeOf(command);
-        if (code == StoreCode.Large)
+        if (code is StoreCode.Large or StoreCode.Extended)
         {
             ExecuteLarge(command, result);
         }
@@ -226,10 +226,10 @@ public sealed partial class KeyValueStore : IBuiltInStore
 
     private void ExecuteLarge(ReadOnlySpan<byte> command, IBufferWriter<byte> result)
     {
-        var code = StoreBodies.CodeInLarge(command);
-        if (_hasNoOrder || code is not (StoreCode.None or StoreCode.Put or StoreCode.Conditional))
+        var (limits, code) = (EntryLimits.Of(command), StoreBodies.CodeInLarge(command));
+        if (_hasNoOrder || !limits.Wraps(code))
         {
-            throw StoreRefusals.Unknown(StoreCode.Large);
+            throw StoreRefusals.Unknown(limits.Wrapper);
         }
 
         if (_mvcc is null && code == StoreCode.None)
@@ -242,9 +242,10 @@ public sealed partial class KeyValueStore : IBuiltInStore
         }
 
         // Snapshots then record the level, so that an earlier release refuses them by their form.
-        if (Retention.Level < FeatureLevel.LargeEntries && !StoreBodies.IsReadOnly(command))
+        var level = StoreBodies.LevelOf(limits.Wrapper);
+        if (Retention.Level < level && !StoreBodies.IsReadOnly(command))
         {
-            Retention.Level = FeatureLevel.LargeEntries;
+            Retention.Level = level;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Text.Unicode;
 using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
@@ -16,6 +17,12 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     private readonly CreationIndexes _indexes = new(store);
     private long _sorted;
 
+    /// <summary>
+    /// Whether the page has a key that is not UTF-8. Clients up to 0.3.0 reject a page with this flag. They would
+    /// otherwise change the key, and skip or repeat keys when they continue after it.
+    /// </summary>
+    private bool _hasBinaryKey;
+
     /// <summary>The keys and changes that sorted scans have read. It is not part of the state.</summary>
     public long SortWork => _sorted + _indexes.Work;
 
@@ -24,10 +31,11 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
         var revision = RevisionOf(scan);
         var count = Count(scan.Range, revision);
         budget.Add(count);
+        _hasBinaryKey = false;
         var hasMore = !scan.CountOnly && count > 0
             && (scan.SortBy == EntryField.Key ? WriteByKey(scan, revision, count) : WriteSorted(scan, revision, count));
         budget.Result.Bool(false);
-        budget.Result.Bool(hasMore);
+        budget.Result.Byte((byte)((hasMore ? 1 : 0) | (_hasBinaryKey ? 2 : 0)));
     }
 
     /// <summary>Drops what was derived from the writes of a transaction that was rolled back.</summary>
@@ -151,10 +159,15 @@ internal sealed class RangeScanner(MvccStore store, WorkBudget budget)
     /// <summary>
     /// Adds an entry if it fits. The first entry must fit, because an empty page would look like an absent key.
     /// </summary>
-    private bool TryWrite(Scan scan, Found found, in KeyState state, long written) =>
-        (written == 0 || written != scan.Limit)
-            && (budget.TryAdd(found.KeyIn(store), scan.KeysOnly ? new KeyState(state.Facts, default) : state)
+    private bool TryWrite(Scan scan, Found found, in KeyState state, long written)
+    {
+        var key = found.KeyIn(store);
+        var isWritten = (written == 0 || written != scan.Limit)
+            && (budget.TryAdd(key, scan.KeysOnly ? new KeyState(state.Facts, default) : state)
                 || (written == 0 ? throw budget.TooLong() : false));
+        _hasBinaryKey |= isWritten && !Utf8.IsValid(key);
+        return isWritten;
+    }
 
     private void Remember(Scan scan, long revision, ReadOnlySpan<byte> last, long left)
     {

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
-using System.Text;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
@@ -154,7 +153,7 @@ internal sealed class StoreExecutor
 
     private void Put(Put put)
     {
-        var key = _key.AsSpan(0, Encoding.UTF8.GetBytes(put.Key, _key));
+        var key = _key.AsSpan(0, KeyEncoding.GetBytes(put.Key, _key));
         var number = _store.Keys.Find(key, out var versions);
         var before = _store.StateOf(number);
         if (number < 0 && (put.KeepsValue || put.KeepsLease))
@@ -218,12 +217,19 @@ internal sealed class StoreExecutor
     private void Delete(DeleteRange delete)
     {
         var count = RangeWalk.Count(_store.Keys, delete.Range);
-        if (count > StoreLimits.DeletedKeys)
+        if (delete.IsBulk)
+        {
+            _budget.DeleteInBulk(count);
+        }
+        else if (count <= StoreLimits.DeletedKeys)
+        {
+            _budget.Visit(StoreLimits.HeavyVisit * count);
+        }
+        else
         {
             throw TooMany(delete.Range, count);
         }
 
-        _budget.Visit(StoreLimits.HeavyVisit * count);
         _budget.Add(count);
         _deleted.Clear();
         for (var walk = new RangeWalk(_store, delete.Range, RangeWalk.Now); walk.TryNext(out var found);)
@@ -251,7 +257,7 @@ internal sealed class StoreExecutor
         var end = Conditions.Shown(found.KeyIn(_store));
         var advice = $"take longer prefixes, or first the keys before {end}";
         return _store.Refusal(StoreFault.TooLarge,
-            $"a command deletes at most {StoreLimits.DeletedKeys} keys, not {count}; {advice}");
+            $"{StoreRefusals.ManyDeleted} {StoreLimits.DeletedKeys} keys, not {count}; {advice}");
     }
 
     private void Compact(long revision)

@@ -8,13 +8,14 @@ namespace Paxi.Actors.Revisions;
 internal sealed class WorkBudget(MvccStore store)
 {
     private long _visited;
+    private long _deletedInBulk;
 
     /// <summary>The encoded result, without the revision that precedes it.</summary>
     public WireWriter Result { get; } = new();
 
     public void Begin()
     {
-        _visited = 0;
+        (_visited, _deletedInBulk) = (0, 0);
         Result.Clear();
     }
 
@@ -24,8 +25,20 @@ internal sealed class WorkBudget(MvccStore store)
         if ((_visited += keys) > StoreLimits.VisitedKeys)
         {
             const int Limit = StoreLimits.VisitedKeys;
+            const string Advice = "take a smaller range";
             throw store.Refusal(StoreFault.TooLarge,
-                $"a command visits at most {Limit} keys, a quarter to delete or sort by value; take a smaller range");
+                $"{StoreRefusals.ManyVisited} {Limit} keys, a quarter to delete or sort by value; {Advice}");
+        }
+    }
+
+    /// <exception cref="InvalidCommandException">The bulk deletes of the command have too many keys.</exception>
+    public void DeleteInBulk(long keys)
+    {
+        if ((_deletedInBulk += keys) > StoreLimits.BulkDeletedKeys)
+        {
+            const int Limit = StoreLimits.BulkDeletedKeys;
+            throw store.Refusal(StoreFault.TooLarge,
+                $"{StoreRefusals.ManyDeleted} {Limit} keys, not {_deletedInBulk}; take longer prefixes");
         }
     }
 

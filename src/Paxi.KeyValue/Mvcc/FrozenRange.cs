@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 
@@ -136,7 +135,7 @@ internal sealed class FrozenRange : IDisposable
             last = hasCurrent ? current.KeyIn(_store) : throw new IOException("a key of its revision is missing");
             if (current.StateIn(_store) is var state && state.Facts.Mod <= Revision)
             {
-                entries.Add(new FrozenEntry(Encoding.UTF8.GetString(last), state.Value.ToArray(), state.Facts.Lease));
+                entries.Add(new FrozenEntry(KeyEncoding.GetString(last), state.Value.ToArray(), state.Facts.Lease));
                 bytes -= last.Length + state.Value.Length;
             }
 
@@ -151,7 +150,7 @@ internal sealed class FrozenRange : IDisposable
     {
         var copy = _copies.Dequeue();
         CopiedBytes -= copy.Bytes;
-        return new FrozenEntry(Encoding.UTF8.GetString(copy.Key.Span), copy.Value, copy.Lease);
+        return new FrozenEntry(KeyEncoding.GetString(copy.Key.Span), copy.Value, copy.Lease);
     }
 
     private readonly record struct Copy(ObjectKey Key, byte[] Value, long Lease)

@@ -1,4 +1,3 @@
-using System.Text.Unicode;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Wire;
 
@@ -33,6 +32,8 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
     /// Once the number can change, the keys that are not trimmed yet have more versions, and must keep them.
     /// </summary>
     private int KeptVersions => _retention is null ? maxVersions : int.MaxValue;
+
+    private EntryLimits Limits => _retention?.Level >= FeatureLevel.Extended ? EntryLimits.Extended : EntryLimits.Large;
 
     protected override bool TryItem(PartReader reader)
     {
@@ -100,7 +101,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
         }
 
         reader.Position = start;
-        _mvcc = new MvccSnapshotReader(KeptVersions);
+        _mvcc = new MvccSnapshotReader(KeptVersions, Limits);
         return true;
     }
 
@@ -112,7 +113,7 @@ internal sealed class KeysTarget(int maxVersions, Action<StoredKeys, MvccStore?,
         }
 
         // No key is empty, so the first one is above the empty one as well.
-        if (key.SequenceCompareTo(_last < 0 ? default : _keys.KeyOf(_last)) <= 0 || !Utf8.IsValid(key))
+        if (key.SequenceCompareTo(_last < 0 ? default : _keys.KeyOf(_last)) <= 0 || !Limits.AllowsBytesOf(key))
         {
             throw new WireFormatException("a snapshot's keys are UTF-8 within the limit and ascend");
         }

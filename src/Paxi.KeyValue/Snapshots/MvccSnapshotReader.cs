@@ -1,11 +1,10 @@
-using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.Revisions;
 
 /// <summary>Reads the items of an <see cref="MvccSnapshot"/> that follow its mark.</summary>
-internal sealed class MvccSnapshotReader(int maxVersions)
+internal sealed class MvccSnapshotReader(int maxVersions, EntryLimits limits)
 {
     /// <summary>No revision or count comes near it, and sums of them cannot overflow.</summary>
     private const long MaxNumber = 1L << 59;
@@ -66,7 +65,7 @@ internal sealed class MvccSnapshotReader(int maxVersions)
         }
     }
 
-    private static bool IsKey(ReadOnlySpan<byte> key) => !key.IsEmpty && Utf8.IsValid(key);
+    private bool IsKey(ReadOnlySpan<byte> key) => !key.IsEmpty && limits.AllowsBytesOf(key);
 
     private static bool AreUpTo(in KeyFacts facts, long revision) =>
         facts.Create >= 1 && facts.Create <= facts.Mod && facts.Mod <= revision

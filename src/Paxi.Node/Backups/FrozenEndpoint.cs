@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Globalization;
-using System.Text;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Journal;
@@ -15,7 +14,8 @@ namespace Paxi.Node.Backups;
 /// <c>/_paxi/keys?from=state</c>: sends keys and values of one revision, which the header <c>Paxi-Revision</c> names.
 /// The body is a <see cref="JournalStream"/> with one record for each key.
 /// <code>
-/// query := from=state, start=HEX, end=HEX (a KeyRange), revision=N (the lowest), cluster=ID (optional)
+/// query := from=state, start=HEX, end=HEX (a KeyRange), revision=N (the lowest), cluster=ID (optional),
+///          extended=1 (needed for binary keys)
 /// table := 0 for a key in order | 1 for one that comes early
 /// key   := lease i64, key
 /// </code>
@@ -30,13 +30,13 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
     public static string Target(KeyRange range, long minRevision, string? cluster) =>
         $"/{KeysEndpoint.Path}?from=state&start={Convert.ToHexString(range.Start.Span)}"
         + $"&end={Convert.ToHexString(range.End.Span)}&revision={Answers.Number(minRevision)}"
-        + (cluster is null ? "" : $"&cluster={cluster}");
+        + $"&{KeysEndpoint.Extended}=1" + (cluster is null ? "" : $"&cluster={cluster}");
 
     /// <exception cref="IOException">The record is not of this endpoint.</exception>
     public static FrozenEntry EntryOf(JournalWrite record) => record.Key.Length <= sizeof(long)
         ? throw new IOException("its answer has a record without a key")
         : new FrozenEntry(
-            Encoding.UTF8.GetString(record.Key.Span[sizeof(long)..]), record.Value,
+            KeyEncoding.GetString(record.Key.Span[sizeof(long)..]), record.Value,
             BinaryPrimitives.ReadInt64LittleEndian(record.Key.Span));
 
     public async Task HandleAsync(HttpContext context, RestPath path)
@@ -57,7 +57,7 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
         }
         else if (!HttpMethods.IsHead(context.Request.Method))
         {
-            await SendAsync(context, range, revision);
+            await SendAsync(context, range, revision, path.Parameter(KeysEndpoint.Extended) is not null);
         }
     }
 
@@ -79,13 +79,13 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
 
     private static JournalWrite RecordOf(FrozenEntry entry, bool isInOrder)
     {
-        var key = new byte[sizeof(long) + Encoding.UTF8.GetByteCount(entry.Key)];
+        var key = new byte[sizeof(long) + KeyEncoding.GetByteCount(entry.Key)];
         BinaryPrimitives.WriteInt64LittleEndian(key, entry.Lease);
-        Encoding.UTF8.GetBytes(entry.Key, key.AsSpan(sizeof(long)));
+        KeyEncoding.GetBytes(entry.Key, key.AsSpan(sizeof(long)));
         return JournalWrite.Put(isInOrder ? (byte)0 : (byte)1, key, entry.Value);
     }
 
-    private async Task SendAsync(HttpContext context, KeyRange range, long minRevision)
+    private async Task SendAsync(HttpContext context, KeyRange range, long minRevision, bool isExtended)
     {
         var response = context.Response;
         string? problem = null;
@@ -93,6 +93,11 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
         {
             await foreach (var page in source(range, minRevision, context.RequestAborted))
             {
+                if (!isExtended && page.Entries.Any(static entry => KeyEncoding.IsBinary(entry.Key)))
+                {
+                    throw new IOException(KeysEndpoint.OutdatedReader);
+                }
+
                 if (!response.HasStarted)
                 {
                     response.ContentType = "application/octet-stream";

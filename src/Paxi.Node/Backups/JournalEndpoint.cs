@@ -2,6 +2,7 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
+using Paxi.Actors.Revisions;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Backups;
@@ -13,10 +14,12 @@ namespace Paxi.Node.Backups;
 internal sealed class JournalEndpoint(
     ActorSystem system, IActorRef replica, IJournalStore journal, JournalIdentity identity)
 {
-    public const string Target = $"/{KeysEndpoint.Path}?from=journal";
+    public const string Target = $"/{KeysEndpoint.Path}?from=journal&{KeysEndpoint.Extended}=1";
 
     /// <summary>The journal's format, its protocol and its settings, separated by spaces.</summary>
     public const string IdentityHeader = "Paxi-Journal";
+
+    private static readonly byte[] ExtendedWrapper = [(byte)StoreCode.Extended, .. StoreBodies.Signature];
 
     /// <summary>Each open reader keeps the database from deleting files.</summary>
     private int _isSending;
@@ -52,7 +55,8 @@ internal sealed class JournalEndpoint(
             context.Response.Headers[KeysEndpoint.ReplicaHeader] = identity.Replica.ToString();
             context.Response.Headers[IdentityHeader] =
                 $"{JournalIdentity.Format} {identity.Algorithm} {identity.Settings}";
-            JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context));
+            var isExtended = path.Parameter(KeysEndpoint.Extended) is not null;
+            JournalStream.WriteEnd(context.Response.BodyWriter, await SendAsync(reader, context, isExtended));
             await FlushAsync(context);
         }
         finally
@@ -63,7 +67,7 @@ internal sealed class JournalEndpoint(
     }
 
     /// <returns>Why not all records were sent; null if they were.</returns>
-    private async Task<string?> SendAsync(IActorRef reader, HttpContext context)
+    private async Task<string?> SendAsync(IActorRef reader, HttpContext context, bool isExtended)
     {
         try
         {
@@ -71,6 +75,11 @@ internal sealed class JournalEndpoint(
             while (true)
             {
                 var page = await AskAsync<JournalReaderActor.Page>(reader, new JournalReaderActor.NextPage(), context);
+                if (!isExtended && page.Records.Any(static record => record.Value.Span.IndexOf(ExtendedWrapper) >= 0))
+                {
+                    return KeysEndpoint.OutdatedReader;
+                }
+
                 if (page.Records.Count == 0)
                 {
                     return page.Damage;

@@ -26,6 +26,14 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
     /// <summary>The epoch's number and the deployment: only answers with the same one count together.</summary>
     public const string EpochHeader = "Paxi-Epoch";
 
+    /// <summary>
+    /// The query parameter with which a reader says that it supports feature level 4. A program up to release 0.3.0
+    /// would silently change binary keys, and skip the commands of that level in a journal.
+    /// </summary>
+    public const string Extended = "extended";
+
+    public const string OutdatedReader = "the store has binary keys or other data of feature level 4; use a newer paxi";
+
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private const int FlushBytes = 256 << 10;

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Node.Common;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
@@ -89,7 +90,7 @@ internal sealed class CommonOptions(string? timeoutHelp = null)
     private static void PrintJson(CliContext context, string verb, string key, Reply reply, string valueName, bool hasSlots) => JsonLine.Print(context.Out, json =>
     {
         var isDone = reply.Outcome == Outcome.Done;
-        json.WriteString("key", key);
+        json.WriteKey("key", key);
         json.WriteString("outcome", reply.Outcome switch { Outcome.Done => "done", Outcome.Failed => "failed", _ => "unknown" });
         json.WriteString("error", reply.Error);
         if (reply.IsValueKnown)

@@ -1,10 +1,11 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Globalization;
-using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Commands;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
+using Paxi.Node.Common;
 using Paxi.TestKit.Simulation;
 
 namespace Paxi.Node.Cli;
@@ -25,9 +26,16 @@ internal static class Inputs
         CustomParser = static result =>
         {
             var key = result.Tokens[0].Value;
-            var bytes = Encoding.UTF8.GetByteCount(key);
-            var isPrefix = result.Parent is CommandResult verb && verb.Children.Any(static given => given is OptionResult { Option.Name: "--prefix", Implicit: false });
-            if (bytes > KeyValueStore.MaxLargeKeyBytes || (bytes == 0 && !isPrefix))
+            key = IsGivenWith(result, "--escaped") ? KeyText.Unescape(key) : key;
+            if (key is null)
+            {
+                result.AddError(@"KEY has an invalid escape; write \\ for a backslash, and \udc80 to \udcff only "
+                    + "for bytes that are not UTF-8");
+                return "";
+            }
+
+            var bytes = KeyEncoding.GetByteCount(key);
+            if (bytes > KeyValueStore.MaxLargeKeyBytes || (bytes == 0 && !IsGivenWith(result, "--prefix")))
             {
                 result.AddError(
                     $"KEY must be 1 to {KeyValueStore.MaxLargeKeyBytes} bytes of UTF-8; this one has {bytes}");
@@ -35,6 +43,12 @@ internal static class Inputs
 
             return key;
         },
+    };
+
+    public static Option<bool> Escaped() => new("--escaped")
+    {
+        Description = @"KEY has JSON escapes; \udcff is the byte 0xFF",
+        Arity = ArgumentArity.Zero,
     };
 
     public static Argument<string> Text(string name, string help) => new(name) { Description = help };
@@ -251,4 +265,7 @@ internal static class Inputs
     private static bool TryDouble(string text, double least, double most, out double value) =>
         double.TryParse(text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out value) &&
         value >= least && value <= most;
+
+    private static bool IsGivenWith(ArgumentResult argument, string option) => argument.Parent is CommandResult verb
+        && verb.Children.Any(child => child is OptionResult { Implicit: false } given && given.Option.Name == option);
 }

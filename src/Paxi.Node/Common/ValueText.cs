@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Cli;
 
@@ -49,9 +50,10 @@ internal static class ValueText
                 CultureInfo.InvariantCulture, $"{text.AsSpan(0, Math.Min(most, text.Length))}… ({bytes.Length} bytes)");
     }
 
-    /// <inheritdoc cref="Show(ReadOnlySpan{byte})"/>
+    /// <summary>The same for a string. A binary key appears as in JSON, with escapes like <c>\udcff</c>.</summary>
     public static string Escape(string text)
     {
+        text = KeyEncoding.Show(text);
         if (!text.Any(NeedsEscape))
         {
             return text;

@@ -49,6 +49,8 @@ internal sealed class Backend(
     /// <summary>The limit for the keys and values of one response.</summary>
     public required long MaxResponseBytes { get; init; }
 
+    public int MaxTransactionOperations { get; } = deployment.Settings.Section.GetInt("etcd-max-txn-ops");
+
     public HealthProbe Probe { get; } = new(access);
 
     public BrowserGuard Browsers => BrowserGuard.Of(deployment.Settings);
@@ -125,7 +127,8 @@ internal sealed class Backend(
     /// Ends by the call's deadline at the latest. Not by its cancellation, which would cost each call a source of its own.
     /// </summary>
     /// <param name="call">Null for a command that serves many.</param>
-    public Task<Reply> SendAsync(Command command, ServerCallContext? call) => client.SendAsync(Until(command, call), _givingUp.Token);
+    public async Task<Reply> SendAsync(Command command, ServerCallContext? call) =>
+        await RetryInBulkAsync(command, await client.SendAsync(Until(command, call), _givingUp.Token), call);
 
     /// <summary>For a call that is answered right after it: in the turn of the client actor, where the response is soon made.</summary>
     public async ValueTask<Reply> SendLastAsync(Command command, ServerCallContext call)
@@ -134,6 +137,7 @@ internal sealed class Backend(
         if (reply.Outcome != Outcome.Done || Entries(reply.Store) > MaxInlineEntries)
         {
             await Task.Yield();
+            return await RetryInBulkAsync(command, reply, call);
         }
 
         return reply;
@@ -203,6 +207,11 @@ internal sealed class Backend(
         _stopping.Dispose();
         _givingUp.Dispose();
     }
+
+    private ValueTask<Reply> RetryInBulkAsync(Command command, Reply reply, ServerCallContext? call) =>
+        BulkDeletes.Replace(command, reply) is { } bulk
+            ? new(client.SendAsync(Until(bulk, call), _givingUp.Token))
+            : new(reply);
 
     private static int Entries(StoreResult? result) => result switch
     {

@@ -65,7 +65,7 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
 
     public override async Task<TxnResponse> Txn(TxnRequest request, ServerCallContext context)
     {
-        var transaction = Requests.Of(request);
+        var transaction = Requests.Of(request, backend.MaxTransactionOperations);
         var writes = Requests.Writes(transaction);
         guard.Require(context, writes ? Rights.Write : Rights.None);
         if (backend.HasKeyLogs && Actors.Revisions.SingleKeys.Of(transaction) is null)

@@ -1,4 +1,3 @@
-using System.Text.Unicode;
 using Google.Protobuf;
 using Grpc.Core;
 using Paxi.Actors.StateMachines;
@@ -12,9 +11,6 @@ namespace Paxi.Node.Etcd;
 /// </summary>
 internal static class Requests
 {
-    /// <summary>Of each list of a transaction; a nested one has what its parent's longest list leaves.</summary>
-    private const int MaxOperations = 128;
-
     private const int MaxKeyBytes = KeyValueStore.MaxLargeKeyBytes;
 
     public static Scan Of(RangeRequest request) => new(Range(request.Key, request.RangeEnd))
@@ -53,7 +49,8 @@ internal static class Requests
     public static DeleteRange Of(DeleteRangeRequest request) =>
         new(Range(request.Key, request.RangeEnd)) { WantsPrevious = request.PrevKv };
 
-    public static Conditional Of(TxnRequest request, int room = MaxOperations)
+    /// <param name="room">The limit of each list. A nested transaction gets what the longest list leaves.</param>
+    public static Conditional Of(TxnRequest request, int room)
     {
         var left = room - Math.Max(request.Compare.Count, Math.Max(request.Success.Count, request.Failure.Count));
         return left < 0 ? throw Errors.TooManyOperations : new Conditional(
@@ -69,29 +66,27 @@ internal static class Requests
     /// <summary>A key that is to be written.</summary>
     public static string Key(ByteString key) =>
         key.IsEmpty ? throw Errors.EmptyKey
-        : key.Length <= MaxKeyBytes && Utf8.IsValid(key.Span) ? key.ToStringUtf8()
-        : throw Errors.Invalid($"paxi: a key has 1 to {MaxKeyBytes} bytes of UTF-8; "
-            + (key.Length > MaxKeyBytes ? $"this one has {key.Length}" : "this one is not UTF-8"));
+        : key.Length <= MaxKeyBytes ? KeyEncoding.GetString(key.Span)
+        : throw Errors.Invalid($"paxi: {EntryLimits.Extended.KeyError(key.Length)}");
 
     public static ReadOnlyMemory<byte> Value(ByteString value) =>
         value.Length <= KeyValueStore.MaxLargeValueBytes ? value.Memory : throw Errors.RequestTooLarge;
 
-    public static KeyRange Range(ByteString key, ByteString end) =>
-        key.IsEmpty ? throw Errors.EmptyKey : new(Bound(key, isSingle: end.IsEmpty), Bound(end, isSingle: false));
-
-    /// <summary>Replaces a bound that is longer than any key by a shorter one that selects the same keys.</summary>
-    private static ReadOnlyMemory<byte> Bound(ByteString bound, bool isSingle)
+    /// <summary>A bound that is longer than any key is replaced by a shorter one that selects the same keys.</summary>
+    public static KeyRange Range(ByteString key, ByteString end)
     {
-        if (bound.Length <= MaxKeyBytes)
+        if (key.IsEmpty)
         {
-            return bound.Memory;
+            throw Errors.EmptyKey;
         }
 
-        // No key contains the byte 255, because keys are UTF-8.
-        var shorter = bound.Span[..MaxKeyBytes].ToArray();
-        shorter[^1] = isSingle ? byte.MaxValue : byte.CreateSaturating(shorter[^1] + 1);
-        return shorter;
+        var start = Bound(key);
+        var selectsNothing = key.Length > MaxKeyBytes && (end.IsEmpty || start.Span is [0]);
+        return selectsNothing ? new(key.Memory[..MaxKeyBytes], key.Memory[..MaxKeyBytes]) : new(start, Bound(end));
     }
+
+    private static ReadOnlyMemory<byte> Bound(ByteString bound) =>
+        bound.Length <= MaxKeyBytes ? bound.Memory : KeyRange.EndOfPrefix(bound.Span[..MaxKeyBytes]);
 
     private static StoreOperation Of(RequestOp operation, int room) => operation.RequestCase switch
     {

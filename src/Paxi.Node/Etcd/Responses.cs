@@ -1,4 +1,3 @@
-using System.Text;
 using Google.Protobuf;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
@@ -8,7 +7,7 @@ namespace Paxi.Node.Etcd;
 /// <summary>From results of the store to responses of etcd. Values are not copied: nobody changes those of a result.</summary>
 internal static class Responses
 {
-    public static ByteString Bytes(string key) => UnsafeByteOperations.UnsafeWrap(Encoding.UTF8.GetBytes(key));
+    public static ByteString Bytes(string key) => UnsafeByteOperations.UnsafeWrap(KeyEncoding.GetBytes(key));
 
     public static Messages.KeyValue Of(StoreEntry entry) => new()
     {

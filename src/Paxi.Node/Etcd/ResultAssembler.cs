@@ -1,4 +1,3 @@
-using System.Text;
 using Grpc.Core;
 using Paxi.Actors.Store;
 
@@ -72,7 +71,7 @@ internal sealed class ResultAssembler(
             _ => By(KeyOf, ByBytes),
         }).ThenBy(KeyOf, ByBytes);
 
-        static ReadOnlyMemory<byte> KeyOf(StoreEntry entry) => Encoding.UTF8.GetBytes(entry.Key);
+        static ReadOnlyMemory<byte> KeyOf(StoreEntry entry) => KeyEncoding.GetBytes(entry.Key);
 
         IOrderedEnumerable<StoreEntry> By<T>(Func<StoreEntry, T> field, IComparer<T>? order = null) =>
             scan.Descending ? entries.OrderByDescending(field, order) : entries.OrderBy(field, order);
@@ -97,7 +96,7 @@ internal sealed class ResultAssembler(
             KeysOnly = scan.KeysOnly && scan.SortBy != EntryField.Value,
         };
         var (entries, _) = await FollowAsync(all);
-        entries.RemoveAll(entry => Encoding.UTF8.GetBytes(entry.Key) is var key
+        entries.RemoveAll(entry => KeyEncoding.GetBytes(entry.Key) is var key
             && written.Exists(write => write.Range.Contains(key)));
         foreach (var (key, _) in written.Where(write => write.IsPut && scan.Range.Contains(write.Range.Start.Span)))
         {

@@ -1,4 +1,3 @@
-using System.Text;
 using Grpc.Core;
 using Paxi.Actors.Store;
 
@@ -30,7 +29,7 @@ internal static class ScanPages
             scan = scan with
             {
                 Range = scan.Descending
-                    ? scan.Range with { End = Encoding.UTF8.GetBytes(last) }
+                    ? scan.Range with { End = KeyEncoding.GetBytes(last) }
                     : scan.Range.After(last),
                 Limit = scan.Limit == 0 ? 0 : scan.Limit - page.Entries.Count,
             };

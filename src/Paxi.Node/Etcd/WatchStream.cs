@@ -117,7 +117,7 @@ internal sealed class WatchStream(
             : await _revisions.ReadAsync(_end.Token);
         var response = new WatchResponse { Header = backend.Header(now), Created = true };
         var refusal = request.StartRevision < 0 ? Errors.Compacted.Status.Detail
-            : range is { IsSingle: false, IsEndless: false }
+            : request.RangeEnd.Span is not ([] or [0])
                 && request.Key.Span.SequenceCompareTo(request.RangeEnd.Span) >= 0
                 ? "mvcc: watcher range is empty"
             : request.WatchId != 0 && _watchers.ContainsKey(request.WatchId) ? "mvcc: duplicate watch ID provided on the WatchStream"

@@ -5,7 +5,7 @@ namespace Paxi.Node.Export;
 /// <code>
 /// {"paxi_export":1,"revision":7}
 /// {"key":"a","value":"text"}
-/// {"key":"b","value_base64":"/w==","lease":"1f"}
+/// {"key_base64":"Yv0=","value_base64":"/w==","lease":"1f"}
 /// {"end":true,"count":2}
 /// </code>
 /// A sealed one says <c>"checksum":"sha256"</c> in its first line; its writer appends <see cref="Padding"/> and the hash of all before.

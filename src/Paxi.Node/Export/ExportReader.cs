@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Export;
 
@@ -94,29 +95,22 @@ internal sealed class ExportReader(Stream source)
     /// <returns>Null for the last line.</returns>
     private static ExportedKey? ReadEntry(JsonElement line, long before)
     {
-        if (Find(line, "key") is null && Find(line, "end") is not null)
+        if ((Find(line, "key") ?? Find(line, "key_base64")) is null && Find(line, "end") is not null)
         {
             return Number(line, "count") is var count && count == before
                 ? null
                 : throw new FormatException($"\"count\" is {count}, but the number of keys in the file is {before}");
         }
 
-        var key = Text(line, "key");
-        var value = Find(line, "value_base64") is null ? Encoding.UTF8.GetBytes(Text(line, "value")) : Base64(line);
-        if (Find(line, "value_base64") is not null && Find(line, "value") is not null
-            && !value.AsSpan().SequenceEqual(Encoding.UTF8.GetBytes(Text(line, "value"))))
-        {
-            throw new FormatException("\"value\" and \"value_base64\" differ; remove one of them");
-        }
-
-        if (Encoding.UTF8.GetByteCount(key) is var length and (0 or > KeyValueStore.MaxLargeKeyBytes))
+        var (key, value) = (Bytes(line, "key", "key_base64"), Bytes(line, "value", "value_base64"));
+        if (key.Length is 0 or > KeyValueStore.MaxLargeKeyBytes)
         {
             throw new FormatException(
-                $"a key has 1 to {KeyValueStore.MaxLargeKeyBytes} bytes, and this one has {length}");
+                $"a key has 1 to {KeyValueStore.MaxLargeKeyBytes} bytes, and this one has {key.Length}");
         }
 
         return value.Length <= KeyValueStore.MaxLargeValueBytes
-            ? new ExportedKey(key, value, IsLeased(line))
+            ? new ExportedKey(KeyEncoding.GetString(key), value, IsLeased(line))
             : throw new FormatException(
                 $"a value has at most {KeyValueStore.MaxLargeValueBytes} bytes, and this one has {value.Length}");
     }
@@ -129,16 +123,29 @@ internal sealed class ExportReader(Stream source)
         _ => Text(line, "lease").AsSpan().ContainsAnyExcept('0'),
     };
 
-    private static byte[] Base64(JsonElement line)
+    private static byte[] Bytes(JsonElement line, string textName, string base64Name)
     {
-        var text = Text(line, "value_base64");
+        if (Find(line, base64Name) is null)
+        {
+            return Encoding.UTF8.GetBytes(Text(line, textName));
+        }
+
+        var bytes = Base64(line, base64Name);
+        return Find(line, textName) is null || bytes.SequenceEqual(Encoding.UTF8.GetBytes(Text(line, textName)))
+            ? bytes
+            : throw new FormatException($"\"{textName}\" and \"{base64Name}\" differ; remove one of them");
+    }
+
+    private static byte[] Base64(JsonElement line, string name)
+    {
+        var text = Text(line, name);
         try
         {
             return Convert.FromBase64String(text);
         }
         catch (FormatException fault)
         {
-            throw new FormatException("\"value_base64\" is not Base64 with the standard alphabet and padding", fault);
+            throw new FormatException($"\"{name}\" is not Base64 with the standard alphabet and padding", fault);
         }
     }
 

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Export;
 
@@ -38,7 +39,16 @@ internal sealed class ExportWriter
     {
         Line(json =>
         {
-            json.WriteString("key", key);
+            // Tools such as jq would silently replace the unpaired surrogates of a binary key.
+            if (KeyEncoding.IsBinary(key))
+            {
+                json.WriteBase64String("key_base64", KeyEncoding.GetBytes(key));
+            }
+            else
+            {
+                json.WriteString("key", key);
+            }
+
             if (Utf8.IsValid(value.Span))
             {
                 json.WriteString("value", value.Span);

@@ -1,17 +1,16 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Rest;
 
 /// <summary>
 /// Parses a request's raw target. The path is decoded here because the server would keep <c>%2F</c> and collapse
-/// <c>..</c>. A key may be any UTF-8 text, and is everything after the first slash.
+/// <c>..</c>. A key may be any bytes, and is everything after the first slash.
 /// </summary>
 internal readonly record struct RestPath(string Segment, string Query)
 {
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
-
-    /// <summary>False when the path is not the percent-encoding of UTF-8 text.</summary>
+    /// <summary>False when the percent-encoding of the path is malformed.</summary>
     public static bool TryParse(string rawTarget, out RestPath path)
     {
         path = default;
@@ -34,8 +33,8 @@ internal readonly record struct RestPath(string Segment, string Query)
     }
 
     /// <summary>
-    /// The decoded value of a query parameter, with <c>+</c> as a space as in a form; null if it is missing or is not
-    /// valid text.
+    /// The decoded value of a query parameter, with <c>+</c> as a space as in a form; null if it is missing or
+    /// malformed.
     /// </summary>
     public string? Parameter(string name)
     {
@@ -111,14 +110,7 @@ internal readonly record struct RestPath(string Segment, string Query)
             }
         }
 
-        try
-        {
-            text = Strict.GetString(bytes, 0, length);
-            return true;
-        }
-        catch (DecoderFallbackException)
-        {
-            return false;
-        }
+        text = KeyEncoding.GetString(bytes.AsSpan(0, length));
+        return true;
     }
 }

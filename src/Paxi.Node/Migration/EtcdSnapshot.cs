@@ -1,14 +1,14 @@
 using System.Buffers.Binary;
 using System.Text;
-using System.Text.Unicode;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Node.Cli;
 
 namespace Paxi.Node.Migration;
 
 /// <summary>
-/// The current keys and the leases in a database of etcd 3.4 to 3.6. It keeps the names of the keys in memory, and
+/// The current keys and the leases in a database of etcd 3.4 to 3.7. It keeps the names of the keys in memory, and
 /// reads their values from the file when they are needed.
 /// </summary>
 /// <remarks>
@@ -79,17 +79,17 @@ internal sealed class EtcdSnapshot
         var record = EtcdRecord.Parse(_file.Read(place.Offset, place.Length));
         return record.Mod == place.Mod
             ? new StoreEntry(
-                record.Key.ToStringUtf8(), record.Value.Memory, record.Create, record.Mod, record.Version, lease)
+                KeyEncoding.GetString(record.Key.Span), record.Value.Memory, record.Create, record.Mod, record.Version,
+                lease)
             : throw new InvalidDataException("it has changed");
     });
 
-    private static string Shown(ObjectKey key) => "'" + string.Concat(key.Bytes.Take(ShownKeyBytes).Select(
-        static next => next is >= 0x20 and < 0x7F ? $"{(char)next}" : $"%{next:X2}"))
+    private static string Shown(ObjectKey key) =>
+        $"'{ValueText.Escape(KeyEncoding.GetString(key.Span[..Math.Min(key.Length, ShownKeyBytes)]))}"
         + (key.Length > ShownKeyBytes ? "...'" : "'");
 
     private static string? Excess(ObjectKey key, Place place) =>
         key.Length > RestoreEntries.MaxKeyBytes ? $"has {key.Length} bytes (at most {RestoreEntries.MaxKeyBytes})"
-        : !Utf8.IsValid(key.Span) ? "is not UTF-8"
         : place.ValueBytes > RestoreEntries.MaxValueBytes
             ? $"has a value of {place.ValueBytes} bytes (at most {RestoreEntries.MaxValueBytes})"
             : null;
@@ -101,9 +101,9 @@ internal sealed class EtcdSnapshot
     {
         var text = Entries("cluster").FirstOrDefault(static entry => entry.Key.Span.SequenceEqual("clusterVersion"u8));
         if (Version.TryParse(Encoding.ASCII.GetString(text.Value.Span), out var version)
-            && version >= new Version(3, 7))
+            && version >= new Version(3, 8))
         {
-            throw new InvalidDataException($"it is a database of etcd {version.ToString(2)}, and only those up to 3.6 "
+            throw new InvalidDataException($"it is a database of etcd {version.ToString(2)}, and only those up to 3.7 "
                 + "are read; downgrade etcd first, or copy the keys with etcdctl make-mirror");
         }
     }

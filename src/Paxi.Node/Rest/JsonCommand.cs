@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using Paxi.Actors.Clients;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Rest;
 
@@ -56,7 +57,7 @@ internal static class JsonCommand
     /// <summary>A key is text, or a number, which stands for its digits.</summary>
     private static string? Key(JsonElement value) => value.ValueKind switch
     {
-        JsonValueKind.String => value.GetString(),
+        JsonValueKind.String => KeyText.Unescape(value.GetRawText().AsSpan()[1..^1]),
         JsonValueKind.Number => value.GetRawText(),
         _ => null,
     };

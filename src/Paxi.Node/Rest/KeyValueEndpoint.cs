@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Clients;
@@ -49,7 +48,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     public Task HandleAsync(HttpContext context, RestPath path)
     {
         var key = path.Segment;
-        if (!HasKeyLength(key))
+        if (!IsValidKey(key))
         {
             return RefuseKeyAsync(context, key);
         }
@@ -96,7 +95,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         {
             await guard.DenyAsync(context, user, right);
         }
-        else if (!HasKeyLength(command.Key))
+        else if (!IsValidKey(command.Key))
         {
             await RefuseKeyAsync(context, command.Key);
         }
@@ -111,11 +110,14 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     }
 
     /// <summary>Without counting the bytes of a key that cannot be too long.</summary>
-    private bool HasKeyLength(string key) =>
-        key.Length > 0 && (key.Length <= Limits.KeyBytes / 3 || Encoding.UTF8.GetByteCount(key) <= Limits.KeyBytes);
+    private bool IsValidKey(string key) =>
+        key.Length > 0 && (key.Length <= Limits.KeyBytes / 3 || KeyEncoding.GetByteCount(key) <= Limits.KeyBytes)
+        && (Limits.IsExtended || !KeyEncoding.IsBinary(key));
 
     private Task RefuseKeyAsync(HttpContext context, string key) =>
-        Answers.TextAsync(context, StatusCodes.Status400BadRequest, Limits.KeyError(Encoding.UTF8.GetByteCount(key)));
+        Answers.TextAsync(context, StatusCodes.Status400BadRequest, !Limits.IsExtended && KeyEncoding.IsBinary(key)
+            ? "the protocol has no total order, so a key must be UTF-8"
+            : Limits.KeyError(KeyEncoding.GetByteCount(key)));
 
     private static Task RefuseLengthAsync(HttpContext context, string what, int limit, long? length) => Answers.TextAsync(
         context, StatusCodes.Status413PayloadTooLarge, $"{what} has at most {limit} bytes{(length is null ? "" : $"; this one has {length}")}");

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 
 namespace Paxi.Node.Rest;
 
@@ -23,7 +24,7 @@ internal sealed class OwnerEndpoint(ReplicaAccess access)
 
         var key = path.Parameter("key");
         var length = System.Text.Encoding.UTF8.GetByteCount(key ?? "");
-        if (length is 0 or > KeyValueStore.MaxKeyBytes)
+        if (length is 0 or > KeyValueStore.MaxKeyBytes || KeyEncoding.IsBinary(key))
         {
             await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
                 $"use /owner?key=K with a key of 1 to {KeyValueStore.MaxKeyBytes} bytes in percent-encoded UTF-8");

@@ -30,7 +30,7 @@ internal sealed class RestHandler(
         new KeyValueEndpoint(client, settings.ReadMode, ClusterOrder.HasSlots(settings.Algorithm))
         {
             Offered = KnownProtocols.Find(settings.Algorithm).Promises.ReadModes,
-            Limits = KnownProtocols.Find(settings.Algorithm).Promises.OneLog ? EntryLimits.Large : EntryLimits.Base,
+            Limits = KnownProtocols.Find(settings.Algorithm).Promises.OneLog ? EntryLimits.Extended : EntryLimits.Base,
         },
         new AdminEndpoint(access, local),
         new MembersEndpoint(access, MemberChanges.Read(settings.Section)),
@@ -87,7 +87,7 @@ internal sealed class RestHandler(
             }
 
             return Answers.TextAsync(
-                context, StatusCodes.Status400BadRequest, "the path must be / and a key in percent-encoded UTF-8");
+                context, StatusCodes.Status400BadRequest, "the path must be / and a percent-encoded key");
         }
 
         var route = (Page is null ? null : PageEndpoint.RouteOf(context.Request, path)) ?? Routes.Of(path);

@@ -156,6 +156,7 @@ internal sealed partial class SettingKind
         ["grid.fz"] = (0, Quorums.VoteSet.MaxMembers - 1),
         ["grid.fn"] = (-1, Quorums.VoteSet.MaxMembers - 1),
         ["groups"] = (0, 64),
+        ["etcd-max-txn-ops"] = (1, Revisions.StoreLimits.ExtendedParts),
         ["group-size"] = (0, Quorums.VoteSet.MaxMembers),
         ["lease.max-drift"] = (0, 500_000),
         ["store.revision-floor"] = (0, 1L << 58),

@@ -227,7 +227,7 @@ internal sealed partial class ClientFilter(
     /// </summary>
     private static bool IsAdministrative(ReadOnlyMemory<byte> body) =>
         StoreRequest.IsOne(body.Span)
-            && StoreBodies.IsAdministrative(StoreBodies.CodeOf(StoreRequest.CommandOf(body).Span));
+            && StoreBodies.IsAdministrative(StoreBodies.InnerCodeOf(StoreRequest.CommandOf(body).Span));
 
     private bool MayAny() => Rights != Rights.None || May(Rights.Read);
 

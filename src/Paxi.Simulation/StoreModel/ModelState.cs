@@ -13,7 +13,7 @@ internal sealed record ModelState
     public static readonly Comparer<string> KeyOrder = Comparer<string>.Create(static (left, right) =>
         Ascii.IsValid(left) || Ascii.IsValid(right)
             ? string.CompareOrdinal(left, right)
-            : Encoding.UTF8.GetBytes(left).AsSpan().SequenceCompareTo(Encoding.UTF8.GetBytes(right)));
+            : KeyEncoding.GetBytes(left).AsSpan().SequenceCompareTo(KeyEncoding.GetBytes(right)));
 
     public ImmutableSortedDictionary<string, StoreEntry> Keys { get; init; } =
         ImmutableSortedDictionary.Create<string, StoreEntry>(KeyOrder);

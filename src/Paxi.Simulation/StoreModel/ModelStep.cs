@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
-using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
 
@@ -54,7 +53,7 @@ internal sealed class ModelStep
 
     private static bool IsIn(KeyRange range, string key)
     {
-        ReadOnlySpan<byte> bytes = Encoding.UTF8.GetBytes(key);
+        ReadOnlySpan<byte> bytes = KeyEncoding.GetBytes(key);
         var fromStart = bytes.SequenceCompareTo(range.Start.Span);
         return range.End.IsEmpty
             ? fromStart == 0

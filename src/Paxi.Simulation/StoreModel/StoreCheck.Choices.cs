@@ -1,4 +1,3 @@
-using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
@@ -46,7 +45,7 @@ internal sealed partial class StoreCheck
         };
 
     private static long Bytes(KeyChange change) =>
-        ChangeBytes + Encoding.UTF8.GetByteCount(change.Key) + (change.Entry?.Value.Length ?? 0)
+        ChangeBytes + KeyEncoding.GetByteCount(change.Key) + (change.Entry?.Value.Length ?? 0)
         + (change.Previous?.Value.Length ?? 0);
 
     private long ChosenId()

@@ -103,7 +103,7 @@ internal static class BackupSubcommands
                 + "A lock that is held or has been used since is not changed.",
                 "If the protocol has a total order, new revisions and fencing tokens are higher than those of "
                 + "the old cluster, and every running watch fails.",
-                "A snapshot or db file of etcd 3.4 to 3.6 is an exception: its revisions and leases are restored.",
+                "A snapshot or db file of etcd 3.4 to 3.7 is an exception: its revisions and leases are restored.",
                 "Exit status: 0 success, 1 failed or the cluster already has keys, 2 the file is truncated or damaged, "
                 + "3 unknown whether the last keys were written.",
             ],

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli;
 
@@ -37,6 +38,7 @@ internal static class HistorySubcommands
             ],
         };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         foreach (var option in (Option[])[id, config, json])
         {
             verb.Add(option);
@@ -79,6 +81,7 @@ internal static class HistorySubcommands
             ],
         };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         verb.Add(config);
         verb.Add(json);
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
@@ -147,7 +150,7 @@ internal static class HistorySubcommands
         return ClusterStatus.Combine("", [replica], [answer]).Replicas[0].Executed;
     }
 
-    private static string PathOf(string key) => $"/history?key={Uri.EscapeDataString(key)}";
+    private static string PathOf(string key) => $"/history?key={KeyText.ForUrl(key)}";
 
     private static bool TryRead(
         RestAnswer answer, out ImmutableArray<ReadOnlyMemory<byte>> versions, out string problem)
@@ -178,7 +181,7 @@ internal static class HistorySubcommands
         {
             JsonLine.Print(context.Out, writer =>
             {
-                writer.WriteString("key", key);
+                writer.WriteKey("key", key);
                 writer.WriteString("replica", replica.ToString());
                 ConsensusScreen.WriteVersions(writer, versions);
             });

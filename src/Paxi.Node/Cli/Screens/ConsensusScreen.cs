@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli;
 
@@ -46,7 +47,7 @@ internal static class ConsensusScreen
         CliContext context, string key, ImmutableArray<ComparedVersions> compared, ImmutableArray<RestAnswer> silent) =>
         JsonLine.Print(context.Out, json =>
         {
-            json.WriteString("key", key);
+            json.WriteKey("key", key);
             json.WriteString("verdict", Name(VersionComparison.Verdict(compared)));
             json.WriteStartArray("replicas");
             foreach (var one in compared)

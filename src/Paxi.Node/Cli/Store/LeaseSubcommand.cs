@@ -4,6 +4,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Coordination;
 
@@ -68,7 +69,7 @@ internal static class LeaseSubcommand
         var lease = LeaseText.Show(timeToLive is null ? put.Lease : Math.Abs(put.Lease));
         return call.Done(timeToLive is null ? "ok" : $"ok, lease {lease}", json =>
         {
-            json.WriteString("key", put.Key);
+            json.WriteKey("key", put.Key);
             json.WriteNumber("revision", result.Revision);
             json.WriteString("lease", lease);
         });
@@ -200,7 +201,7 @@ internal static class LeaseSubcommand
         json.WriteStartArray(name);
         foreach (var text in texts)
         {
-            json.WriteStringValue(text);
+            json.WriteKeyValue(text);
         }
 
         json.WriteEndArray();

@@ -37,7 +37,12 @@ internal sealed class PrefixDelete(CliContext context, StoreCall call)
         return call.Done($"deleted {_deleted}", Write);
     }
 
-    private static KeyRange UpTo(KeyRange range, string last) => range with { End = range.After(last).Start };
+    /// <summary>No bound follows the greatest possible key, so the range is then unchanged.</summary>
+    private static KeyRange UpTo(KeyRange range, string last)
+    {
+        var head = range with { End = range.After(last).Start };
+        return head.Contains(KeyEncoding.GetBytes(last)) ? head : range;
+    }
 
     /// <summary>
     /// Each piece begins after the previous one, and the pieces end at the key that was last at the start. So writers

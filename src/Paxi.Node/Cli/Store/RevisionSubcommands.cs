@@ -1,6 +1,7 @@
 using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Coordination;
 
@@ -27,6 +28,7 @@ internal static class RevisionSubcommands
             ],
         };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         common.AddTo(verb, prefix, from, limit);
         verb.RunsOnCluster(context, common.Config, (parsed, cluster, cancellation) => StoreCall.RunAsync(
             context, common, parsed, cluster,
@@ -127,7 +129,7 @@ internal static class RevisionSubcommands
             {
                 json.WriteNumber("revision", revision);
                 json.WriteString("change", kind);
-                json.WriteString("key", key);
+                json.WriteKey("key", key);
                 if (change.HasGap)
                 {
                     json.WriteBoolean("gap", true);

@@ -5,6 +5,7 @@ using System.Text.Json;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Coordination;
 
@@ -123,7 +124,7 @@ internal sealed class ScanOptions
                 foreach (var entry in page)
                 {
                     json.WriteStartObject();
-                    json.WriteString("key", entry.Key);
+                    json.WriteKey("key", entry.Key);
                     StoreCall.WriteEntry(json, entry, hasValues);
                     json.WriteEndObject();
                 }

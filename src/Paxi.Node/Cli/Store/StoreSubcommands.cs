@@ -6,6 +6,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli.Coordination;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli;
 
@@ -48,6 +49,7 @@ internal static class StoreSubcommands
             ],
         };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         common.AddTo(verb, [mode, file, .. scans.All]);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
@@ -86,7 +88,7 @@ internal static class StoreSubcommands
         await PrintValueAsync(context, entry?.Value, file, call.IsJson, cancellation);
         return call.Done(null, json =>
         {
-            json.WriteString("key", scan.Range.ToString());
+            json.WriteKey("key", scan.Range.ToString());
             json.WriteNumber("revision", scan.Revision);
             JsonLine.WriteValue(json, "value", entry?.Value);
             if (entry is not null)
@@ -106,6 +108,7 @@ internal static class StoreSubcommands
         var common = new CommonOptions();
         var verb = new Verb("put", VerbGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         verb.Add(value);
         common.AddTo(verb, file, lease, timeToLive);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
@@ -145,6 +148,7 @@ internal static class StoreSubcommands
             Notes = [Outcomes],
         };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         common.AddTo(verb, prefix, all);
         verb.RunsOnCluster(context, common.Config, async (parsed, cluster, cancellation) =>
         {
@@ -192,6 +196,7 @@ internal static class StoreSubcommands
             ],
         };
         verb.Add(key);
+        verb.Add(Inputs.Escaped());
         verb.Add(expected);
         verb.Add(value);
         common.AddTo(verb, absent);

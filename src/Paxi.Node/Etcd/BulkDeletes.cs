@@ -1,0 +1,32 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>
+/// Clients of etcd expect to delete a range of any size. A bulk delete needs a feature level that prevents a downgrade,
+/// so it is used only after the store has refused the ordinary delete, which then had no effect.
+/// </summary>
+internal static class BulkDeletes
+{
+    /// <summary>The command to send instead of the refused one; null if a bulk delete would not help.</summary>
+    public static StoreOperation? Replace(Command command, Reply reply) =>
+        reply is { Outcome: Outcome.Failed, Store: StoreRefusal { Fault: StoreFault.TooLarge }, Error: { } line }
+        && (line.StartsWith(StoreRefusals.ManyDeleted, StringComparison.Ordinal)
+            || line.StartsWith(StoreRefusals.ManyVisited, StringComparison.Ordinal))
+        && command is StoreOperation operation && Deletes(operation)
+            ? InBulk(operation)
+            : null;
+
+    private static bool Deletes(StoreOperation operation) =>
+        operation is Conditional nested ? nested.Then.Concat(nested.Else).Any(Deletes) : operation is DeleteRange;
+
+    private static StoreOperation InBulk(StoreOperation operation) => operation switch
+    {
+        DeleteRange delete => delete with { IsBulk = true },
+        Conditional nested =>
+            nested with { Then = [.. nested.Then.Select(InBulk)], Else = [.. nested.Else.Select(InBulk)] },
+        _ => operation,
+    };
+}
