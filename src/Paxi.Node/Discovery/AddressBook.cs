@@ -5,6 +5,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 
@@ -9,10 +10,10 @@ namespace Paxi.Node.Hosting;
 internal sealed class AddressBookActor : ReceiveActor
 {
     /// <summary>Its name under <c>/user</c>.</summary>
-    public const string Name = "roster";
+    public const string Name = ClusterInfo.ActorName;
 
     /// <summary>Answered with the JSON of a <see cref="ClusterInfo"/>.</summary>
-    public const string Question = "configuration";
+    public const string Question = ClusterInfo.Question;
 
     /// <param name="keep">Called with the configuration whenever it may have changed.</param>
     public AddressBookActor(AddressBook addressBook, Action<ClusterInfo> keep)

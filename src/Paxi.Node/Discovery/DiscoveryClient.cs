@@ -12,6 +12,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
 using Paxi.Node.Hosting;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Configuration;
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Configuration;
 

@@ -9,6 +9,7 @@ using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Export;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Etcd;
 

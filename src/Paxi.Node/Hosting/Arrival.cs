@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

@@ -6,6 +6,7 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Quorums;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

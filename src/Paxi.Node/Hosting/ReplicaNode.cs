@@ -27,6 +27,7 @@ using Paxi.Node.Etcd;
 using Paxi.Node.Export;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

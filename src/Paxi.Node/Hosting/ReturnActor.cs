@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 

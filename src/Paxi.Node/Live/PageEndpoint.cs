@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;
 

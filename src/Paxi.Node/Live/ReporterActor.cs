@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Telemetry;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;
 

@@ -6,6 +6,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Configuration;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Live;
 

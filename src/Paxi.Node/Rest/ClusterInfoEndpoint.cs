@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Rest;
 

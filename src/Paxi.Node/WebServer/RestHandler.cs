@@ -8,6 +8,7 @@ using Paxi.Actors.StateMachines;
 using Paxi.Node.Backups;
 using Paxi.Node.Live;
 using Paxi.Node.Monitoring;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Rest;
 

@@ -1,6 +1,7 @@
 using CsCheck;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
+using Paxi.Remoting.Discovery;
 using Paxi.Tests;
 using Xunit;
 

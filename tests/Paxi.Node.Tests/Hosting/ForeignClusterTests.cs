@@ -10,6 +10,7 @@ using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

@@ -4,6 +4,7 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Discovery;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Configuration;
 using Paxi.Node.Hosting;
+using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Cli;
 

@@ -1,17 +1,17 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Net;
-using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Quorums;
-using Paxi.Node.Cli;
 
-namespace Paxi.Node.Configuration;
+namespace Paxi.Remoting.Discovery;
 
 /// <summary>A port of a node as people type it: <c>HOST:PORT</c>, alone or behind the scheme of that port.</summary>
-/// <param name="Scheme"><see cref="RemoteScheme"/>, <see cref="HttpScheme"/>, one of these with TLS, or empty when it may be any.</param>
+/// <param name="Scheme">
+/// <see cref="RemoteScheme"/>, <see cref="HttpScheme"/>, one of these with TLS, or empty when it may be any.
+/// </param>
 /// <param name="Host">An IPv6 address with its brackets.</param>
 internal sealed partial record Contact(string Scheme, string Host, int Port)
 {
@@ -21,7 +21,11 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
     public const string HttpsScheme = "https://";
     public const string Forms = $"HOST:PORT, http[s]://HOST:PORT or {RemoteScheme}HOST:PORT, or a comma-separated list";
 
-    public Address Remote => new(Scheme == SecureRemoteScheme ? "akka.ssl.tcp" : "akka.tcp", PaxiSettings.SystemName, Host, Port);
+    private const int MaxShownLength = 100;
+
+    public Address Remote => Scheme.Split("://") is [var protocol, [.. var system, '@']]
+        ? new Address(protocol, system, Host, Port)
+        : new Address(ReplicaAddresses.Plain, PaxiSettings.SystemName, Host, Port);
 
     public Uri Rest => new((this with { Scheme = Scheme == HttpsScheme ? HttpsScheme : HttpScheme }).ToString());
 
@@ -45,19 +49,34 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
     public static Contact Parse(string option, string text, string scheme) =>
         Find(text, scheme) ?? throw Wrong(option, text, $"HOST:PORT or {scheme}HOST:PORT");
 
-    /// <summary>Null when it is no address, or one of another scheme than the one that is asked for, with or without TLS.</summary>
+    /// <summary>Null unless it is a node's address with the given scheme, with or without TLS, or with none.</summary>
     public static Contact? Find(string text, string? scheme = null)
     {
+        var found = Read(text);
+        var plain = found?.Scheme switch
+        {
+            HttpScheme or HttpsScheme => HttpScheme,
+            RemoteScheme or SecureRemoteScheme => RemoteScheme,
+            _ => null,
+        };
+        return found?.Scheme is "" || (plain is not null && plain == (scheme ?? plain)) ? found : null;
+    }
+
+    /// <summary>Null unless it is the address of an actor system, which may have any name.</summary>
+    public static Contact? FindActorSystem(string text) => Read(text) is { IsRest: false } found ? found : null;
+
+    private static Contact? Read(string text)
+    {
         var match = Form().Match(text);
-        var (written, digits) = (match.Groups["scheme"].Value.ToLowerInvariant(), match.Groups["port"].Value);
+        var (written, digits) = (match.Groups["scheme"].Value, match.Groups["port"].Value);
+        written = written.EndsWith('@') ? written : written.ToLowerInvariant();
         var port = digits.Length > 0 ? int.Parse(digits, CultureInfo.InvariantCulture) : written switch
         {
             HttpScheme => 80,
             HttpsScheme => 443,
             _ => 0,
         };
-        var plain = written switch { HttpsScheme => HttpScheme, SecureRemoteScheme => RemoteScheme, _ => written };
-        return port is >= 1 and <= ushort.MaxValue && (scheme is null || written.Length == 0 || plain == scheme)
+        return port is >= 1 and <= ushort.MaxValue
             && Uri.TryCreate(HttpScheme + match.Groups["host"].Value, UriKind.Absolute, out var uri)
             ? new Contact(written, uri.Host, port)
             : null;
@@ -70,10 +89,18 @@ internal sealed partial record Contact(string Scheme, string Host, int Port)
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Scheme}{Host}:{Port}");
 
     private static ConfigurationException Wrong(string option, string text, string forms) =>
-        new($"{option} {ValueText.Show(Encoding.UTF8.GetBytes(text), 100)}: it must be {forms}");
+        new($"{option} {Show(text)}: it must be {forms}");
+
+    /// <summary>Shortens the text, and escapes everything that could control a terminal.</summary>
+    private static string Show(string text) =>
+        string.Concat(text.Take(MaxShownLength).Select(static one => one is >= ' ' and <= '~' || char.IsLetter(one)
+            ? one.ToString()
+            : string.Create(CultureInfo.InvariantCulture, $"\\x{(int)one:x2}")))
+        + (text.Length > MaxShownLength ? "…" : "");
 
     [GeneratedRegex(
-        @"^(?<scheme>(?i:https?)://|akka(\.ssl)?\.tcp://paxi@)?(?<host>[\w.-]{1,253}|\[[0-9a-fA-F:.]{2,45}\])(:(?<port>[0-9]{1,5}))?/?\z",
+        @"^(?<scheme>(?i:https?)://|akka(\.ssl)?\.tcp://[A-Za-z0-9_-]{1,255}@)?"
+        + @"(?<host>[\w.-]{1,253}|\[[0-9a-fA-F:.]{2,45}\])(:(?<port>[0-9]{1,5}))?/?\z",
         RegexOptions.CultureInvariant)]
     private static partial Regex Form();
 }

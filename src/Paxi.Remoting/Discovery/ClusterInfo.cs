@@ -7,7 +7,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Quorums;
 
-namespace Paxi.Node.Configuration;
+namespace Paxi.Remoting.Discovery;
 
 /// <summary>
 /// What a replica tells of its deployment to a node or a client that has no file. It is the same JSON by REST, by
@@ -23,6 +23,12 @@ internal sealed partial record ClusterInfo(
     ReplicaId From, ReplicaId Founder, ulong Deployment, Epoch? Epoch, ImmutableArray<ReplicaAddress> Replicas,
     ImmutableSortedDictionary<string, string> Settings)
 {
+    /// <summary>The actor that provides it, under <c>/user</c> or <c>/user/paxi</c>.</summary>
+    public const string ActorName = "roster";
+
+    /// <summary>The message that this actor answers with the JSON.</summary>
+    public const string Question = "configuration";
+
     public const int MaxBytes = 256 << 10;
     public const int MaxReplicas = 4 * VoteSet.MaxMembers;
 
@@ -99,7 +105,8 @@ internal sealed partial record ClusterInfo(
             var info = new ClusterInfo(
                 Id(root.GetProperty("from")), Id(root.GetProperty("founder")),
                 Convert.ToUInt64(Text(root.GetProperty("deployment")), 16),
-                number == 0 ? null : new Epoch(number, Ids(root.GetProperty("voters")), Ids(root.GetProperty("before"))),
+                number == 0 ? null
+                    : new Epoch(number, Ids(root.GetProperty("voters")), Ids(root.GetProperty("before"))),
                 [.. root.GetProperty("replicas").EnumerateArray().Select(Replica)],
                 root.GetProperty("settings").EnumerateObject().ToImmutableSortedDictionary(
                     static pair => pair.Name, static pair => Text(pair.Value), StringComparer.Ordinal));
@@ -128,7 +135,7 @@ internal sealed partial record ClusterInfo(
 
     private static ReplicaAddress Replica(JsonElement replica) => new(
         Id(replica.GetProperty("id")),
-        Place(replica.GetProperty("address"), Contact.RemoteScheme).Remote,
+        Usable(Contact.FindActorSystem(Text(replica.GetProperty("address")))).Remote,
         replica.GetProperty("http_address") is { ValueKind: not JsonValueKind.Null } rest
             ? Place(rest, Contact.HttpScheme).Rest
             : null)
@@ -136,8 +143,10 @@ internal sealed partial record ClusterInfo(
         Etcd = replica.TryGetProperty("etcd_address", out var etcd) ? Place(etcd, Contact.HttpScheme).Rest : null,
     };
 
-    private static Contact Place(JsonElement text, string scheme) =>
-        Contact.Find(Text(text), scheme) is { } place && !Contact.IsAny(place.Host) ? place : throw new FormatException();
+    private static Contact Place(JsonElement text, string scheme) => Usable(Contact.Find(Text(text), scheme));
+
+    private static Contact Usable(Contact? place) =>
+        place is not null && !Contact.IsAny(place.Host) ? place : throw new FormatException();
 
     private static ImmutableArray<ReplicaId> Ids(JsonElement ids) =>
         ids.GetArrayLength() <= VoteSet.MaxMembers ? [.. ids.EnumerateArray().Select(Id)] : throw new FormatException();
