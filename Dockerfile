@@ -1,4 +1,4 @@
-# One replica. The base images are Microsoft's dotnet/sdk and dotnet/aspnet, both 10.0; docs/operations/service.md has the steps.
+# One replica. The base images are Microsoft's dotnet/sdk and dotnet/aspnet, both 10.0; docs/operations/deploy.md has the steps.
 ARG SDK_IMAGE
 ARG RUNTIME_IMAGE
 

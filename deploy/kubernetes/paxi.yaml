@@ -1,4 +1,4 @@
-# Three replicas of paxos that also serve clients of etcd. docs/operations/kubernetes.md has the steps.
+# Three replicas of paxos that also serve clients of etcd. docs/operations/deploy.md has the steps.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -49,7 +49,7 @@ public sealed class BackupTests
         Assert.Equal(Entries(file), Entries($"{file}.2"));
     }
 
-    /// <summary>The steps of docs/operations/disaster-recovery.md. With wpaxos, the lost zone decided the write alone.</summary>
+    /// <summary>The steps of docs/operations/recovery.md. With wpaxos, the lost zone decided the write alone.</summary>
     [Theory]
     [InlineData("paxos", 3, 1)]
     [InlineData("wpaxos", 1, 2)]

@@ -5,7 +5,11 @@ using Paxi.Actors.Configuration;
 
 namespace Paxi.Actors.Quotas;
 
-/// <summary>The size of the key-value store at which replicas refuse writes. See docs/operations/quota.md.</summary>
+/// <summary>The size of the key-value store at which replicas refuse writes (docs/operations/capacity.md).</summary>
+/// <remarks>
+/// The replica that receives a write admits it before it reaches the log. Execution never depends on the quota, so
+/// replicas with different memory sizes stay identical.
+/// </remarks>
 internal static class StoreQuota
 {
     /// <summary>The start of every refusal, which tells it from other errors.</summary>

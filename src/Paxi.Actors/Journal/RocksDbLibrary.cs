@@ -29,7 +29,7 @@ public static class RocksDbLibrary
             throw new JournalException(
                 $"the RocksDB library cannot be loaded on {RuntimeInformation.RuntimeIdentifier}: {reason}; "
                 + "a journal on disk needs a complete installation on a supported platform "
-                + "(docs/reference/platforms.md)");
+                + "(docs/operations/deploy.md)");
         }
     }
 

@@ -45,6 +45,10 @@ namespace Paxi.Protocols.Abd;
 // Members. A replica without a vote holds nothing: what it has is perhaps forgotten elsewhere. In a joint epoch each new voter takes the generation of one that has voted before, in which it begins, and then lists the objects of a phase-1 quorum of
 // the voters before and reads every one of them. A read in a joint epoch leaves the version that it finds with a phase-2 quorum of the new voters, and the replica that asks has it too: then it is synced. Nothing is forgotten meanwhile.
 //
+// Restarts and duplicates. A replica reports only what is on its disk, so a majority has on disk whatever a client was
+// told. Round numbers are never reused, and each member counts once. A read skips its write if a majority has the
+// version, because every later majority overlaps with that one.
+//
 // [1] Attiya, Bar-Noy and Dolev: Sharing Memory Robustly in Message-Passing Systems. Journal of the ACM 42(1), 1995, section 4.
 // [2] Lynch and Shvartsman: Robust Emulation of Shared Memory Using Dynamic Quorum-Acknowledged Broadcasts. FTCS 1997, section 4.
 

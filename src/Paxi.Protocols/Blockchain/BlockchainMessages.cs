@@ -22,6 +22,18 @@
 //     | <----------------- Blocks |  while they are not final at B
 //     | <----------------- Behind |  else: A's learner asks for the log
 //
+// The other differences from [1]:
+//
+//   - Each of the n miners waits for an exponentially distributed time with a mean of n block intervals, and then
+//     searches for its nonce. This works in virtual time and keeps no core busy. The hashes are real, but too cheap to
+//     deter an attacker. A live cluster has more forks, because its timers fire on the ticks of the scheduler.
+//   - Between equal chains, the lower hash wins instead of the first one seen, because idle miners would never break
+//     the tie.
+//   - There are no timestamps and no retargeting, so blocks come more slowly while miners are down. The difficulty
+//     rises while deep blocks wait for votes, which reduces forks on slow links and shortens chains in a partition.
+//   - Blocks are not relayed, and final headers are not kept, because all miners are connected and trust each other.
+//   - The pool is not on disk, because clients retry. A session makes a request that is mined twice take effect once.
+//
 // [1] Nakamoto, Bitcoin: A Peer-to-Peer Electronic Cash System, 2008.
 // [2] Stewart and Kokoris-Kogia, GRANDPA: a Byzantine Finality Gadget, 2020.
 

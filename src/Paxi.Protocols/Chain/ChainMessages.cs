@@ -37,6 +37,10 @@ namespace Paxi.Protocols.Chain;
 //
 // Who serves reads alone must know that nothing is decided without it, so it needs a lease (Epochs/ReadLeases.cs). Without one a read waits for a slot.
 //
+// A repair needs no joint epoch: a decision needs every member of the chain, so each member has every write that was
+// decided in its epoch. This one rule replaces those of [1] for the head, the middle and the tail, and also covers
+// simultaneous failures. Unlike in [2], undecided writes are only in the log, so the chain can use the shared learner.
+//
 // [1] van Renesse and Schneider: Chain Replication for Supporting High Throughput and Availability. OSDI 2004.
 // [2] Terrace and Freedman: Object Storage on CRAQ. USENIX ATC 2009.
 

@@ -40,6 +40,14 @@ namespace Paxi.Protocols.Dynamo;
 //     pushes all that it holds to the new ring. A new voter is synced when all old ones that answer, a majority at
 //     least, have done so. What a replica no longer owns afterwards is a hint, also where it has no vote any more.
 //
+// The differences from [1]:
+//
+//   - Versions use dotted version vectors, so two clients of one coordinator do not overwrite each other.
+//   - A plain write needs no vector, so it does not go through an owner, which saves a hop and a sync.
+//   - A hint is for all owners, and is stored with the other rows, so hand-off and moving keys use one mechanism.
+//   - Reads ask stand-ins only if fewer than R owners answer, so an empty stand-in cannot answer ahead of an owner.
+//   - Membership uses agreed epochs instead of gossip, so replicas that communicate have the same ring.
+//
 // [1] DeCandia et al.: Dynamo: Amazon's Highly Available Key-value Store. SOSP 2007, section 4.
 // [2] Preguiça et al.: Dotted Version Vectors: Logical Clocks for Optimistic Replication. 2010.
 

@@ -32,7 +32,23 @@ namespace Paxi.Protocols.EPaxos;
 //       | Accept, Commit ---------------> |
 //
 // Not in the papers: Checkpoint, before instances are forgotten and when the members change (Checkpointer.cs); Beat,
-// Fetch and SnapshotQuery, by which a replica catches up (Fetcher.cs). docs/protocols/epaxos.md has the arguments.
+// Fetch and SnapshotQuery, by which a replica catches up (Fetcher.cs).
+//
+// The other differences from [1], and why they are safe:
+//
+//   - Dependencies are one index per replica, which covers all conflicting instances up to it. Additional dependencies
+//     do no harm.
+//   - A no-op conflicts with nothing. An acceptor keeps the replaced proposal, so its later votes still see it.
+//   - Acceptors add no dependencies between instances of one coordinator, because the coordinator knows all of them.
+//   - A duplicate message gets the stored vote, and a restarted coordinator recovers its own instances.
+//   - Execution prunes dependencies, but reads only committed instances, so every conflicting pair keeps the same edge
+//     at all replicas. The rule in EPaxos Revisited (NSDI 2021) also reads uncommitted ones, which can make replicas
+//     diverge.
+//   - A joint epoch has no fast path. A voter is synced when it has made a checkpoint in that epoch, so later
+//     recoveries do not need the old voters. A voter with a new journal skips 64 instances, because a lost replica with
+//     the same ID may have used them.
+//   - A replica proposes only while it exchanges heartbeats with a majority, because its unfinished instances would
+//     block every conflicting command.
 //
 // [1] Ryabinin, Gotsman, Sutra: Making Democracy Work: Fixing and Simplifying Egalitarian Paxos. OPODIS 2025.
 // [2] Moraru, Andersen, Kaminsky: There Is More Consensus in Egalitarian Parliaments. SOSP 2013.

@@ -71,6 +71,11 @@ namespace Paxi.Protocols.Paxos;
 // Leader read: under a lease the leader reads its own state without a round. A follower's acknowledgement of a heartbeat is a grant: for the lease's duration it
 // promises no other replica's ballot [4, section 6.4.1 gives the idea for Raft]. Grants of a phase-2 quorum keep every phase-1 quorum from forming.
 //
+// Truncation. The log is truncated only after the snapshot that covers it is durable. A promise reports where, and a
+// candidate that lacks those slots catches up before it counts the promise. So a lagging replica can win, but cannot
+// overwrite a decision. An acceptor that has lost a decided entry to damage reports it as truncated for the same
+// reason.
+//
 // [1] Lamport: Paxos Made Simple. ACM SIGACT News 32(4), 2001.
 // [2] Howard, Malkhi, Spiegelman: Flexible Paxos: Quorum Intersection Revisited. OPODIS 2016.
 // [3] Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in Paxos. HotStorage 2019.

@@ -14,6 +14,23 @@ namespace Paxi.Protocols.Raft;
 //     | RequestVote -----------> |              a majority: commit, execute, answer
 //     |                        (sync)             |
 //     | <------------- VoteReply |                | InstallSnapshot --------> |   if the entries were discarded
+//
+// Membership changes. The log has no configuration entries. The voters agree on epochs instead (EpochMessages.cs), and
+// each epoch restarts the replicas as followers. Raft needs one leader in a term, and every leader must have all
+// committed entries. Both hold across epochs:
+//
+//   1. Within an epoch, and between neighboring epochs, any two quorums intersect, and terms, votes and logs are
+//      durable. Raft's own argument applies.
+//   2. The final epoch begins only when every old quorum has a member that has left the old epoch, so the old voters
+//      cannot act alone any more.
+//   3. In the joint epoch, each new voter asks a majority of the old voters for their last slot and their term. It is
+//      synced when it has committed up to the highest of these slots and has durably adopted the highest of these
+//      terms. That majority includes a holder of every entry committed in the old epoch, and a voter of every leader
+//      elected there.
+//   4. Every majority of the new voters has a synced member before the final epoch begins. That member votes only for a
+//      candidate that has those entries. It grants a pre-vote only to a candidate whose term is at least its own, so
+//      the next term is above all terms of the old epoch. Pre-vote is therefore required for safety. A transfer may
+//      skip it, because it starts from the term of a leader of this epoch.
 
 /// <summary>What a Raft replica stores besides its log.</summary>
 /// <param name="Term">The highest term that it has seen.</param>

@@ -58,6 +58,10 @@ namespace Paxi.Protocols.SDPaxos;
 //     | Missing ---------> |    it has not got as far as the one before said
 //     | <--------- OAccept |    with the command
 //
+// Unlike in [1], a command goes to all replicas instead of a majority, because all of them execute it. An order
+// contains the command's index, which restarts in each view, so snapshots need no counters. A joint epoch has no
+// witnesses.
+//
 // [1] Zhao, Zhang, Yang, Wu, Dai: SDPaxos: Building Efficient Semi-Decentralized Geo-replicated State Machines. SoCC 2018.
 
 /// <summary>What is said within a view whose sequencer was elected.</summary>

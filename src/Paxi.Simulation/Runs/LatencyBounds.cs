@@ -1,8 +1,7 @@
 namespace Paxi.TestKit.Simulation;
 
 /// <summary>
-/// How long an operation may take in a degraded cluster. Every term comes from the run's settings, links and disks;
-/// docs/guides/simulation.md explains them.
+/// How long an operation may take in a degraded cluster. Every term comes from the run's settings, links and disks.
 /// </summary>
 internal sealed class LatencyBounds
 {

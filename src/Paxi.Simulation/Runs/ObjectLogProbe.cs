@@ -80,7 +80,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
                 if (run.World.Now > until)
                 {
                     run.Cluster.Checks.Report(
-                        SimulationRun.VotesBounded, "docs/protocols/wpaxos.md, What is durable when", string.Create(
+                        SimulationRun.VotesBounded, "docs/protocols/wpaxos.md, Limits", string.Create(
                             CultureInfo.InvariantCulture,
                             $"{replica} holds {held} bytes of votes at rest, and a checkpoint is due at {most / 2}"));
                 }

@@ -17,7 +17,8 @@ public sealed partial class ManualTests
     [Fact]
     public void EveryLinkLeadsToAFileAndEveryAnchorToAHeading()
     {
-        var links = Pages.SelectMany(LinksOf).ToArray();
+        var planted = Directory.GetFiles(Path.Combine(Root, "tests", "Paxi.Protocols.Tests", "Planted"), "*.md");
+        var links = Pages.Concat(planted).SelectMany(LinksOf).ToArray();
         Assert.Contains(links, static link => link.Anchor.Length > 0);
         AssertNone(links
             .Where(static link => !Path.Exists(link.File) || (link.Anchor.Length > 0 && !AnchorsOf(link.File).Contains(link.Anchor)))
@@ -47,6 +48,7 @@ public sealed partial class ManualTests
         var sources = Directory.GetDirectories(Path.Combine(Root, "samples"))
             .Append(Path.Combine(Root, "tests", "Paxi.Protocols.Tests", "Samples"))
             .SelectMany(static folder => Directory.GetFiles(folder, "*.cs"))
+            .Append(Path.Combine(Root, "tests", "Paxi.TestKit.Tests", "World", "SimulationSpecTests.cs"))
             .Append(Path.Combine(Root, snippets))
             .Select(static file => ReadmeTests.Lines(File.ReadAllText(file)))
             .ToArray();

@@ -14,12 +14,13 @@ public sealed partial class ProtocolPageTests
     public void ThePageNamesMethodsThatExist(string protocol)
     {
         var docs = Path.Combine(ReadmeTests.Root(), "docs", "protocols");
-        var page = $"{(protocol is "m2paxos" or "kpaxos" ? "wpaxos" : protocol)}.md";
-        var paragraph = File.ReadAllText(Path.Combine(docs, page)).ReplaceLineEndings("\n").Split("\n\n")
-            .FirstOrDefault(static text => text.StartsWith("To read the algorithm", StringComparison.Ordinal));
+        var paragraph = Directory.GetFiles(docs, "*.md")
+            .SelectMany(static page => File.ReadAllText(page).ReplaceLineEndings("\n").Split("\n\n"))
+            .SingleOrDefault(text => Opening().Match(text).Value.Contains($"`{protocol}`", StringComparison.Ordinal));
         var places = Place().Matches(paragraph ?? "");
         Assert.True(
-            places.Count > 0, $"{page} lacks \"To read the algorithm, start at `Method` in [`File.cs`](path)\"");
+            places.Count > 0,
+            $"No page has \"To read the algorithm of `{protocol}`, start at `Method` in [`File.cs`](path)\"");
 
         var file = "";
         foreach (Match place in places)
@@ -29,9 +30,12 @@ public sealed partial class ProtocolPageTests
             var isDeclared = Regex.IsMatch(
                 File.ReadAllText(Path.Combine(docs, file)),
                 $@"^ +(public|protected|internal|private) [^=\n]* {method}\(", RegexOptions.Multiline);
-            Assert.True(isDeclared, $"{page} names the method {method}, which {file} does not declare");
+            Assert.True(isDeclared, $"The page of {protocol} names the method {method}, which {file} does not declare");
         }
     }
+
+    [GeneratedRegex("^To read the algorithm of .*?, start at")]
+    private static partial Regex Opening();
 
     [GeneratedRegex(@"`(?<method>\w+)`\s+in\s+(\[[^\]]+\]\((?<path>[^)]+\.cs)\)|the\s+same\s+file)")]
     private static partial Regex Place();

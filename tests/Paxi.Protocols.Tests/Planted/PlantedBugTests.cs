@@ -6,7 +6,7 @@ namespace Paxi.Protocols.Tests.Planted;
 
 /// <summary>
 /// The swarm finds every planted bug, by the check that should, and finds nothing in the correct code with the same seeds. Without more, at the seeds that
-/// <c>docs/internals/planted-bugs-table.md</c> names. <c>PAXI_PLANTED=write</c> looks for the first seeds anew and
+/// <c>table.md</c> in this folder names. <c>PAXI_PLANTED=write</c> looks for the first seeds anew and
 /// writes the file; <c>PAXI_SEEDS=first..last</c> explores a range.
 /// </summary>
 public sealed class PlantedBugTests(ITestOutputHelper output)

@@ -81,6 +81,14 @@ namespace Paxi.Protocols.WPaxos;
 // has missed (RepairMessages.cs), and fetches the states of those objects. An object's state replaces any number of
 // missing slots.
 //
+// Durability. Promises and votes are synced before they are sent or counted. A vote is deleted only after the object's
+// checkpoint is synced. Decisions are not stored, and are learned again after a restart. A restarted replica must win
+// phase 1 again with its own acceptor in the quorum, so it never uses a ballot twice.
+//
+// Liveness. A new owner receives the requests until it has had time for its first decision. A replica that loses a
+// ballot forwards its requests to the winner and backs off, so two replicas do not steal an object from each other
+// forever. An owner asks its whole zone for votes, so that one failed voter does not delay it until a retransmission.
+//
 // [1] Ailijiang, Charapko, Demirbas, Kosar: WPaxos: Wide Area Network Flexible Consensus. IEEE TPDS 31(1), 2020.
 // [2] Howard, Malkhi, Spiegelman: Flexible Paxos: Quorum Intersection Revisited. OPODIS 2016.
 // [3] Peluso, Turcu, Palmieri, Losa, Ravindran: Making Fast Consensus Generally Faster. DSN 2016.
