@@ -8,17 +8,21 @@ internal sealed class RealEtcd : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("paxi-etcd-").FullName;
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
-    private readonly ExternalProgram _server;
+    private readonly string[] _arguments;
+    private ExternalProgram _server;
 
     /// <param name="ports">Two free ports.</param>
     public RealEtcd(int[] ports)
     {
         var peer = $"http://127.0.0.1:{ports[1]}";
         Url = $"http://127.0.0.1:{ports[0]}";
-        _server = new ExternalProgram("etcd",
+        _arguments =
+        [
             "--data-dir", Path.Combine(_directory, "data"), "--max-request-bytes", "4000000",
             "--listen-client-urls", Url, "--advertise-client-urls", Url, "--listen-peer-urls", peer,
-            "--initial-advertise-peer-urls", peer, "--initial-cluster", $"default={peer}");
+            "--initial-advertise-peer-urls", peer, "--initial-cluster", $"default={peer}",
+        ];
+        _server = new ExternalProgram("etcd", _arguments);
     }
 
     public string Url { get; }
@@ -47,6 +51,14 @@ internal sealed class RealEtcd : IAsyncDisposable
     }
 
     public Task KillAsync() => _server.KillAsync();
+
+    /// <summary>Kills the member and starts it with its data. It elects itself in a new term.</summary>
+    public async Task RestartAsync()
+    {
+        await _server.DisposeAsync();
+        _server = new ExternalProgram("etcd", _arguments);
+        await UntilReadyAsync();
+    }
 
     public async ValueTask DisposeAsync()
     {

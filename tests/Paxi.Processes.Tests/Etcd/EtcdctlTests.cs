@@ -5,7 +5,7 @@ using Xunit;
 
 namespace Paxi.Processes.Tests.Etcd;
 
-/// <summary>The unmodified <c>etcdctl</c>. What is expected of it is what it prints with etcd 3.4.23.</summary>
+/// <summary>The unmodified <c>etcdctl</c>. What is expected of it is what it prints with etcd 3.5.16.</summary>
 [Collection(EtcdCluster.Collection)]
 public sealed class EtcdctlTests(EtcdCluster cluster)
 {

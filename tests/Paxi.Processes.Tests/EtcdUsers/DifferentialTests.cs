@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text.RegularExpressions;
 using Etcdserverpb;
 using Google.Protobuf;
 using Grpc.Core;
@@ -24,23 +22,36 @@ public sealed class DifferentialTests : IDisposable
     private readonly CancellationTokenSource _timeout = new(TimeSpan.FromMinutes(8));
     private readonly HashSet<string> _errors = [];
 
-    /// <summary>The first is etcd.</summary>
-    private GrpcChannel[] _channels = [];
+    private ComparedMember _etcd = null!;
+    private ComparedMember[] _replicas = [];
+
+    /// <summary>The replica that is down, if any.</summary>
+    private ComparedMember? _killed;
+
+    private IEnumerable<ComparedMember> Members => _replicas.Append(_etcd);
 
     private CallOptions Options => new(cancellationToken: _timeout.Token);
 
     [ProgramFact("etcd")]
-    public async Task Answers_errors_and_events_equal_those_of_etcd()
+    public async Task Answers_errors_and_events_equal_those_of_etcd_across_leader_changes_and_restarts()
     {
         await using var etcd = new RealEtcd(FreePorts.Take(2));
         await using var store = new EtcdReplicas();
         await Task.WhenAll(etcd.UntilReadyAsync(), store.StartAsync());
-        _channels = [.. store.Endpoints.Prepend(etcd.Url).Select(static url => GrpcChannel.ForAddress(
-            url, new GrpcChannelOptions { HttpHandler = new SocketsHttpHandler { UseProxy = false } }))];
+        _etcd = new ComparedMember(etcd.Url, _timeout.Token);
+        _replicas = [.. store.Endpoints.Select(url => new ComparedMember(url, _timeout.Token))];
+        await ConnectAsync();
         for (var round = 0; round < Rounds; round++)
         {
-            await RunRoundAsync(round);
+            await RunRoundAsync(round, round switch
+            {
+                2 => () => KillLeaderAsync(etcd, store),
+                5 => () => RestartAllAsync(etcd, store),
+                _ => null,
+            });
         }
+
+        Assert.Single(_replicas.DistinctBy(static replica => replica.ClusterId));
 
         // The requests have reached each error that they aim at.
         Assert.All(
@@ -50,17 +61,37 @@ public sealed class DifferentialTests : IDisposable
 
     public void Dispose()
     {
-        Array.ForEach(_channels, static channel => channel.Dispose());
+        Array.ForEach(_replicas, static replica => replica.Dispose());
+        _etcd?.Dispose();
         _timeout.Dispose();
     }
 
-    /// <summary>Removes the server IDs, and the headers of nested transactions, which etcd leaves empty.</summary>
-    private static string Comparable(IMessage response) => Regex.Replace(
-        Regex.Replace($"{response}", """ "(clusterId|memberId)": "\d+",|, "raftTerm": "\d+"(?= })""", ""),
-        """(?<="responseTxn": {) "header": {[^}]*},?""", "");
+    private Task ConnectAsync() => Task.WhenAll(Members.Select(static member => member.ConnectAsync()));
+
+    private async Task KillLeaderAsync(RealEtcd etcd, EtcdReplicas store)
+    {
+        await store.WithoutLeaderAsync(async leader =>
+        {
+            _killed = _replicas[leader];
+            await etcd.RestartAsync();
+            await _etcd.ConnectAsync();
+            await StepsAsync();
+        });
+        await store.Processes.UntilLeaderAsync();
+        await ConnectAsync();
+        _killed = null;
+    }
+
+    private async Task RestartAllAsync(RealEtcd etcd, EtcdReplicas store)
+    {
+        await store.Processes.KillAllAsync();
+        await Task.WhenAll(etcd.RestartAsync(), store.StartAsync());
+        await ConnectAsync();
+        await StepsAsync();
+    }
 
     /// <summary>In every other round the watches are created last, so that they report past events.</summary>
-    private async Task RunRoundAsync(int round)
+    private async Task RunRoundAsync(int round, Func<Task>? withFault)
     {
         var create = new WatchCreateRequest
         {
@@ -75,9 +106,13 @@ public sealed class DifferentialTests : IDisposable
         }
 
         var live = round % 2 == 0 ? WatchBoth() : null;
-        for (var step = 0; step < StepsInRound; step++)
+        await StepsAsync();
+        var terms = Members.Select(static member => member.Term).ToList();
+        await (withFault ?? StepsAsync)();
+        await CompareHeadersAsync();
+        if (withFault is not null)
         {
-            await StepAsync();
+            Assert.All(Members.Zip(terms), static pair => Assert.True(pair.First.Term > pair.Second));
         }
 
         await CompareAsync(new PutRequest { Key = LastKey }, (to, put) => new KV.KVClient(to).PutAsync(put, Options));
@@ -90,7 +125,37 @@ public sealed class DifferentialTests : IDisposable
             (to, compact) => new KV.KVClient(to).CompactAsync(compact, Options));
 
         Task<List<string>[]> WatchBoth() =>
-            Task.WhenAll(WatchAsync(_channels[0], create), WatchAsync(_channels[1 + (round % 3)], create));
+            Task.WhenAll(_etcd.WatchAsync(create, LastKey), _replicas[round % 3].WatchAsync(create, LastKey));
+    }
+
+    /// <summary>Covers the calls whose other fields describe the server.</summary>
+    private async Task CompareHeadersAsync()
+    {
+        foreach (var member in Members)
+        {
+            IMessage[] responses =
+            [
+                await new KV.KVClient(member.Channel).RangeAsync(new() { Key = LastKey }, Options),
+                await new Maintenance.MaintenanceClient(member.Channel).AlarmAsync(new(), Options),
+                await new Auth.AuthClient(member.Channel).AuthStatusAsync(new(), Options),
+                await new Lease.LeaseClient(member.Channel).LeaseLeasesAsync(new(), Options),
+            ];
+            foreach (var response in responses)
+            {
+                var text = member.Comparable(response);
+                Assert.True(ComparedMember.HeaderOf(response).Revision == _requests.Revision,
+                    $"Expected revision {_requests.Revision} in {response.Descriptor.Name} {text}");
+            }
+        }
+    }
+
+    /// <summary>Runs half a round.</summary>
+    private async Task StepsAsync()
+    {
+        for (var step = 0; step < StepsInRound / 2; step++)
+        {
+            await StepAsync();
+        }
     }
 
     private Task StepAsync() => _requests.Below(100) switch
@@ -111,23 +176,20 @@ public sealed class DifferentialTests : IDisposable
         TRequest request, Func<GrpcChannel, TRequest, AsyncUnaryCall<TResponse>> send)
         where TResponse : IMessage
     {
-        var answers = await Task.WhenAll(AskAsync(_channels[0]), AskAsync(_channels[1 + _requests.Below(3)]));
+        var running = Array.FindAll(_replicas, replica => replica != _killed);
+        var answers = await Task.WhenAll(AskAsync(_etcd), AskAsync(running[_requests.Below(running.Length)]));
         Assert.True(answers[0] == answers[1],
             $"{typeof(TRequest).Name} {request}\netcd: {answers[0]}\nPaxi: {answers[1]}");
-        if (Regex.Match(answers[0], """^{ "header": { "revision": "(\d+)""") is { Success: true } header)
-        {
-            _requests.Revision = long.Parse(header.Groups[1].Value, CultureInfo.InvariantCulture);
-        }
-        else
+        if (!answers[0].StartsWith('{'))
         {
             _errors.Add(answers[0]);
         }
 
-        async Task<string> AskAsync(GrpcChannel channel)
+        async Task<string> AskAsync(ComparedMember member)
         {
             try
             {
-                var response = await send(channel, request);
+                var response = await send(member.Channel, request);
                 if (response is LeaseTimeToLiveResponse lease)
                 {
                     // The remaining time depends on the clock, and etcd lists the keys in no particular order.
@@ -137,31 +199,13 @@ public sealed class DifferentialTests : IDisposable
                     lease.TTL = Math.Sign(lease.TTL);
                 }
 
-                return Comparable(response);
+                _requests.Revision = ComparedMember.HeaderOf(response).Revision;
+                return member.Comparable(response);
             }
             catch (RpcException fault) when (fault.StatusCode is not (StatusCode.Cancelled or StatusCode.Unavailable))
             {
                 return $"{fault.StatusCode}: {fault.Status.Detail}";
             }
         }
-    }
-
-    /// <returns>The events up to the put of <see cref="LastKey"/>.</returns>
-    private async Task<List<string>> WatchAsync(GrpcChannel channel, WatchCreateRequest create)
-    {
-        using var call = new Watch.WatchClient(channel).Watch(Options);
-        await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = create });
-        var events = new List<string>();
-        await foreach (var response in call.ResponseStream.ReadAllAsync())
-        {
-            Assert.False(response.Canceled, $"{response}");
-            events.AddRange(response.Events.Select(static change => $"{change}"));
-            if (response.Events.Any(static change => change.Kv.Key == LastKey && change.Kv.Version > 0))
-            {
-                break;
-            }
-        }
-
-        return events;
     }
 }

@@ -38,13 +38,16 @@ internal sealed class EtcdReplicas : IAsyncDisposable
     }
 
     /// <summary>Kills the leader, runs the action on the other two, and starts that replica again.</summary>
-    public async Task WithoutLeaderAsync(Func<Task> action)
+    public Task WithoutLeaderAsync(Func<Task> action) => WithoutLeaderAsync(_ => action());
+
+    /// <param name="action">Receives the index of the killed replica.</param>
+    public async Task WithoutLeaderAsync(Func<int, Task> action)
     {
         var leader = await Processes.UntilLeaderAsync();
         await Processes.KillAsync(leader);
         try
         {
-            await action();
+            await action(leader);
         }
         finally
         {

@@ -11,10 +11,13 @@ internal sealed class RandomRequests(int seed)
 {
     /// <summary>The sort of etcd is stable only up to 12 keys, and the test adds one.</summary>
     private static readonly ByteString[] Keys =
-        [.. new[] { "\0", "a", "a/1", "a/2", "b", "b\0", "bb", "ü", "\uFFFD", "\U00010348" }.Select(Text)];
+    [
+        .. new[] { "\0", "a", "a/1", "a/2", "b", "b\0", "ü", "\uFFFD", "\U00010348" }.Select(Text),
+        ByteString.CopyFrom(0xC3), ByteString.CopyFrom((byte)'a', 0xFF),
+    ];
 
     private static readonly ByteString[] Bounds =
-        [.. Keys, Text("a0"), Text("c"), ByteString.CopyFrom(0xC3), ByteString.CopyFrom(0xFF)];
+        [.. Keys, Text("a0"), Text("c"), ByteString.CopyFrom(0xFF)];
 
     private static readonly ByteString[] Values =
         [ByteString.Empty, Text("7"), Text("70"), ByteString.CopyFrom(0xFE, 0)];
