@@ -150,6 +150,7 @@ internal sealed class RequestRouter
     public void SetLeader(ReplicaId? leader, Ballot ballot)
     {
         _known = (leader, ballot);
+        _context.Position.ReportLeader(leader);
         _replies.Large.Clear();
     }
 

@@ -7,12 +7,26 @@ internal sealed class ReplicaPosition
 {
     private volatile StoreMonitor? _store;
     private uint _term;
+    private uint _leader;
+    private long _leaderChanges;
 
     /// <summary>The highest term or ballot number that was reported; 0 before the first.</summary>
     public uint Term => Volatile.Read(ref _term);
 
     /// <summary>The revision that the replica has executed; 0 until its store is loaded and has revisions.</summary>
     public long Revision => _store?.Revision ?? 0;
+
+    /// <summary>How often a leader was reported after another one or after none.</summary>
+    public long LeaderChanges => Volatile.Read(ref _leaderChanges);
+
+    public void ReportLeader(ReplicaId? leader)
+    {
+        var packed = leader?.Packed ?? 0;
+        if (Interlocked.Exchange(ref _leader, packed) != packed && leader is not null)
+        {
+            Interlocked.Increment(ref _leaderChanges);
+        }
+    }
 
     public void Follow(StoreMonitor? store) => _store = store;
 

@@ -34,6 +34,7 @@ internal sealed class Backend(
     private readonly TimeSpan _timeout = deployment.Client([access.Self]).Timeout;
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _givingUp = new();
+    private long _failedProposals;
 
     public IPaxiClient Client => client;
 
@@ -64,6 +65,11 @@ internal sealed class Backend(
     public MemberChangeAccess Changes => MemberChanges.Read(deployment.Settings.Section);
 
     public LeaderProbe Leader { get; } = new(access);
+
+    public long LeaderChanges => position.LeaderChanges;
+
+    /// <summary>Writes that timed out or found no leader. As in etcd, a refusal by the store does not count.</summary>
+    public long FailedProposals => Volatile.Read(ref _failedProposals);
 
     public LargeResponses Large { get; } = new();
 
@@ -150,7 +156,14 @@ internal sealed class Backend(
     {
         if (reply.Outcome != Outcome.Done)
         {
-            throw Errors.Of(reply, isRepeatable);
+            var error = Errors.Of(reply, isRepeatable);
+            if (!isRepeatable && reply.Store is null
+                && error.StatusCode is StatusCode.Unknown or StatusCode.Unavailable)
+            {
+                Interlocked.Increment(ref _failedProposals);
+            }
+
+            throw error;
         }
 
         // The reply may come from a leader that this node's replica has not heard of.

@@ -24,7 +24,12 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
             Requests.Key(request.Name), request.Lease, Requests.Value(request.Value), context);
         var key = Responses.Bytes(entry.Key);
         var leader = new LeaderKey { Name = request.Name, Key = key, Revision = entry.CreateRevision, Lease = entry.Lease };
-        return new CampaignResponse { Header = backend.Header(entry.ModRevision), Leader = leader };
+
+        // The queue keeps the value of an existing key if it is given none, as a lock requires.
+        var header = request.Value.IsEmpty && !entry.Value.IsEmpty
+            ? (await Proclaim(new ProclaimRequest { Leader = leader }, context)).Header
+            : backend.Header(entry.ModRevision);
+        return new CampaignResponse { Header = header, Leader = leader };
     }
 
     public override async Task<HeaderResponse> Proclaim(ProclaimRequest request, ServerCallContext context)

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
@@ -33,10 +32,16 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
         }
 
         var first = (ScanResult)await ExecuteAsync(scan, context);
-        using var place = ScanPages.IsCut(scan, first)
-            ? await backend.Large.EnterAsync(context, context.CancellationToken)
+        var entering = ScanPages.IsCut(scan, first)
+            ? backend.Large.EnterAsync(context, context.CancellationToken)
             : null;
-        scan = scan with { Revision = scan.Revision == 0 ? first.Revision : scan.Revision, Mode = null };
+        var mustWait = entering is { IsCompleted: false };
+        using var place = entering is null ? null : await entering;
+        place?.ShrinkTo(0);
+
+        // The revision of the first page may have been compacted during the wait.
+        first = mustWait ? (ScanResult)await ExecuteAsync(scan, context) : first;
+        scan = scan with { Revision = scan.Revision == 0 ? first.Revision : scan.Revision };
         var sent = 0L;
         await foreach (var page in ScanPages.ReadAsync(backend, scan, first, context))
         {
@@ -73,8 +78,15 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
             throw SingleKeys.NotOffered(backend.Protocol);
         }
 
-        transaction = writes ? transaction : transaction with { Mode = backend.Linearizable };
-        var reply = await backend.SendLastAsync(transaction, context);
+        if (!writes)
+        {
+            var isSerializable = backend.HasTotalOrder && SerializableReads.IsRequested(request);
+            transaction = transaction with { Mode = isSerializable ? backend.Serializable : backend.Linearizable };
+        }
+
+        var reply = SerializableReads.Serves(backend, transaction)
+            ? await SerializableReads.SendAsync(backend, transaction, context)
+            : await backend.SendLastAsync(transaction, context);
         var result = (ConditionalResult)await (_ranges.IsResultTooLarge(reply)
             ? _ranges.ExecuteInPartsAsync(transaction, context)
             : _ranges.CompleteAsync(transaction, backend.Done(reply, isRepeatable: !writes).Store!, context));
@@ -97,7 +109,7 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
             throw SingleKeys.NotOffered(backend.Protocol);
         }
 
-        var reply = operation.Mode == ReadMode.Any && backend.HasTotalOrder && plain is null
+        var reply = SerializableReads.Serves(backend, operation) && plain is null
             ? await SerializableReads.SendAsync(backend, operation, call)
             : await backend.SendLastAsync(plain ?? (Command)operation, call);
         if (plain is null && reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })

@@ -3,7 +3,10 @@ using Grpc.Core;
 
 namespace Paxi.Node.Etcd;
 
-/// <summary>Bounds the memory of responses that are put together from pages: a few at a time, until each is sent.</summary>
+/// <summary>
+/// Bounds the memory of responses that are assembled from pages. A response reserves <see cref="MaxBytes"/> while its
+/// size is unknown, so that growing responses cannot deadlock. It then keeps only its size until it is sent.
+/// </summary>
 internal sealed class LargeResponses
 {
     /// <summary>Of the keys and values in one. Only one response at a time may be larger.</summary>
@@ -12,7 +15,12 @@ internal sealed class LargeResponses
     /// <summary>A protobuf message has less than 2 GiB. This leaves room for the framing of the entries.</summary>
     private const long MaxMessageBytes = 2000L << 20;
 
-    private const int MaxAtOnce = 4;
+    private const int UnitBytes = 1 << 20;
+    private const int UnitsAtEntry = (int)(MaxBytes / UnitBytes);
+    private const int TotalUnits = 4 * UnitsAtEntry;
+
+    /// <summary>For the first and the current page, which a call holds in addition to what it has assembled.</summary>
+    private const int UnitsOfPages = 6;
 
     /// <summary>A client must take a response at this rate, after the first 30 seconds.</summary>
     private const double MinBytesPerSecond = 16 << 20;
@@ -20,7 +28,8 @@ internal sealed class LargeResponses
     /// <summary>Then the call is reset, so that one who does not read keeps nobody else waiting.</summary>
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Channel<bool> _places = Channel.CreateBounded<bool>(MaxAtOnce);
+    private readonly Channel<bool> _units = Channel.CreateBounded<bool>(TotalUnits);
+    private readonly Channel<bool> _entering = Channel.CreateBounded<bool>(1);
     private readonly Channel<bool> _largest = Channel.CreateBounded<bool>(1);
 
     /// <summary>The size of the largest response. It is held twice: as entries and in its encoded form.</summary>
@@ -33,22 +42,50 @@ internal sealed class LargeResponses
     /// <returns>To be disposed of once, before the call is over.</returns>
     public async Task<Place> EnterAsync(ServerCallContext call, CancellationToken cancellation)
     {
-        await _places.Writer.WriteAsync(true, cancellation);
-        return new Place(_places.Reader, _largest, call);
+        // One call at a time collects units, or several could each hold a part and wait for the rest.
+        await _entering.Writer.WriteAsync(true, cancellation);
+        var taken = 0;
+        try
+        {
+            for (; taken < UnitsAtEntry; taken++)
+            {
+                await _units.Writer.WriteAsync(true, cancellation);
+            }
+
+            return new Place(_units.Reader, _largest, call);
+        }
+        catch (OperationCanceledException)
+        {
+            Release(_units.Reader, taken);
+            throw;
+        }
+        finally
+        {
+            _entering.Reader.TryRead(out _);
+        }
+    }
+
+    private static void Release(ChannelReader<bool> units, int count)
+    {
+        for (var released = 0; released < count; released++)
+        {
+            units.TryRead(out _);
+        }
     }
 
     public sealed class Place : IDisposable
     {
         private readonly Lock _gate = new();
-        private readonly ChannelReader<bool> _places;
+        private readonly ChannelReader<bool> _units;
         private readonly Channel<bool> _largest;
         private readonly CancellationTokenSource _timeout = new(ResponseTimeout);
         private readonly CancellationTokenRegistration _reset;
+        private int _held = UnitsAtEntry;
         private bool _isLargest;
         private bool _isDisposed;
 
-        public Place(ChannelReader<bool> places, Channel<bool> largest, ServerCallContext call) =>
-            (_places, _largest, _reset) = (places, largest, _timeout.Token.Register(() => Reset(call)));
+        public Place(ChannelReader<bool> units, Channel<bool> largest, ServerCallContext call) =>
+            (_units, _largest, _reset) = (units, largest, _timeout.Token.Register(() => Reset(call)));
 
         /// <summary>The response has grown to this size. Above <see cref="MaxBytes"/> it waits for its turn.</summary>
         /// <exception cref="OperationCanceledException">The call has ended.</exception>
@@ -71,6 +108,15 @@ internal sealed class LargeResponses
             ResetAfter(ResponseTimeout + TimeSpan.FromSeconds(bytes / MinBytesPerSecond));
         }
 
+        /// <summary>The response is complete at this size, so other calls can use the rest of its memory.</summary>
+        public void ShrinkTo(long bytes)
+        {
+            lock (_gate)
+            {
+                Keep((int)Math.Min(_held, (bytes / UnitBytes) + UnitsOfPages));
+            }
+        }
+
         /// <summary>A response of a stream was taken, so the time begins anew for the next.</summary>
         public void Renew() => ResetAfter(ResponseTimeout);
 
@@ -81,12 +127,18 @@ internal sealed class LargeResponses
             {
                 _isDisposed = true;
                 _timeout.Dispose();
-                _places.TryRead(out _);
+                Keep(0);
                 if (_isLargest)
                 {
                     _largest.Reader.TryRead(out _);
                 }
             }
+        }
+
+        private void Keep(int units)
+        {
+            Release(_units, _held - units);
+            _held = units;
         }
 
         /// <summary>A call that was aborted disposes of its place while its method may still run.</summary>

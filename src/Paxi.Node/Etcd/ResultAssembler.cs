@@ -1,4 +1,5 @@
 using Grpc.Core;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
 
 namespace Paxi.Node.Etcd;
@@ -19,7 +20,12 @@ internal sealed class ResultAssembler(
 
     /// <summary>What the operations so far have put (a single key) or deleted.</summary>
     private readonly List<(KeyRange Range, bool IsPut)> _written = [];
-    private long _bytes;
+
+    /// <summary>How the pages are read. Null means linearizably.</summary>
+    public ReadMode? Mode { get; init; }
+
+    /// <summary>The size of the entries that were read.</summary>
+    public long Bytes { get; private set; }
 
     /// <summary>Call it with the operations in the order of their execution.</summary>
     /// <exception cref="RpcException">The response is too large, or a page cannot be read.</exception>
@@ -81,7 +87,7 @@ internal sealed class ResultAssembler(
     private async Task<(List<StoreEntry> Entries, bool HasMore)> ReadAsync(Scan scan, ScanResult? first = null)
     {
         var written = _written.FindAll(write => scan.Revision == 0 && Overlap(write.Range, scan.Range));
-        var pinned = scan with { Revision = scan.Revision == 0 ? _before : scan.Revision, Mode = null };
+        var pinned = scan with { Revision = scan.Revision == 0 ? _before : scan.Revision, Mode = Mode };
         if (scan.SortBy == EntryField.Key && written.Count == 0)
         {
             return await FollowAsync(pinned, first);
@@ -112,10 +118,10 @@ internal sealed class ResultAssembler(
     private async Task<(List<StoreEntry> Entries, bool HasMore)> FollowAsync(Scan scan, ScanResult? first = null)
     {
         var (entries, hasMore) = (new List<StoreEntry>(), false);
-        first ??= await backend.ReadAsync<ScanResult>(scan, call);
+        first ??= await ScanPages.ReadPageAsync(backend, scan, call);
         await foreach (var page in ScanPages.ReadAsync(backend, scan, first, call))
         {
-            var bytes = _bytes + page.Entries.Sum(Responses.Size);
+            var bytes = Bytes + page.Entries.Sum(Responses.Size);
             if (scan.Limit > 0 && entries.Count > 0 && bytes > LargeResponses.MaxBytes)
             {
                 // A client that sets a limit continues after the last key when it gets "more".
@@ -129,7 +135,7 @@ internal sealed class ResultAssembler(
                     + "read this range in key order with a limit");
             }
 
-            await place.GrowAsync(_bytes = bytes, call.CancellationToken);
+            await place.GrowAsync(Bytes = bytes, call.CancellationToken);
             entries.AddRange(page.Entries);
             hasMore = page.HasMore;
         }

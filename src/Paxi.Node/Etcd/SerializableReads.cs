@@ -1,6 +1,8 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
@@ -12,6 +14,16 @@ internal static class SerializableReads
 {
     /// <summary>Longer than an ordinary election.</summary>
     private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// Whether all its operations are serializable ranges. Unlike in etcd, a transaction without operations stays
+    /// linearizable, because its caller has not asked for less.
+    /// </summary>
+    public static bool IsRequested(TxnRequest request) => request.Success.Count + request.Failure.Count > 0
+        && request.Success.Concat(request.Failure).All(static operation => operation.Range is { Serializable: true });
+
+    public static bool Serves(Backend backend, StoreOperation operation) =>
+        operation.Mode == ReadMode.Any && backend.HasTotalOrder;
 
     /// <summary>
     /// Reads locally, and repeats the read linearizably if the replica lags. A replica that has also lost its quorum

@@ -18,8 +18,8 @@ internal sealed class Watcher(
 
     private const int BytesOfChange = 256;
 
-    /// <summary>So many <see cref="Beat"/>s without an event bring a response with the revision, where that was asked for.</summary>
-    private const int QuietBeats = 5;
+    /// <summary>A watcher that asked for progress gets it at the first batch or beat after this silence.</summary>
+    private static readonly TimeSpan ProgressAfter = TimeSpan.FromSeconds(4.5);
 
     /// <summary>How often it learns how far the store has come without a change in its range.</summary>
     private static readonly TimeSpan Beat = TimeSpan.FromSeconds(1);
@@ -30,7 +30,7 @@ internal sealed class Watcher(
     private readonly WatchProgress _progress = new();
     private long _told = from - 1;
     private long _owed = long.MaxValue;
-    private int _quiet;
+    private long _respondedAt = Stopwatch.GetTimestamp();
 
     /// <summary>Held while it puts a revision together that is larger than a page.</summary>
     private LargeResponses.Place? _place;
@@ -154,14 +154,15 @@ internal sealed class Watcher(
 
             if (response.Events.Count > 0)
             {
-                (response.Header, response.WatchId, _quiet) = (backend.Header(batch.Revision), id, 0);
+                _place?.ShrinkTo(bytes + ((long)response.Events.Count * BytesOfChange));
+                (response.Header, response.WatchId) = (backend.Header(batch.Revision), id);
                 await stream.WriteAsync(request.Fragment && bytes > FragmentBytes ? Fragments(response) : [response]);
-                (response, bytes) = (new WatchResponse(), 0);
+                (response, bytes, _respondedAt) = (new WatchResponse(), 0, Stopwatch.GetTimestamp());
             }
 
             _place?.Dispose();
             _place = null;
-            await AdvanceAsync(batch.Revision, isQuiet: batch.Changes.Count == 0);
+            await AdvanceAsync(batch.Revision);
             if (batch.Changes.Count > 0)
             {
                 LeaveRoom();
@@ -215,7 +216,7 @@ internal sealed class Watcher(
         CancelReason = reason,
     });
 
-    private ValueTask AdvanceAsync(long revision, bool isQuiet)
+    private ValueTask AdvanceAsync(long revision)
     {
         if (revision < _told)
         {
@@ -223,7 +224,7 @@ internal sealed class Watcher(
         }
 
         Volatile.Write(ref _told, revision);
-        var isDue = request.ProgressNotify && isQuiet && ++_quiet >= QuietBeats;
+        var isDue = request.ProgressNotify && Stopwatch.GetElapsedTime(_respondedAt) >= ProgressAfter;
         if (!isDue && revision < Volatile.Read(ref _owed))
         {
             return default;
@@ -234,7 +235,7 @@ internal sealed class Watcher(
             Volatile.Write(ref _owed, long.MaxValue);
         }
 
-        _quiet = 0;
+        _respondedAt = Stopwatch.GetTimestamp();
         return stream.WriteAsync(new WatchResponse { Header = backend.Header(revision), WatchId = id });
     }
 

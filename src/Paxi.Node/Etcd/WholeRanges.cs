@@ -10,6 +10,8 @@ namespace Paxi.Node.Etcd;
 /// </summary>
 internal sealed class WholeRanges(Backend backend)
 {
+    private const int MaxAttempts = 3;
+
     /// <summary>Adds the entries of the ranges that the store has cut short.</summary>
     /// <exception cref="RpcException">The response is too large, or a page cannot be read.</exception>
     public ValueTask<StoreResult> CompleteAsync(StoreOperation operation, StoreResult result, ServerCallContext call) =>
@@ -22,12 +24,8 @@ internal sealed class WholeRanges(Backend backend)
 
     /// <summary>Executes the operation without returning entries, and then reads them.</summary>
     /// <exception cref="RpcException">The operation has failed, or its entries cannot be read.</exception>
-    public async ValueTask<StoreResult> ExecuteInPartsAsync(StoreOperation operation, ServerCallContext call)
-    {
-        var reply = await backend.SendAsync(WithoutEntries(operation), call);
-        var result = backend.Done(reply, isRepeatable: !Requests.Writes(operation)).Store!;
-        return await AssembleAsync(operation, result, call, hasEntries: false);
-    }
+    public async ValueTask<StoreResult> ExecuteInPartsAsync(StoreOperation operation, ServerCallContext call) =>
+        await AssembleAsync(operation, await ExecuteWithoutEntriesAsync(operation, call), call, hasEntries: false);
 
     private static bool IsCut(StoreOperation operation, StoreResult result) => (operation, result) switch
     {
@@ -50,6 +48,14 @@ internal sealed class WholeRanges(Backend backend)
         _ => operation,
     };
 
+    private async Task<StoreResult> ExecuteWithoutEntriesAsync(StoreOperation operation, ServerCallContext call)
+    {
+        var reply = SerializableReads.Serves(backend, operation)
+            ? await SerializableReads.SendAsync(backend, WithoutEntries(operation), call)
+            : await backend.SendAsync(WithoutEntries(operation), call);
+        return backend.Done(reply, isRepeatable: !Requests.Writes(operation)).Store!;
+    }
+
     private async ValueTask<StoreResult> AssembleAsync(
         StoreOperation operation, StoreResult result, ServerCallContext call, bool hasEntries = true)
     {
@@ -57,7 +63,29 @@ internal sealed class WholeRanges(Backend backend)
         {
             var place = await backend.Large.EnterAsync(call, call.CancellationToken);
             EtcdCall.Of(call).Hold(place);
-            return await new ResultAssembler(backend, call, place, result, hasEntries).CompleteAsync(operation, result);
+            for (var attempt = 1; ; attempt++)
+            {
+                try
+                {
+                    var assembler =
+                        new ResultAssembler(backend, call, place, result, hasEntries) { Mode = operation.Mode };
+                    var complete = await assembler.CompleteAsync(operation, result);
+                    place.ShrinkTo(assembler.Bytes);
+                    return complete;
+                }
+                catch (RpcException fault) when (fault.Status.Detail == Errors.Compacted.Status.Detail
+                    && !Responses.HasWritten(result))
+                {
+                    if (attempt == MaxAttempts)
+                    {
+                        throw Errors.Of(StatusCode.Unavailable, $"paxi: the history was compacted {MaxAttempts} "
+                            + "times while this range was read; retry, or read it with a limit");
+                    }
+
+                    // The operation had no effect. If the caller chose the compacted revision, this reports it.
+                    (result, hasEntries) = (await ExecuteWithoutEntriesAsync(operation, call), false);
+                }
+            }
         }
         catch (Exception fault) when (fault is RpcException or OperationCanceledException
             && Responses.HasWritten(result))

@@ -17,6 +17,9 @@ internal static class ReplicaHealth
             ? status.Find(KernelRoles.Epochs, "voters")?.Split(' ').Contains(status.Id.ToString())
             : null;
 
+    public static bool HasDiverged(ReplicaStatus? status) =>
+        status?.Find(ReplicaHandle.LinksName, "diverged") is not null;
+
     /// <summary>Of that name, whichever role tells it.</summary>
     public static IEnumerable<string> Values(ReplicaStatus status, string name) =>
         status.Roles.SelectMany(static role => role.Values).Where(value => value.Key == name).Select(static value => value.Value);

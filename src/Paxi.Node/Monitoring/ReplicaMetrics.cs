@@ -4,7 +4,6 @@ using Paxi.Actors.Journal;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Security;
 using Paxi.Node.Rest;
-using Prometheus;
 
 namespace Paxi.Node.Monitoring;
 
@@ -20,15 +19,18 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
     /// <summary>Null without TLS.</summary>
     public TlsFiles? Tls { get; init; }
 
-    public async Task WriteAsync(Stream body, CancellationToken cancellation)
+    public bool HasDisk => journal is not null;
+
+    /// <returns>The status that the metrics show; null if the replica did not answer.</returns>
+    public async Task<ReplicaStatus?> WriteAsync(Stream body, CancellationToken cancellation)
     {
-        var page = new Page(access.Self.ToString());
+        var page = new MetricsPage(access.Self.ToString());
         var status = await AskAsync(cancellation);
         var isReady = status is not null && status.WhyNotReady(!access.ProposesAnywhere) is null;
         page.Gauge("paxi_ready", "1 while /health returns ok", isReady);
         page.Gauge(
             "paxi_diverged", "1 while the replica does not serve because its history differs from that of other voters",
-            status?.Find(ReplicaHandle.LinksName, "diverged") is not null);
+            ReplicaHealth.HasDiverged(status));
         if (!access.ProposesAnywhere)
         {
             var leader = status?.Find(KernelRoles.Gateway, "leader");
@@ -50,12 +52,13 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         AddCertificates(page);
         await page.Registry.CollectAndExportAsTextAsync(body, cancellation);
         await requests.Registry.CollectAndExportAsTextAsync(body, cancellation);
+        return status;
     }
 
-    private static long? Number(string? text) =>
+    public static long? Number(string? text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static void AddVoters(Page page, ReplicaStatus status)
+    private static void AddVoters(MetricsPage page, ReplicaStatus status)
     {
         page.Gauge("paxi_epoch", "The number of the current epoch", Number(status.Find(KernelRoles.Epochs, "epoch")));
         page.Gauge("paxi_voters", "Voters in the current epoch", Count("voters"));
@@ -65,7 +68,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         long? Count(string name) => status.Find(KernelRoles.Epochs, name)?.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length;
     }
 
-    private static void AddProgress(Page page, ReplicaStatus status)
+    private static void AddProgress(MetricsPage page, ReplicaStatus status)
     {
         page.Gauge("paxi_executed_slot", "The last slot executed", Number(ReplicaHealth.Values(status, "executed").FirstOrDefault()));
         page.Gauge("paxi_catching_up", "1 while the replica fetches missing slots, objects or a snapshot",
@@ -77,7 +80,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
             "Requests that the replica's gateway refused", Number(status.Find(KernelRoles.Gateway, "refused")));
     }
 
-    private void AddStore(Page page, ReplicaStatus status)
+    private void AddStore(MetricsPage page, ReplicaStatus status)
     {
         // These keep a table of objects of their own, and the store only executes a command on one of them.
         var hasOwnTable = promises.Order == CommandOrder.None || promises.MovesObjects;
@@ -93,7 +96,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         long? OfGateway(string name) => Number(status.Find(KernelRoles.Gateway, name));
     }
 
-    private void AddDisk(Page page)
+    private void AddDisk(MetricsPage page)
     {
         if (journal is null)
         {
@@ -115,7 +118,7 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         }
     }
 
-    private void AddCertificates(Page page)
+    private void AddCertificates(MetricsPage page)
     {
         var now = DateTimeOffset.UtcNow;
         foreach (var file in (Tls?.Expiries() ?? []).GroupBy(static one => one.Setting))
@@ -136,36 +139,6 @@ internal sealed class ReplicaMetrics(ReplicaAccess access, ProtocolPromises prom
         catch (AskTimeoutException)
         {
             return null;
-        }
-    }
-
-    /// <summary>The figures of one answer.</summary>
-    private sealed class Page(string replica)
-    {
-        private static readonly string[] Labels = ["replica"];
-
-        public CollectorRegistry Registry { get; } = Metrics.NewCustomRegistry();
-
-        public void Gauge(string name, string help, bool isSo) => Gauge(name, help, isSo ? 1 : 0);
-
-        public void Gauge(string name, string help, double? value)
-        {
-            if (value is { } known)
-            {
-                Metrics.WithCustomRegistry(Registry).CreateGauge(name, help, Labels).WithLabels(replica).Set(known);
-            }
-        }
-
-        public void FileGauge(string name, string help, string file, long value) =>
-            Metrics.WithCustomRegistry(Registry).CreateGauge(name, help, [.. Labels, "file"])
-                .WithLabels(replica, file).Set(value);
-
-        public void Counter(string name, string help, long? value)
-        {
-            if (value is { } known)
-            {
-                Metrics.WithCustomRegistry(Registry).CreateCounter(name, help, Labels).WithLabels(replica).IncTo(known);
-            }
         }
     }
 }

@@ -67,6 +67,44 @@ public sealed class GrpcServerTests(EtcdNode node)
     }
 
     [Fact]
+    public async Task A_range_that_waits_behind_paused_readers_survives_a_compaction_unless_it_names_the_revision()
+    {
+        using var channel = node.Channel();
+        var store = new KV.KVClient(channel);
+        var range = new RangeRequest { Key = Bytes("paused/"), RangeEnd = Bytes("paused0") };
+        var pinned = range.Clone();
+        for (var index = 0; index < 3; index++)
+        {
+            pinned.Revision = (await store.PutAsync(Put($"paused/{index}", 900_000), AsApp)).Header.Revision;
+        }
+
+        // Each unread stream keeps 6 MiB, so less than 64 MiB remain after these.
+        using var resume = new CancellationTokenSource();
+        using var pausedChannel = node.Channel();
+        for (var index = 0; index < 33; index++)
+        {
+            var paused = new KV.KVClient(pausedChannel).RangeStream(range, AsApp, cancellationToken: resume.Token);
+            await paused.ResponseHeadersAsync;
+        }
+
+        var (current, past) = (store.RangeAsync(range, AsApp), store.RangeAsync(pinned, AsApp));
+        using var stream = store.RangeStream(range, AsApp);
+        await store.RangeAsync(new() { Key = Bytes("paused/0") }, AsApp);
+        var revision = (await store.PutAsync(Put("paused", 1), AsApp)).Header.Revision;
+        await store.CompactAsync(new() { Revision = revision }, AsApp);
+        await resume.CancelAsync();
+
+        Assert.Equal((3, 3), ((await current).Kvs.Count, (await current).Count));
+        Assert.Equal(3, await stream.ResponseStream.ReadAllAsync()
+            .SelectMany(static part => part.RangeResponse.Kvs).CountAsync());
+
+        // On a slow machine, the node may have reset the paused readers before the compaction.
+        var fault = await Record.ExceptionAsync(() => past.ResponseAsync);
+        Assert.True(
+            fault is RpcException { StatusCode: StatusCode.OutOfRange } || (await past).Kvs.Count == 3, $"{fault}");
+    }
+
+    [Fact]
     public async Task Candidates_and_observers_hold_at_most_64_MiB_of_values_each()
     {
         // The budget has room for 67 such values.
@@ -164,6 +202,7 @@ public sealed class GrpcServerTests(EtcdNode node)
         using var response = await node.Http.SendAsync(request);
 
         Assert.Equal(status, response.Headers.GetValues("grpc-status").Single());
+        Assert.DoesNotContain("%", response.Headers.GetValues("grpc-message").Single(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Paxi.Node.Tests.Etcd;
 
-/// <summary>The terms and revisions that the nodes of a cluster report.</summary>
+/// <summary>The terms, revisions, health and metrics that the nodes of a cluster report.</summary>
 [Trait("Category", "processes")]
 public sealed class HeaderTests : IDisposable
 {
@@ -93,6 +93,59 @@ public sealed class HeaderTests : IDisposable
         Assert.Equal(RevisionOf(released), RevisionOf(await waiting));
     }
 
+    [Fact]
+    public async Task Probes_metrics_and_serializable_reads_follow_the_loss_of_the_leader_and_of_the_quorum()
+    {
+        const string Range = "{'key':'YQ==','range_end':'ZA==','serializable':true}";
+        const string Changes = "etcd_server_leader_changes_seen_total", Failed = "etcd_server_proposals_failed_total";
+        await using var cluster = NewCluster("paxos");
+        var leader = await StartAsync(cluster);
+        var (last, other) = (Next(leader), Next(Next(leader)));
+        var changes = await MetricAsync(last, Changes);
+        await cluster.StopAsync(leader);
+        await UntilMetricAsync(Changes, value => value > changes);
+        await UntilMetricAsync("etcd_server_has_leader", static value => value == 1);
+        foreach (var key in (string[])["YQ==", "Yg==", "Yw=="])
+        {
+            await CallAsync(last, "kv/put", $"{{'key':'{key}','value':'{new string('A', 1_200_000)}'}}");
+        }
+
+        await UntilMetricAsync("etcd_mvcc_db_total_size_in_bytes", static value => value > 2_700_000);
+        await UntilMetricAsync("etcd_server_quota_backend_bytes", static value => value > 10_000_000);
+        await UntilMetricAsync("etcd_disk_wal_fsync_duration_seconds_count", static value => value >= 3);
+        await FailPutAsync("{'key':'aw==','lease':7}", timeout: "1H");
+        Assert.Equal(0, await MetricAsync(last, Failed));
+
+        await cluster.AbortAsync(other);
+        await UntilMetricAsync("etcd_server_has_leader", static value => value == 0);
+        await FailPutAsync(Key, timeout: "100m");
+        Assert.Equal(1, await MetricAsync(last, Failed));
+        await UntilProbesAsync(pass: false, "health", "readyz", "readyz/linearizable_read");
+        await UntilProbesAsync(pass: true, "health?exclude=NOSPACE&serializable=true", "livez",
+            "readyz?exclude=linearizable_read", "readyz/serializable_read", "readyz/data_corruption");
+        Assert.Equal(3, (await CallAsync(last, "kv/range", Range))["kvs"]!.AsArray().Count);
+        var read = await CallAsync(last, "kv/txn", $"{{'success':[{{'request_range':{Range}}}]}}");
+        Assert.Equal(3, read["responses"]![0]!["response_range"]!["kvs"]!.AsArray().Count);
+
+        Task UntilMetricAsync(string name, Func<double?, bool> holds) =>
+            cluster.UntilAsync($"{name} has changed", async () => holds(await MetricAsync(last, name)));
+
+        Task UntilProbesAsync(bool pass, params string[] paths) => Task.WhenAll(paths.Select(path =>
+            cluster.UntilAsync($"{path} has the expected status", async () =>
+            {
+                using var response = await _http.GetAsync(Address(last, path));
+                return (int)response.StatusCode == (pass ? 200 : 503);
+            })));
+
+        async Task FailPutAsync(string json, string timeout)
+        {
+            using var request = new StringContent(json.Replace('\'', '"'));
+            request.Headers.Add("grpc-timeout", timeout);
+            using var response = await _http.PostAsync(Address(last, "v3/kv/put"), request);
+            Assert.False(response.IsSuccessStatusCode);
+        }
+    }
+
     private static int Next(int node) => (node % 3) + 1;
 
     private static long Number(JsonNode? field) => long.Parse((string?)field ?? "0", CultureInfo.InvariantCulture);
@@ -114,10 +167,19 @@ public sealed class HeaderTests : IDisposable
         return (ushort)Number((await CallAsync(1, "maintenance/status"))["leader"]);
     }
 
+    private Uri Address(int node, string path) => new($"http://127.0.0.1:{_ports[node - 1]}/{path}");
+
+    /// <returns>Null unless the metric is there without labels.</returns>
+    private async Task<double?> MetricAsync(int node, string name) =>
+        (await _http.GetStringAsync(Address(node, "metrics"))).Split('\n')
+            .SingleOrDefault(line => line.StartsWith($"{name} ", StringComparison.Ordinal)) is { } found
+            ? double.Parse(found.AsSpan(name.Length), CultureInfo.InvariantCulture)
+            : null;
+
     private async Task<JsonNode> CallAsync(int node, string path, string json = "{}")
     {
         using var request = new StringContent(json.Replace('\'', '"'));
-        using var response = await _http.PostAsync(new Uri($"http://127.0.0.1:{_ports[node - 1]}/v3/{path}"), request);
+        using var response = await _http.PostAsync(Address(node, $"v3/{path}"), request);
         var body = await response.Content.ReadAsStringAsync();
         Assert.True(response.IsSuccessStatusCode, body);
         return JsonNode.Parse(body)!;

@@ -73,6 +73,28 @@ public sealed class JsonGatewayTests(EtcdNode node)
         Assert.NotNull(leader["rev"]);
         await node.CallAsync("election/proclaim", $"{{'leader':{leader.ToJsonString()},'value':'Mg=='}}");
         Assert.Equal("Mg==", (string)(await node.CallAsync("election/leader", "{'name':'ZQ=='}"))["kv"]!["value"]!);
+
+        await node.CallAsync("election/campaign", $"{{'name':'ZQ==','lease':'{leader["lease"]}'}}");
+        Assert.Null((await node.CallAsync("election/leader", "{'name':'ZQ=='}"))["kv"]!["value"]);
+    }
+
+    [Fact]
+    public async Task A_watcher_whose_events_are_all_filtered_out_gets_progress()
+    {
+        using var request = node.Post(
+            "/v3/watch", "{'create_request':{'key':'cHJvZw==','filters':['NOPUT'],'progress_notify':true}}");
+        using var response = await node.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        using var lines = new StreamReader(await response.Content.ReadAsStreamAsync());
+        await lines.ReadLineAsync();
+
+        var progress = lines.ReadLineAsync();
+        await node.Cluster.UntilAsync("the watcher gets a response", async () =>
+        {
+            await node.CallAsync("kv/put", "{'key':'cHJvZw=='}");
+            return progress.IsCompleted;
+        });
+
+        Assert.Equal("header", Assert.Single(JsonNode.Parse((await progress)!)!["result"]!.AsObject()).Key);
     }
 
     [Theory]

@@ -12,8 +12,12 @@ public sealed class MaintenanceTests(EtcdNode node)
     [InlineData("/health", null, 200, """{"health":"true","reason":""}""")]
     [InlineData("/livez", null, 200, "ok")]
     [InlineData("/readyz", null, 200, "ok")]
+    [InlineData("/livez/serializable_read", null, 200, "ok")]
+    [InlineData("/readyz/linearizable_read", null, 200, "ok")]
+    [InlineData("/readyz/other", null, 404, "/readyz")]
     [InlineData("/metrics", null, 401, "the permission read")]
     [InlineData("/metrics", "reader-token", 200, "paxi_ready")]
+    [InlineData("/metrics", "reader-token", 200, "\nprocess_resident_memory_bytes ")]
     [InlineData("/key", null, 404, "the REST API has its own port")]
     public async Task The_paths_for_monitoring_answer_over_both_versions_of_http(
         string path, string? token, int code, string text)
@@ -60,6 +64,7 @@ public sealed class MaintenanceTests(EtcdNode node)
                 ((string)status["storageVersion"]!, (string)status["dbSizeQuota"]!, (string)status["errors"]![0]!));
             await node.Cluster.UntilAsync("the health check fails", async () => !await IsOkAsync("/health"));
             Assert.True(await IsOkAsync("/health?exclude=NOSPACE") && await IsOkAsync("/readyz"));
+            Assert.False(await IsOkAsync("/health?serializable=true"));
         }
         finally
         {

@@ -24,7 +24,7 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(1.5);
 
     private readonly CancellationTokenSource _givingUp = new();
-    private (WebApplication Host, Backend Backend, Dispatcher Dispatcher)? _running;
+    private (WebApplication Host, Backend Backend, Dispatcher Dispatcher, EtcdMetrics Metrics)? _running;
 
     /// <summary>
     /// The section <c>paxi</c> for a replica that serves clients of etcd: revisions begin as soon as they can, so that a voter
@@ -49,19 +49,20 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
         BudgetedSockets.Add(builder.Services, security);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => EtcdPort.Configure(kestrel, place, security));
         var host = builder.Build();
+        var metrics = new EtcdMetrics(backend);
         var router = new RequestRouter(
             host.Services, new GrpcAdmission(dispatcher), new JsonGateway(dispatcher, backend.Browsers),
-            new MonitoringPaths(backend, guard));
+            new MonitoringPaths(backend, guard, metrics));
         host.Use(router.HandleAsync);
         GrpcServices.Map(host);
-        _running = (host, backend, dispatcher);
+        _running = (host, backend, dispatcher, metrics);
         _ = backend.Leader.StartAsync(host.Lifetime.ApplicationStopping);
         return host.StartAsync(cancellationToken);
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        if (_running is var (host, backend, _))
+        if (_running is var (host, backend, _, _))
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             timeout.CancelAfter(StopTimeout);
@@ -72,11 +73,12 @@ internal sealed class EtcdServer(IPEndPoint place, RestSecurity security, ILogge
 
     public async ValueTask DisposeAsync()
     {
-        if (_running is var (host, backend, dispatcher))
+        if (_running is var (host, backend, dispatcher, metrics))
         {
             _running = null;
             await host.DisposeAsync();
             dispatcher.Dispose();
+            metrics.Dispose();
             backend.Dispose();
             _givingUp.Dispose();
         }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Node.Rest;
@@ -18,6 +19,10 @@ internal sealed class GrpcAdmission(Dispatcher dispatcher)
 
     public static bool Serves(HttpRequest request) => HttpMethods.IsPost(request.Method)
         && request.ContentType?.StartsWith(ContentType, StringComparison.Ordinal) == true;
+
+    /// <summary>Escapes only what gRPC requires, because grpc-js does not decode escaped punctuation.</summary>
+    public static string Escape(string message) => string.Concat(Encoding.UTF8.GetBytes(message).Select(static code =>
+        (char)code is >= ' ' and <= '~' and not '%' ? char.ToString((char)code) : Uri.HexEscape((char)code)));
 
     public async Task HandleAsync(HttpContext http, RequestDelegate server)
     {
@@ -47,7 +52,7 @@ internal sealed class GrpcAdmission(Dispatcher dispatcher)
         {
             http.Response.ContentType = ContentType;
             http.Response.Headers.GrpcStatus = Answers.Number((int)refusal.StatusCode);
-            http.Response.Headers.GrpcMessage = Uri.EscapeDataString(refusal.Status.Detail);
+            http.Response.Headers.GrpcMessage = Escape(refusal.Status.Detail);
         }
     }
 }

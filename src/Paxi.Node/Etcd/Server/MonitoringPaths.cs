@@ -1,16 +1,19 @@
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
+using Paxi.Node.Etcd.Server;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>etcd's HTTP paths for its version, health and metrics. Only the metrics need a permission.</summary>
-internal sealed class MonitoringPaths(Backend backend, CallGuard guard)
+internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetrics metrics)
 {
     private const string Version = $$"""
         {"etcdserver":"{{MaintenanceService.Version}}","etcdcluster":"{{MaintenanceService.Version}}"}
         """;
+
+    private readonly HealthChecks _checks = new(backend.Probe, needsLeader: !backend.Access.ProposesAnywhere);
 
     public async Task HandleAsync(HttpContext http)
     {
@@ -35,18 +38,18 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard)
         {
             "/version" => JsonAsync(http, StatusCodes.Status200OK, Version),
             "/health" => HealthAsync(http),
-            "/livez" => ReportAsync(http, await backend.Probe.StatusAsync() is not null, "the replica does not answer"),
-            "/readyz" => ReportAsync(http, await backend.Probe.IsReadyAsync(), "not ready"),
             "/metrics" => MetricsAsync(http),
+            { } check when _checks.Serves(check) =>
+                ReportAsync(http, await _checks.WhyFailingAsync(check, http.Request.Query)),
             _ => Answers.TextAsync(http, StatusCodes.Status404NotFound,
                 "this port serves etcd's API: gRPC, POST /v3/..., and GET /version, /health, /livez, "
                 + "/readyz and /metrics; the REST API has its own port"),
         });
     }
 
-    private static Task ReportAsync(HttpContext http, bool isOk, string otherwise) => isOk
+    private static Task ReportAsync(HttpContext http, string? reason) => reason is null
         ? Answers.TextAsync(http, StatusCodes.Status200OK, "ok")
-        : Answers.TextAsync(http, StatusCodes.Status503ServiceUnavailable, otherwise);
+        : Answers.TextAsync(http, StatusCodes.Status503ServiceUnavailable, reason);
 
     private static Task JsonAsync(HttpContext http, int code, string json)
     {
@@ -58,10 +61,7 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard)
 
     private async Task HealthAsync(HttpContext http)
     {
-        var reason = !await backend.Probe.IsReadyAsync() ? "not ready"
-            : MaintenanceService.FullReplica(await backend.Probe.StatusAsync()) is not null
-                && !http.Request.Query["exclude"].Contains("NOSPACE") ? "ALARM NOSPACE"
-            : null;
+        var reason = await _checks.WhyUnhealthyAsync(http.Request.Query);
         await (reason is null
             ? JsonAsync(http, StatusCodes.Status200OK, """{"health":"true","reason":""}""")
             : JsonAsync(
@@ -71,6 +71,7 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard)
     private async Task MetricsAsync(HttpContext http)
     {
         await NodeMetrics.WriteAsync(http);
-        await backend.Metrics.WriteAsync(http.Response.Body, http.RequestAborted);
+        var status = await backend.Metrics.WriteAsync(http.Response.Body, http.RequestAborted);
+        await metrics.WriteAsync(http.Response.Body, status, http.RequestAborted);
     }
 }
