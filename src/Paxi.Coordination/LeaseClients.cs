@@ -7,6 +7,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Coordination;
 
@@ -108,11 +109,11 @@ internal sealed class LeaseClients : IExtension, IDisposable
         var locks = KeyLockClient.Of(StoreClient.Of(client));
         for (var isFirst = true; !terminated.IsCancellationRequested; isFirst = false)
         {
-            var reply = await client.SendAsync(new ListLeases(long.MaxValue), terminated).ConfigureAwait(false);
+            var reply = await client.SendAsync(ClientProbes.Leases, terminated).ConfigureAwait(false);
             if (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
             {
                 locks.IsNeeded = true;
-                var read = new KeyLock("akka").ReadState(ReadMode.Any);
+                var read = new Conditional([], [ClientProbes.Revisions], []) { Mode = ReadMode.Any };
                 reply = await client.SendAsync(read, terminated).ConfigureAwait(false);
             }
 

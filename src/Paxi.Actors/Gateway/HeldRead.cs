@@ -1,6 +1,7 @@
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StoreGates;
 

@@ -4,6 +4,7 @@ using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StoreGates;
 

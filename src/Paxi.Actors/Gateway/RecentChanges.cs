@@ -1,4 +1,5 @@
 using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StoreGates;
 

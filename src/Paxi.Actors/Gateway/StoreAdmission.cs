@@ -391,8 +391,8 @@ internal sealed class StoreAdmission(
             return new(Route.Scan, body[^command.Length..]);
         }
 
-        var level = _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command)
-            ? FeatureLevel.PerKey
+        var level = StoreBodies.HasScope(command) ? FeatureLevel.LeaseScopes
+            : _hasKeyLogs && !StoreBodies.IsOnSingleKeys(command) ? FeatureLevel.PerKey
             : StoreBodies.LevelOf(code);
         if (Consent.IsGiven(level))
         {

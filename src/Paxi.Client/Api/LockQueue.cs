@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -22,11 +23,12 @@ public static class LockQueue
     public static async Task<StoreEntry> WaitAsync(
         IPaxiClient client, string name, long lease, ReadOnlyMemory<byte> value,
         CancellationToken cancellation = default) =>
-        (await AcquireAsync(client, name, lease, value, cancellation).ConfigureAwait(false)).Own;
+        (await AcquireAsync(client, name, lease, value, null, cancellation).ConfigureAwait(false)).Own;
 
     /// <summary>Like <see cref="WaitAsync"/>, but also returns a revision at which the key was first.</summary>
     internal static async Task<LockKeys.QueuePosition> AcquireAsync(
-        IPaxiClient client, string name, long lease, ReadOnlyMemory<byte> value, CancellationToken cancellation)
+        IPaxiClient client, string name, long lease, ReadOnlyMemory<byte> value, RangeSet? leaseScope,
+        CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentNullException.ThrowIfNull(name);
@@ -38,7 +40,7 @@ public static class LockQueue
         }
 
         var store = StoreClient.Of(client);
-        var lockKeys = new LockKeys(store, name);
+        var lockKeys = new LockKeys(store, name) { LeaseScope = leaseScope };
 
         // Only the reply to the write says which key may be deleted, so the write and the deletion get some time after
         // a cancellation.

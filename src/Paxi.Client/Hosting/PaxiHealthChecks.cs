@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Hosting;
 
@@ -30,7 +31,7 @@ public static class PaxiHealthChecks
         this IHealthChecksBuilder checks, string name = "paxi", Command? probe = null, IEnumerable<string>? tags = null)
     {
         ArgumentNullException.ThrowIfNull(checks);
-        var read = probe ?? new Get("paxi/health") { Mode = ReadMode.Log };
+        var read = probe ?? ClientProbes.Health with { Mode = ReadMode.Log };
         read = read with { Timeout = read.Timeout ?? DefaultTimeout };
         return checks.Add(new HealthCheckRegistration(
             name,

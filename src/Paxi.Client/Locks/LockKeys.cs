@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -10,6 +11,9 @@ namespace Paxi.Actors.Store;
 internal sealed class LockKeys(StoreClient store, string name)
 {
     private readonly KeyRange _range = KeyRange.Prefix(name + '/');
+
+    /// <inheritdoc cref="StoreCommand.LeaseScope"/>
+    public RangeSet? LeaseScope { get; init; }
 
     public string KeyOf(long lease) => lease < 0 ? $"{name}/-{unchecked(-lease):x}" : $"{name}/{lease:x}";
 
@@ -33,7 +37,11 @@ internal sealed class LockKeys(StoreClient store, string name)
         var (put, own) = (new Put(key, value) { Lease = lease }, new Scan(KeyRange.Of(key)));
         var count = new Scan(_range) { CountOnly = true };
         StoreOperation[] again = isShared ? [put with { KeepsValue = value.IsEmpty }, own, count] : [own, count];
-        return new Conditional([Condition.Absent(key)], [put, own, count], again) { HasPriority = true };
+        return new Conditional([Condition.Absent(key)], [put, own, count], again)
+        {
+            HasPriority = true,
+            LeaseScope = LeaseScope,
+        };
     }
 
     /// <summary>Reads the result of <see cref="Enqueue"/>.</summary>

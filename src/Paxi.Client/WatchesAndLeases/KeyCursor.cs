@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -105,7 +106,7 @@ internal sealed class KeyCursor
         var isKeysOnly = !_reports && !Polls && !_needsValues;
         StoreCommand command = _phase switch
         {
-            Phase.Enabling => new Scan(KeyRange.Of("revisions")) { CountOnly = true },
+            Phase.Enabling => ClientProbes.Revisions,
             Phase.Opening => WatchHold.Of(new ReadChanges([_range], 0), WatchHold.AtOnce),
             Phase.Scanning => new ScanKeys(_unscanned) { KeysOnly = isKeysOnly, WantsDeleted = true },
             Phase.Checking => new Scan(KeyRange.Of(_missing.Peek())),

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -140,7 +141,7 @@ internal sealed class SingleKeyLeases(StoreClient store)
     private sealed class Binding(long id) : IKeyLease
     {
         private static readonly Conditional Nothing =
-            new([], [new Scan(KeyRange.Of("revisions")) { CountOnly = true }], []) { Mode = ReadMode.Any };
+            new([], [ClientProbes.Revisions], []) { Mode = ReadMode.Any };
 
         private readonly Lock _gate = new();
         private string? _key;

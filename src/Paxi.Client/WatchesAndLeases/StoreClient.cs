@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -280,7 +281,7 @@ internal sealed class StoreClient
         if (_kind == StoreKind.Plain)
         {
             _kind = await OffersAsync(new GetStoreStatus(), cancellation).ConfigureAwait(false) ? StoreKind.OneLog
-                : await OffersAsync(new Scan(KeyRange.Of("revisions")) { CountOnly = true }, cancellation)
+                : await OffersAsync(ClientProbes.Revisions, cancellation)
                     .ConfigureAwait(false) ? StoreKind.PerKey
                 : StoreKind.Plain;
         }

@@ -25,6 +25,9 @@ internal enum FeatureLevel : byte
     /// <summary>Binary keys, bulk deletes and longer transactions, as <c>EntryLimits.Extended</c> allows.</summary>
     Extended = 4,
 
+    /// <summary>Commands with a <c>LeaseScope</c>, for users who are limited to some keys.</summary>
+    LeaseScopes = Extended,
+
     /// <summary>The highest level that this version executes.</summary>
     Supported = Extended,
 }

@@ -4,6 +4,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StateMachines;
 
@@ -102,6 +103,11 @@ public static class KeyValueCodec
                 break;
             case StoreCommand revised:
                 StoreCommandWriter.Write(revised, writer, limits);
+                if (revised.LeaseScope is { } scope)
+                {
+                    LeaseScope.Write(scope, writer);
+                }
+
                 break;
             case Invoke { Body.Length: > BatchReader.MaxCommandBytes } invoke:
                 throw new InvalidCommandException(string.Create(CultureInfo.InvariantCulture,

@@ -121,6 +121,19 @@ internal static class StoreBodies
         _ => FeatureLevel.PerKey,
     };
 
+    /// <summary>Whether it is a valid command with a <see cref="LeaseScope"/>. Never throws.</summary>
+    public static bool HasScope(ReadOnlySpan<byte> body)
+    {
+        try
+        {
+            return LeaseScope.MayEnd(body) && StoreCommandReader.Read(body.ToArray()).LeaseScope is not null;
+        }
+        catch (InvalidCommandException)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Whether a client may send it. The others are made or marked by a gateway.</summary>
     public static bool IsOfClients(StoreCode code) => code is not (
         StoreCode.None or StoreCode.MarkedBegin or StoreCode.MarkedConditional or StoreCode.Tick

@@ -1,6 +1,7 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Revisions;
 
@@ -31,7 +32,7 @@ internal ref struct StoreCommandReader
             var reader = new StoreCommandReader { _reader = new WireReader(body), _limits = limits };
             var command = reader.Command();
             StoreCommandRules.Check(command, limits);
-            return reader._reader.End ? command : throw Malformed();
+            return reader._reader.End ? command : command with { LeaseScope = LeaseScope.Read(ref reader._reader) };
         }
         catch (WireFormatException)
         {

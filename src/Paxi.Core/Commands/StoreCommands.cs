@@ -1,4 +1,5 @@
 using Paxi.Actors.Clients;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Store;
 
@@ -16,6 +17,9 @@ public abstract record StoreCommand : Command
 
     /// <summary>Whether the caller sends another command at once, which the client puts into the same block.</summary>
     internal bool IsFollowed { get; init; }
+
+    /// <summary>If set, the command may use only leases whose keys are all in these ranges.</summary>
+    internal RangeSet? LeaseScope { get; init; }
 }
 
 /// <summary>A command that can be sent by itself or as part of a <see cref="Conditional"/>.</summary>

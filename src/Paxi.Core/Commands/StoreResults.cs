@@ -139,4 +139,7 @@ public enum StoreFault : byte
 
     /// <summary>The store has reached its size limit.</summary>
     Full,
+
+    /// <summary>The lease has a key for which the user lacks the permission.</summary>
+    Denied,
 }

@@ -13,18 +13,18 @@ internal static class Denials
 {
     private const int MaxBytes = 1 << 20;
 
-    public static ClientReplies Of(ulong session, IReadOnlyList<long> sequences, string reason)
+    public static ClientReplies Of(ulong session, IReadOnlyList<(long Sequence, string Reason)> denied)
     {
-        var (results, text) = (new WireWriter(), Encoding.UTF8.GetBytes(reason));
-        foreach (var sequence in sequences)
+        var results = new WireWriter();
+        foreach (var (sequence, reason) in denied)
         {
             results.VarInt(sequence);
             results.Byte((byte)CommandStatus.Refused);
             // The largest block must have an answer that fits a frame.
-            results.Bytes(results.Length < MaxBytes ? text : "a right is lacking"u8);
+            results.Bytes(results.Length < MaxBytes ? Encoding.UTF8.GetBytes(reason) : "a right is lacking"u8);
         }
 
-        return new ClientReplies(session, default, 0, Ballot.Zero, 0, sequences.Count, results.WrittenMemory);
+        return new ClientReplies(session, default, 0, Ballot.Zero, 0, denied.Count, results.WrittenMemory);
     }
 
     public static bool IsOne(ClientReplies replies, CommandStatus status) =>

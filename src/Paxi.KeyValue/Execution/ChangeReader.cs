@@ -1,4 +1,5 @@
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Revisions;
 

@@ -95,9 +95,12 @@ public sealed partial class KeyValueStore
             Executor.Execute(Read(command), result);
         }
 
-        if (code > StoreCode.Tick && !StoreBodies.IsReadOnly(command) && StoreBodies.LevelOf(code) > Retention.Level)
+        var level = Retention.Level < FeatureLevel.LeaseScopes && StoreBodies.HasScope(command)
+            ? FeatureLevel.LeaseScopes
+            : StoreBodies.LevelOf(code);
+        if (level > FeatureLevel.Revisions && level > Retention.Level && !StoreBodies.IsReadOnly(command))
         {
-            Retention.Level = StoreBodies.LevelOf(code);
+            Retention.Level = level;
         }
 
         if (StateChanged is { } stateChanged && Notification is var after && after != before)

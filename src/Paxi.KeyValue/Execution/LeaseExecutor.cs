@@ -1,5 +1,6 @@
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Revisions;
 
@@ -11,11 +12,22 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
 {
     private readonly LeaseTable _leases = store.Leases;
 
+    /// <summary>The answers of <see cref="IsInScope"/> in this command, so that it visits each lease once.</summary>
+    private readonly Dictionary<int, bool> _inScope = [];
+    private RangeSet? _scope;
+
     /// <summary>Whether the last tick left work undone. It is not part of the replicated state.</summary>
     public bool IsBehind { get; private set; }
 
+    /// <summary>Starts a command with its <see cref="StoreCommand.LeaseScope"/>.</summary>
+    public void Begin(RangeSet? scope)
+    {
+        _scope = scope;
+        _inScope.Clear();
+    }
+
     /// <summary>Checks that a key can be attached to the lease.</summary>
-    /// <exception cref="InvalidCommandException">The lease has expired or has too many keys.</exception>
+    /// <exception cref="InvalidCommandException">The lease has expired, is denied, or has too many keys.</exception>
     public void CheckRoom(long id, bool hasItAlready)
     {
         var number = Existing(id);
@@ -54,7 +66,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         foreach (var id in renew.Ids)
         {
             var number = _leases.Find(id);
-            var lives = number >= 0 && !_leases.IsDue(_leases[number]);
+            var lives = number >= 0 && !_leases.IsDue(_leases[number]) && IsInScope(number);
             budget.Add(lives ? _leases[number].TimeToLive : 0);
             if (lives)
             {
@@ -170,7 +182,25 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         }
     }
 
-    private int Existing(long id) => _leases.Find(id) is >= 0 and var number ? number : throw NoSuchLease(id);
+    private int Existing(long id) => _leases.Find(id) switch
+    {
+        < 0 => throw NoSuchLease(id),
+        var number when IsInScope(number) => number,
+        _ => throw store.Refusal(
+            StoreFault.Denied, $"denied: lease {id:x} has a key outside the user's permissions; use another lease"),
+    };
+
+    private bool IsInScope(int number)
+    {
+        var isInScope = true;
+        if (_scope is not null && !_inScope.TryGetValue(number, out isInScope))
+        {
+            _inScope[number] = isInScope =
+                Array.TrueForAll(_leases.KeysOf(number), key => _scope.Contains(store.Keys.KeyOf(key)));
+        }
+
+        return isInScope;
+    }
 
     private InvalidCommandException NoSuchLease(long id) =>
         store.Refusal(StoreFault.NoSuchLease, $"lease {id:x} has ended, or never was");

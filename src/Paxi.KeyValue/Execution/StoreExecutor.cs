@@ -44,6 +44,7 @@ internal sealed class StoreExecutor
     public void Execute(StoreCommand command, IBufferWriter<byte> result, ObjectKey? onlyKey = null)
     {
         _budget.Begin();
+        _leases.Begin(command.LeaseScope);
         switch (command)
         {
             case Conditional conditional:

@@ -61,7 +61,8 @@ internal sealed class FrozenEndpoint(FrozenSource source, Func<ulong> clusterId)
         }
     }
 
-    private static (KeyRange Range, long Revision)? Query(RestPath path)
+    /// <summary>Null if the query is invalid.</summary>
+    public static (KeyRange Range, long Revision)? Query(RestPath path)
     {
         try
         {

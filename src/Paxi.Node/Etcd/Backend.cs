@@ -135,12 +135,12 @@ internal sealed class Backend(
     /// </summary>
     /// <param name="call">Null for a command that serves many.</param>
     public async Task<Reply> SendAsync(Command command, ServerCallContext? call) =>
-        await RetryInBulkAsync(command, await client.SendAsync(Until(command, call), _givingUp.Token), call);
+        await RetryInBulkAsync(command, await client.SendAsync(ForCall(command, call), _givingUp.Token), call);
 
     /// <summary>For a call that is answered right after it: in the turn of the client actor, where the response is soon made.</summary>
     public async ValueTask<Reply> SendLastAsync(Command command, ServerCallContext call)
     {
-        var reply = await client.SendInlineAsync(Until(command, call));
+        var reply = await client.SendInlineAsync(ForCall(command, call));
         if (reply.Outcome != Outcome.Done || Entries(reply.Store) > MaxInlineEntries)
         {
             await Task.Yield();
@@ -224,7 +224,7 @@ internal sealed class Backend(
 
     private ValueTask<Reply> RetryInBulkAsync(Command command, Reply reply, ServerCallContext? call) =>
         BulkDeletes.Replace(command, reply) is { } bulk
-            ? new(client.SendAsync(Until(bulk, call), _givingUp.Token))
+            ? new(client.SendAsync(ForCall(bulk, call), _givingUp.Token))
             : new(reply);
 
     private static int Entries(StoreResult? result) => result switch
@@ -234,6 +234,13 @@ internal sealed class Backend(
         ConditionalResult parts => parts.Results.Sum(Entries),
         _ => 1,
     };
+
+    /// <summary>Limits the command to the call's deadline, and to the leases that the caller may use.</summary>
+    private Command ForCall(Command command, ServerCallContext? call) => Until(
+        call is not null && HasTotalOrder && EtcdCall.Of(call).Access?.ScopeOf(command) is { } scope
+            ? (StoreCommand)command with { LeaseScope = scope }
+            : command,
+        call);
 
     private Command Until(Command command, ServerCallContext? call) =>
         call is not null && EtcdCall.Of(call).TimeLeft is { } left && left < _timeout

@@ -1,11 +1,14 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
+using Paxi.Actors.Store;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Etcd;
 
@@ -24,16 +27,18 @@ internal sealed class CallGuard(RestSecurity security)
 
     public bool IsOn => _rules.IsOn;
 
+    public bool OpensMemberList => _rules.OpensMemberList;
+
     /// <summary>Runs before the request is read.</summary>
-    /// <param name="anyOf">The caller needs one of these permissions. Anybody may make a call that needs none.</param>
     /// <param name="isProbe">Whether it is a health check, which is never counted as a refusal.</param>
     /// <returns>Null for a caller without any permission, if the call needs none.</returns>
     /// <exception cref="RpcException">The call is refused.</exception>
-    public Caller? Check(HttpContext http, Rights anyOf, bool isProbe = false)
+    public Caller? Check(HttpContext http, MethodAccess needed, bool isProbe = false)
     {
+        var anyOf = needed.AnyOf;
         var peer = http.Features.GetRequiredFeature<ConnectionGuard.Peer>();
         var caller = Identify(http.Request.Headers, peer);
-        if (caller is not null && (caller.Rights & (anyOf == Rights.None ? Rights.All : anyOf)) != Rights.None)
+        if (caller is not null && needed.IsHeldBy(caller))
         {
             peer.Admit();
             return caller;
@@ -52,18 +57,24 @@ internal sealed class CallGuard(RestSecurity security)
             peer.Connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
         }
 
-        return anyOf == Rights.None ? null : throw Deny(peer, caller, (Rights)((int)anyOf & -(int)anyOf));
+        return anyOf == Rights.None ? null : throw Deny(peer, caller, Denial.OfAny(anyOf));
     }
 
-    /// <summary>For permissions that depend on the request.</summary>
-    /// <exception cref="RpcException">The caller lacks one of them.</exception>
-    public void Require(ServerCallContext context, Rights rights)
+    /// <summary>Checks the keys that a request names.</summary>
+    /// <exception cref="RpcException">The caller lacks a permission for them, or the request is invalid.</exception>
+    public void Authorize(EtcdCall call, IMessage? request)
     {
-        if (IsOn && EtcdCall.Of(context) is var call && !call.Caller!.May(rights))
+        if (call.Caller?.May(Rights.Read | Rights.Write) == false
+            && MethodAccess.CommandOf(call.Target.Descriptor, request) is { } command
+            && Refusal(call, command) is { } refusal)
         {
-            throw Deny(call.Connection!, call.Caller, rights);
+            throw refusal;
         }
     }
+
+    /// <summary>Reports and returns the error for a command that the caller may not execute; otherwise null.</summary>
+    public RpcException? Refusal(EtcdCall call, StoreCommand command) =>
+        call.Access?.Check(command) is { } denial ? Deny(call.Connection!, call.Caller, denial) : null;
 
     /// <exception cref="RpcException">The token is not that user's.</exception>
     public void LogIn(ServerCallContext context, string name, string token)
@@ -92,9 +103,9 @@ internal sealed class CallGuard(RestSecurity security)
     }
 
     /// <summary>Clients match the whole text of an error, so only the log names the missing permission.</summary>
-    private RpcException Deny(ConnectionGuard.Peer peer, Caller? caller, Rights right)
+    private RpcException Deny(ConnectionGuard.Peer peer, Caller? caller, Denial denial)
     {
-        var reason = caller?.Refusal(right, CertificateOf(peer)?.Subject) ?? "the token belongs to no user";
+        var reason = caller?.Explain(denial, CertificateOf(peer)?.Subject) ?? "the token belongs to no user";
         Report(peer, reason, caller is null ? "token" : "rights");
         if (caller is null or { Name: Caller.AnonymousName })
         {

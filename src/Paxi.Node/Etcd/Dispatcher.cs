@@ -7,7 +7,6 @@ using Microsoft.Extensions.Logging;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Security;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Monitoring;
 using Paxi.Node.Rest;
@@ -29,7 +28,7 @@ internal sealed partial class Dispatcher : IDisposable
     private const string Range = "/etcdserverpb.KV/Range";
     private const string MoveLeader = "/etcdserverpb.Maintenance/MoveLeader";
 
-    private readonly FrozenDictionary<string, (EtcdMethod Method, Rights AnyOf)> _methods;
+    private readonly FrozenDictionary<string, (EtcdMethod Method, MethodAccess Access)> _methods;
     private readonly MemoryBudget _requests = new(64 << 20, WaitingRequestBytes);
     private readonly MemoryBudget _responses = new(128 << 20, 256 << 20);
     private readonly RequestTimes.Series _reads, _writes;
@@ -46,23 +45,25 @@ internal sealed partial class Dispatcher : IDisposable
         (_leader, _guard, _log, _givingUp) = (backend.Leader, guard, log, givingUp);
         _changes = backend.Changes;
         (_reads, _writes) = (times.SeriesOf("etcd", "read"), times.SeriesOf("etcd", "write"));
-        var locks = new LockService(backend, guard);
-        _elections = new ElectionService(backend, guard, locks);
+        var locks = new LockService(backend);
+        _elections = new ElectionService(backend, locks);
         Methods =
         [
-            .. Of(KV.Descriptor, LargeRequestBytes, to => KV.BindService(to, new KvService(backend, guard))),
-            .. Of(Watch.Descriptor, SmallRequestBytes, to => Watch.BindService(to, new WatchService(backend))),
+            .. Of(KV.Descriptor, LargeRequestBytes, to => KV.BindService(to, new KvService(backend))),
+            .. Of(Watch.Descriptor, SmallRequestBytes, to => Watch.BindService(to, new WatchService(backend, guard))),
             .. Of(Lease.Descriptor, SmallRequestBytes, to => Lease.BindService(to, new LeaseService(backend))),
             .. Of(Messages.Locks.Lock.Descriptor, SmallRequestBytes, to => Messages.Locks.Lock.BindService(to, locks)),
             .. Of(Election.Descriptor, LargeRequestBytes, to => Election.BindService(to, _elections)),
-            .. Of(Cluster.Descriptor, SmallRequestBytes, to => Cluster.BindService(to, new ClusterService(backend))),
+            .. Of(Cluster.Descriptor, PublicRequestBytes, to => Cluster.BindService(to, new ClusterService(backend))),
             .. Of(Maintenance.Descriptor, SmallRequestBytes,
                 to => Maintenance.BindService(to, new MaintenanceService(backend))),
             .. Of(Auth.Descriptor, PublicRequestBytes, to => Auth.BindService(to, new AuthService(backend, guard))),
             .. Of(Health.Descriptor, PublicRequestBytes, to => Health.BindService(to, new HealthService(backend))),
         ];
         _methods = Methods.ToFrozenDictionary(
-            static method => method.Path, static method => (method, AnyOf(method)), StringComparer.Ordinal);
+            static method => method.Path,
+            method => (method, MethodAccess.Of(method.Descriptor, guard.OpensMemberList)),
+            StringComparer.Ordinal);
     }
 
     public IReadOnlyList<EtcdMethod> Methods { get; }
@@ -74,7 +75,7 @@ internal sealed partial class Dispatcher : IDisposable
     {
         var isServed = _methods.TryGetValue(path, out var found);
         var isProbe = isServed && found.Method.Descriptor.Service == Health.Descriptor;
-        var caller = _guard.IsOn ? _guard.Check(http, isServed ? found.AnyOf : Rights.All, isProbe) : null;
+        var caller = _guard.IsOn ? _guard.Check(http, isServed ? found.Access : MethodAccess.AnyUser, isProbe) : null;
         if (path == MoveLeader && LeaderTransfer.WhyForbidden(http, _changes) is { } refusal)
         {
             throw Errors.Of(StatusCode.PermissionDenied, $"paxi: {refusal}");
@@ -122,6 +123,7 @@ internal sealed partial class Dispatcher : IDisposable
 
         try
         {
+            _guard.Authorize(call, request);
             await BeginAsync(call);
             var serving = method.Serve(request, call);
             await (method.ResponseOf is null ? serving : serving.WaitAsync(_givingUp));
@@ -154,18 +156,6 @@ internal sealed partial class Dispatcher : IDisposable
 
     [LoggerMessage(Level = LogLevel.Error, Message = "a call to {Method} failed")]
     private static partial void LogFault(ILogger log, string method, Exception fault);
-
-    /// <summary>A caller needs one of these permissions. The service asks for more if the request needs it.</summary>
-    private static Rights AnyOf(EtcdMethod method) => method.Descriptor.Name switch
-    {
-        _ when method.Descriptor.Service == Health.Descriptor => Rights.None,
-        "Authenticate" => Rights.None,
-        "MemberList" or "AuthStatus" => Rights.All,
-        "MoveLeader" => Rights.Members,
-        "Range" or "RangeStream" or "Txn" or "Watch" or "LeaseTimeToLive" or "LeaseLeases" or "Leader" or "Observe"
-            or "Status" or "Alarm" or "HashKV" or "Snapshot" => Rights.Read,
-        _ => Rights.Write,
-    };
 
     private async ValueTask BeginAsync(EtcdCall call)
     {

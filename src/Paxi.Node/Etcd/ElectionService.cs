@@ -1,13 +1,12 @@
 using Grpc.Core;
 using Paxi.Actors.Revisions;
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>The service Election: a lock whose key has a value.</summary>
-internal sealed class ElectionService(Backend backend, CallGuard guard, LockService locks)
+internal sealed class ElectionService(Backend backend, LockService locks)
     : Election.ElectionBase, IDisposable
 {
     /// <summary>For the large values that waiting candidates hold, and again for those that observers hold.</summary>
@@ -108,7 +107,6 @@ internal sealed class ElectionService(Backend backend, CallGuard guard, LockServ
 
     private Task<ConditionalResult> AsLeaderAsync(LeaderKey? leader, Func<string, StoreOperation> operation, ServerCallContext call)
     {
-        guard.Require(call, Rights.Read);
         locks.RefuseKeyLogs();
         var key = Requests.Key(leader?.Key ?? throw Errors.Of(StatusCode.Unknown, "\"leader\" field must be provided"));
         return backend.WriteAsync<ConditionalResult>(

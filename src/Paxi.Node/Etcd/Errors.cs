@@ -77,6 +77,7 @@ internal static class Errors
         StoreFault.FutureRevision => Of(StatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision"),
         StoreFault.NoSuchLease => Of(StatusCode.NotFound, "etcdserver: requested lease not found"),
         StoreFault.LeaseExists => Of(StatusCode.FailedPrecondition, "etcdserver: lease already exists"),
+        StoreFault.Denied => PermissionDenied,
         StoreFault.NoSuchKey => KeyNotFound,
         StoreFault.DuplicateKey => DuplicateKey,
         StoreFault.Full => Of(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),

@@ -5,6 +5,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
 using Paxi.Node.Rest;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Etcd;
 
@@ -44,6 +45,9 @@ internal sealed class EtcdCall : ServerCallContext, IDisposable
 
     /// <summary>Null without access control.</summary>
     public Caller? Caller { get; init; }
+
+    /// <summary>Null without access control.</summary>
+    public CommandAccess? Access => Caller is null ? null : new CommandAccess(Caller);
 
     /// <summary>Null without access control.</summary>
     public ConnectionGuard.Peer? Connection { get; init; }

@@ -1,13 +1,12 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
 
 namespace Paxi.Node.Etcd;
 
 /// <summary>The service KV: each request is one command of the store, but for ranges that are larger than a page.</summary>
-internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
+internal sealed class KvService(Backend backend) : KV.KVBase
 {
     private readonly WholeRanges _ranges = new(backend);
 
@@ -56,14 +55,12 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
 
     public override async Task<PutResponse> Put(PutRequest request, ServerCallContext context)
     {
-        guard.Require(context, request.PrevKv ? Rights.Read : Rights.None);
         var result = (PutResult)await ExecuteAsync(Requests.Of(request), context);
         return Responses.Of(result, backend.Header(result.Revision));
     }
 
     public override async Task<DeleteRangeResponse> DeleteRange(DeleteRangeRequest request, ServerCallContext context)
     {
-        guard.Require(context, request.PrevKv ? Rights.Read : Rights.None);
         var result = (DeleteResult)await ExecuteAsync(Requests.Of(request), context);
         return Responses.Of(result, backend.Header(result.Revision));
     }
@@ -72,7 +69,6 @@ internal sealed class KvService(Backend backend, CallGuard guard) : KV.KVBase
     {
         var transaction = Requests.Of(request, backend.MaxTransactionOperations);
         var writes = Requests.Writes(transaction);
-        guard.Require(context, writes ? Rights.Write : Rights.None);
         if (backend.HasKeyLogs && Actors.Revisions.SingleKeys.Of(transaction) is null)
         {
             throw SingleKeys.NotOffered(backend.Protocol);

@@ -41,7 +41,7 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
             using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             var unanswered = Channel.CreateBounded<Renewal>(
                 new BoundedChannelOptions(MaxUnanswered) { SingleReader = true, SingleWriter = true });
-            var reading = ReadAsync(requestStream, unanswered.Writer, end.Token);
+            var reading = ReadAsync(requestStream, RenewalsOf(context), unanswered.Writer, end.Token);
             try
             {
                 await AnswerAsync(unanswered.Reader, responseStream, cancellation);
@@ -107,15 +107,21 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
             : ((LeaseResult)backend.Done(reply, isRepeatable: true).Store!).Remaining;
     }
 
+    /// <summary>A command has one scope, so a user who is limited to some keys does not share its renewals.</summary>
+    private Renewals RenewalsOf(ServerCallContext call) => EtcdCall.Of(call).Access?.WriteScope is null
+        ? _renewals
+        : new Renewals(ids => backend.SendAsync(new RenewLeases(ids), call));
+
     /// <summary>However it ends, that is told through the channel, behind what was read.</summary>
-    private async Task ReadAsync(
-        IAsyncStreamReader<LeaseRequest> requests, ChannelWriter<Renewal> unanswered, CancellationToken cancellation)
+    private static async Task ReadAsync(
+        IAsyncStreamReader<LeaseRequest> requests, Renewals renewals, ChannelWriter<Renewal> unanswered,
+        CancellationToken cancellation)
     {
         try
         {
             while (await requests.MoveNext(cancellation))
             {
-                await unanswered.WriteAsync(_renewals.Add(requests.Current.Id), cancellation);
+                await unanswered.WriteAsync(renewals.Add(requests.Current.Id), cancellation);
             }
 
             unanswered.Complete();

@@ -1,6 +1,5 @@
 using Grpc.Core;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Security;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd.Messages;
 using Paxi.Node.Etcd.Messages.Locks;
@@ -8,7 +7,7 @@ using Paxi.Node.Etcd.Messages.Locks;
 namespace Paxi.Node.Etcd;
 
 /// <summary>The service Lock, on the queue that Paxi's own locks and those of etcd's clients stand in.</summary>
-internal sealed class LockService(Backend backend, CallGuard guard) : Messages.Locks.Lock.LockBase
+internal sealed class LockService(Backend backend) : Messages.Locks.Lock.LockBase
 {
     /// <summary>Of the lease that a caller gets who names none, as in etcd. Nobody renews it.</summary>
     private static readonly TimeSpan OwnLease = TimeSpan.FromSeconds(60);
@@ -45,7 +44,6 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
     public async Task<LockKeys.QueuePosition> WaitAsync(
         string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
     {
-        guard.Require(call, Rights.Read);
         RefuseKeyLogs();
         if (lease != 0)
         {
@@ -75,8 +73,9 @@ internal sealed class LockService(Backend backend, CallGuard guard) : Messages.L
         string name, long lease, ReadOnlyMemory<byte> value, ServerCallContext call)
     {
         LockKeys.QueuePosition first = default;
+        var scope = EtcdCall.Of(call).Access?.WriteScope;
         await backend.HoldAsync(call, async cancellation =>
-            first = await LockQueue.AcquireAsync(backend.Client, name, lease, value, cancellation));
+            first = await LockQueue.AcquireAsync(backend.Client, name, lease, value, scope, cancellation));
 
         // The new holder's serializable reads must include the writes of the previous one.
         backend.Returned.Raise(first.Revision);

@@ -5,7 +5,7 @@ using Paxi.Node.Etcd.Messages;
 namespace Paxi.Node.Etcd;
 
 /// <summary>The service Watch.</summary>
-internal sealed class WatchService(Backend backend) : Watch.WatchBase
+internal sealed class WatchService(Backend backend, CallGuard guard) : Watch.WatchBase
 {
     /// <summary>Of all streams of this node.</summary>
     public const int MaxWatchers = 100_000;
@@ -23,6 +23,12 @@ internal sealed class WatchService(Backend backend) : Watch.WatchBase
             using var stream = new WatchStream(backend, this, responseStream, context, cancellation);
             await stream.ServeAsync(requestStream);
         });
+
+    /// <summary>The reason that etcd gives for a range that the caller may not watch; null if it may.</summary>
+    public string? WhyDenied(Actors.Store.KeyRange range, ServerCallContext call) =>
+        guard.Refusal(EtcdCall.Of(call), new Actors.Store.Scan(range)) is { Status: var status }
+            ? $"rpc error: code = {status.StatusCode} desc = {status.Detail}"
+            : null;
 
     /// <summary>Counts a watcher, unless there are too many.</summary>
     public bool TryEnter()

@@ -116,7 +116,8 @@ internal sealed class WatchStream(
             ? (await _revisions.ReadLinearizableAsync(_end.Token), false)
             : await _revisions.ReadAsync(_end.Token);
         var response = new WatchResponse { Header = backend.Header(now), Created = true };
-        var refusal = request.StartRevision < 0 ? Errors.Compacted.Status.Detail
+        var refusal = service.WhyDenied(range, call) is { } denied ? denied
+            : request.StartRevision < 0 ? Errors.Compacted.Status.Detail
             : request.RangeEnd.Span is not ([] or [0])
                 && request.Key.Span.SequenceCompareTo(request.RangeEnd.Span) >= 0
                 ? "mvcc: watcher range is empty"

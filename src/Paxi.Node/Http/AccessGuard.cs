@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
@@ -53,10 +54,9 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
     /// Answers 401 for an unauthenticated caller and 403 for a user. The message names the missing permission.
     /// </summary>
     /// <param name="caller">Null for an unknown token.</param>
-    /// <param name="anyOf">The permissions of which any one would suffice. The lowest is named.</param>
-    public Task DenyAsync(HttpContext context, Caller? caller, Rights anyOf)
+    public Task DenyAsync(HttpContext context, Caller? caller, Denial denial)
     {
-        var permission = (Rights)((int)anyOf & -(int)anyOf);
+        var permission = denial.Missing;
         var (code, challenge, line) = caller switch
         {
             null => (StatusCodes.Status401Unauthorized, "Bearer error=\"invalid_token\"",
@@ -66,7 +66,8 @@ internal sealed class AccessGuard(AccessRules rules, Refused refused)
                 caller.Refusal(permission, BrowserGuard.IsForeignPage(context.Request)
                     ? null
                     : context.Connection.ClientCertificate?.Subject)),
-            _ => (StatusCodes.Status403Forbidden, "Bearer error=\"insufficient_scope\"", caller.Refusal(permission)),
+            _ => (StatusCodes.Status403Forbidden, "Bearer error=\"insufficient_scope\"",
+                caller.Explain(denial, null)),
         };
         refused.Report(
             ConnectionGuard.Name(context.Connection.RemoteIpAddress), line, caller is null ? "token" : "rights");

@@ -46,7 +46,7 @@ internal sealed class EtcdSnapshot
         ReadCompactions();
         ReadLeases();
         ReadKeys();
-        (Users, Roles) = (Entries("authUsers").Count(), Entries("authRoles").Count());
+        Access = new EtcdAccess(Entries("authUsers"), Entries("authRoles"));
         Orphans = _keys.Values.Count(place => place.Lease != 0 && !_leases.ContainsKey(place.Lease));
         _byLease = _keys.Values.OrderBy(static place => place.Offset)
             .ToLookup(place => _leases.ContainsKey(place.Lease) ? place.Lease : 0);
@@ -69,9 +69,7 @@ internal sealed class EtcdSnapshot
     /// <summary>Keys whose lease is not in the file. As in etcd, they never expire.</summary>
     public int Orphans { get; }
 
-    public int Users { get; }
-
-    public int Roles { get; }
+    public EtcdAccess Access { get; }
 
     /// <param name="lease">0 for the keys without a lease.</param>
     public IEnumerable<StoreEntry> EntriesOf(long lease) => _byLease[lease].Select(place =>

@@ -7,6 +7,7 @@ using Paxi.Actors.Commands;
 using Paxi.Actors.Security;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
@@ -34,11 +35,8 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary>Of a read as JSON: a key of which every byte is escaped, and the other fields.</summary>
     private int MaxJsonReadBytes => (6 * Limits.KeyBytes) + 10_240;
 
-    /// <summary>For a caller that may only read or only write. The answer to a write holds the value before, which is a read.</summary>
-    public KeyValueEndpoint For(Caller caller, AccessGuard guard) => new(
-        caller.May(Rights.Read) ? send
-            : async (command, cancellation) => await send(command, cancellation) with { Value = null, Siblings = null },
-        readMode, hasSlots)
+    /// <summary>For a caller that may not both read and write all keys.</summary>
+    public KeyValueEndpoint For(Caller caller, AccessGuard guard) => new(send, readMode, hasSlots)
     {
         _limited = (caller, guard),
         Offered = Offered,
@@ -77,7 +75,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
     /// <summary><c>{"Key":…,"Value":base64 or null,"ClientID":…,"CommandID":…}</c>; without a value it reads.</summary>
     public async Task PostJsonAsync(HttpContext context)
     {
-        var readsOnly = _limited?.Caller.May(Rights.Write) == false;
+        var readsOnly = _limited?.Caller.RightsOnAnyKey.HasFlag(Rights.Write) == false;
         var (limit, what) = readsOnly ? (MaxJsonReadBytes,
             "without the permission write, the body") : (MaxJsonBytes, "the body");
         if (await ReadBodyAsync(context, limit, what) is not { } body)
@@ -90,10 +88,6 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             await Answers.TextAsync(context, StatusCodes.Status400BadRequest,
                 "the body must be JSON: {\"Key\":key,\"Value\":base64 or null,\"ClientID\":\"zone.node\",\"CommandID\":number}"
                 + (body.Length == 0 ? "; or ask for /KEY, /status, /health or /metrics, or open / in a browser" : ""));
-        }
-        else if (_limited is var (user, guard) && (command is Get ? Rights.Read : Rights.Write) is var right && !user.May(right))
-        {
-            await guard.DenyAsync(context, user, right);
         }
         else if (!IsValidKey(command.Key))
         {
@@ -108,6 +102,8 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             await AnswerAsync(context, command, caller);
         }
     }
+
+    private Denial? Check(Command command) => _limited is var (user, _) ? new CommandAccess(user).Check(command) : null;
 
     /// <summary>Without counting the bytes of a key that cannot be too long.</summary>
     private bool IsValidKey(string key) =>
@@ -147,16 +143,25 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         }
     }
 
-    private async Task AnswerAsync(HttpContext context, Command command, CallerIds caller, ReadMode? read = null)
+    private async Task AnswerAsync(HttpContext context, KeyCommand command, CallerIds caller, ReadMode? read = null)
     {
+        // The answer to a write has the previous value, which is a read.
+        var mayRead = _limited is null || Check(new Get(command.Key)) is null;
         if (SiblingHeaders.Apply(command, context.Request.Headers) is not { } meant)
         {
             await Answers.TextAsync(context, StatusCodes.Status400BadRequest, SiblingHeaders.Usage);
             return;
         }
 
+        if (Check(meant) is { } denial && _limited is var (user, guard))
+        {
+            await guard.DenyAsync(context, user, denial);
+            return;
+        }
+
         using var traced = TraceHeaders.Continue(context.Request.Headers);
         var reply = await send(meant, context.RequestAborted);
+        reply = mayRead ? reply : reply with { Value = null, Siblings = null };
         var headers = context.Response.Headers;
         headers["Id"] = caller.Id;
         headers["Cid"] = caller.Cid;
@@ -185,7 +190,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 if (value.IsEmpty)
                 {
                     // Paxi's body is the same for all three.
-                    headers["Paxi-Value"] = !reply.IsValueKnown || _limited?.Caller.May(Rights.Read) == false ? "unknown"
+                    headers["Paxi-Value"] = !reply.IsValueKnown || !mayRead ? "unknown"
                         : reply.Value is null ? "absent"
                         : "empty";
                 }

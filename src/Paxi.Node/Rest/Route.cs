@@ -1,6 +1,8 @@
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Security;
+using Paxi.Actors.Store;
 using Paxi.Node.Backups;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Node.Rest;
 
@@ -41,6 +43,21 @@ internal static class Routes
         : path.Segment == KeysEndpoint.Path ? Route.Keys
         : Route.Key;
 
+    /// <summary>Returns null if the caller may use the route.</summary>
+    /// <param name="caller">Null for an unknown token, which is always denied.</param>
+    public static Denial? Check(Caller? caller, Route route, string method, RestPath path)
+    {
+        if (caller is { HasKeyGrants: true } && KeysRead(route, path) is { } range)
+        {
+            return new CommandAccess(caller).Check(new Scan(range));
+        }
+
+        // KeyValueEndpoint checks each of its commands.
+        var held = route is Route.Key or Route.Json or Route.Members ? caller?.RightsOnAnyKey : caller?.Rights;
+        var anyOf = AnyOf(route, method);
+        return (held & anyOf) is null or Rights.None ? Denial.OfAny(anyOf) : null;
+    }
+
     /// <summary>The rights of which a caller needs one. A route that is not named here has none, and is served to nobody.</summary>
     public static Rights AnyOf(Route route, string method) => route switch
     {
@@ -56,5 +73,13 @@ internal static class Routes
         Route.ChangeMembers or Route.ChangeQuota => Rights.Members,
         Route.Fault or Route.PageFault => Rights.Faults,
         _ => Rights.None,
+    };
+
+    /// <summary>The keys of a request that reveals nothing about other keys; otherwise null.</summary>
+    private static KeyRange? KeysRead(Route route, RestPath path) => route switch
+    {
+        Route.Owner or Route.History when path.Parameter("key") is { } key => KeyRange.Of(key),
+        Route.Frozen => FrozenEndpoint.Query(path)?.Range,
+        _ => null,
     };
 }

@@ -100,12 +100,12 @@ internal sealed class RestHandler(
     /// <summary>Authorizes the request before any of its body is read.</summary>
     private Task GuardAsync(HttpContext context, RestPath path, Route route, AccessGuard access)
     {
-        var (caller, anyOf) = (access.Identify(context), Routes.AnyOf(route, context.Request.Method));
-        if (caller is null || (caller.Rights & anyOf) == Rights.None)
+        var caller = access.Identify(context);
+        if (Routes.Check(caller, route, context.Request.Method, path) is { } denial)
         {
             if (route is not (Route.Health or Route.Page))
             {
-                return access.DenyAsync(context, caller, anyOf);
+                return access.DenyAsync(context, caller, denial);
             }
 
             AccessGuard.Dismiss(context);
@@ -113,7 +113,7 @@ internal sealed class RestHandler(
         }
 
         AccessGuard.Admit(context);
-        var keys = caller.May(Rights.Read | Rights.Write) ? store : store.For(caller, access);
+        var keys = caller!.May(Rights.Read | Rights.Write) ? store : store.For(caller, access);
         return ServeAsync(context, path, route, keys);
     }
 

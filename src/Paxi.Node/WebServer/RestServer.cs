@@ -106,7 +106,8 @@ internal static class RestServer
     {
         if (connection.Features.Get<ConnectionGuard.Peer>() is { } peer
             && connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
-            && rules.Identify(null, certificate) is { Name: not Caller.AnonymousName, Rights: not Rights.None })
+            && rules.Identify(null, certificate)
+                is { Name: not Caller.AnonymousName, RightsOnAnyKey: not Rights.None })
         {
             peer.Admit();
         }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
 
 namespace Paxi.Remoting.Configuration;
@@ -16,7 +17,7 @@ internal static class PlacementSettings
     /// </summary>
     /// <inheritdoc cref="Read" path="/exception"/>
     public static Placement? ForBootstrap(Config paxi) =>
-        paxi.GetValue("placement") is { } list && ItemsOf(list) is not []
+        paxi.GetValue("placement") is { } list && HoconValues.ItemsOf(list) is not []
         || (paxi.GetString("read") == "leader" && !paxi.GetBoolean("grid.rows"))
             ? Read(paxi)
             : null;
@@ -32,7 +33,7 @@ internal static class PlacementSettings
                 throw new ArgumentException("rules need the flexible grid; set grid.rows = off");
             }
 
-            var items = paxi.GetValue("placement") is { } list ? ItemsOf(list) : [];
+            var items = paxi.GetValue("placement") is { } list ? HoconValues.ItemsOf(list) : [];
             var rules = items?.Select((item, index) => ReadRule(item, index + 1, zoneFaults))
                 ?? throw new ArgumentException($"it must be a list of rules, such as [{Example}]");
             return new Placement(zoneFaults, nodeFaults < 0 ? null : nodeFaults, rules);
@@ -42,13 +43,6 @@ internal static class PlacementSettings
             throw new ArgumentException($"paxi.placement: {fault.Message.ReplaceLineEndings(" ")}", fault);
         }
     }
-
-    /// <summary>
-    /// Null if the value is not a list. The parser does not report an empty list as an array, and gives it an empty
-    /// item if it has a line break.
-    /// </summary>
-    public static List<HoconValue>? ItemsOf(HoconValue value) =>
-        value.IsObject() || value.IsString() ? null : [.. value.GetArray().Where(static item => item.Values.Count > 0)];
 
     private static PlacementRule ReadRule(HoconValue item, int number, int defaultZoneFaults)
     {
@@ -61,7 +55,7 @@ internal static class PlacementSettings
 
         var prefix = fields.GetKey("prefix")?.GetString() ?? throw Invalid("has no prefix");
         var zones = fields.GetKey("zones") is not { } list ? []
-            : ItemsOf(list) is [_, ..] listed ? listed.Select(zone => Number(zone, "a zone"))
+            : HoconValues.ItemsOf(list) is [_, ..] listed ? listed.Select(zone => Number(zone, "a zone"))
             : throw Invalid("must have a list of at least one zone, or no field 'zones' for all of them");
         return new PlacementRule(prefix, zones, fields.GetKey("fz") is { } fz ? Number(fz, "fz") : defaultZoneFaults);
 

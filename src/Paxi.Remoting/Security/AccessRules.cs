@@ -45,6 +45,9 @@ public sealed class AccessRules
     /// </summary>
     public string? OwnToken { get; }
 
+    /// <summary>Whether etcd's <c>MemberList</c> needs no login.</summary>
+    internal bool OpensMemberList { get; init; }
+
     /// <summary>
     /// Reads the rules from a section <c>paxi</c>, the files that it names, and <see cref="TokenVariable"/>.
     /// </summary>

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using Paxi.Actors.Configuration;
+using Paxi.Remoting.Security;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Security;
@@ -14,11 +15,12 @@ namespace Paxi.Actors.Security;
 /// </summary>
 internal sealed partial class AccessSection(Config section, string source)
 {
-    private const string Root = "paxi.access";
-    private const int MaxUsers = 1024;
+    public const int MaxUsers = 1024;
 
-    private static readonly string[] Keys = ["anonymous", "token", "token-file", "users"];
-    private static readonly string[] UserKeys = ["token", "token-sha256", "token-file", "certificate", "may"];
+    private const string Root = "paxi.access";
+
+    private static readonly string[] Keys = ["anonymous", "open-member-list", "token", "token-file", "users"];
+    private static readonly string[] UserKeys = ["token", "token-sha256", "token-file", "certificate", "may", "keys"];
 
     private static readonly Dictionary<string, Rights> Words = new(StringComparer.Ordinal)
     {
@@ -27,10 +29,14 @@ internal sealed partial class AccessSection(Config section, string source)
         ["members"] = Rights.Members,
         ["faults"] = Rights.Faults,
         ["replicate"] = Rights.All,
+        ["compact"] = Rights.Compact,
     };
 
     private static readonly string TokenForm =
         $"a token must have 1 to {AccessRules.MaxTokenLength} visible ASCII characters";
+
+    /// <summary>Whether a user can have this name.</summary>
+    public static bool IsName(string name) => NameForm().IsMatch(name) && name != Caller.AnonymousName;
 
     /// <param name="tokenFile">The token file from the command line. It overrides the variable.</param>
     /// <param name="variable">The value of <see cref="AccessRules.TokenVariable"/>.</param>
@@ -55,7 +61,15 @@ internal sealed partial class AccessSection(Config section, string source)
         ImmutableArray<AccessUser> users = [.. named.Select(user => User(user.Key, user.Value, anonymous))];
         RequireDistinct(users, "token", static user => user.Digest is { } digest ? [Convert.ToHexString(digest)] : []);
         RequireDistinct(users, "certificate", static user => user.Certificates);
-        return new AccessRules(users, anonymous, OwnToken(access, tokenFile, variable));
+        return new AccessRules(users, anonymous, OwnToken(access, tokenFile, variable))
+        {
+            OpensMemberList = Text(Root, access, "open-member-list")?.Trim() switch
+            {
+                "on" or "true" or "yes" => true,
+                "off" or "false" or "no" or null => false,
+                _ => throw Wrong($"{Root}.open-member-list: it must be on or off"),
+            },
+        };
     }
 
     private string? OwnToken(Dictionary<string, HoconValue> access, string? tokenFile, string? variable)
@@ -75,7 +89,7 @@ internal sealed partial class AccessSection(Config section, string source)
 
     private AccessUser User(string name, HoconValue value, Rights anonymous)
     {
-        if (!NameForm().IsMatch(name) || name == Caller.AnonymousName)
+        if (!IsName(name))
         {
             throw Wrong(
                 $"{Root}.users: a name must have 1 to 64 letters, digits, - and _, "
@@ -93,9 +107,9 @@ internal sealed partial class AccessSection(Config section, string source)
             throw Wrong($"{path} needs one of token, token-sha256 and token-file, or a certificate, or both");
         }
 
-        if (!user.ContainsKey("may"))
+        if (!user.ContainsKey("may") && !user.ContainsKey("keys"))
         {
-            throw Wrong($"{path}.may is missing; write may = [read, write]");
+            throw Wrong($"{path}.may is missing; write may = [read, write] for all keys, or set keys");
         }
 
         if (hex is not null && (hex.Length != 64 || !hex.All(char.IsAsciiHexDigit)))
@@ -107,8 +121,9 @@ internal sealed partial class AccessSection(Config section, string source)
         var digest = hex is not null ? Convert.FromHexString(hex)
             : token is not null ? AccessRules.Digest(Token($"{path}.token", token, $" ({source})"))
             : null;
-        var made = new AccessUser(
-            new Caller(name, RightsOf(path, user, "may") | anonymous), digest, certificates, null);
+        var rights = RightsOf(path, user, "may");
+        var caller = new Caller(name, rights | anonymous) { Keys = GrantsOf(path, user, rights) };
+        var made = new AccessUser(caller, digest, certificates, null);
         try
         {
             return file is null
@@ -118,6 +133,18 @@ internal sealed partial class AccessSection(Config section, string source)
         catch (ConfigurationException fault)
         {
             return made with { Fault = fault.Message };
+        }
+    }
+
+    private KeyGrants GrantsOf(string path, Dictionary<string, HoconValue> user, Rights onAllKeys)
+    {
+        try
+        {
+            return user.TryGetValue("keys", out var keys) ? KeyGrantsSetting.Read(keys, onAllKeys) : KeyGrants.None;
+        }
+        catch (FormatException fault)
+        {
+            throw Wrong($"{path}.keys: {fault.Message}");
         }
     }
 
@@ -211,9 +238,13 @@ internal sealed partial class AccessSection(Config section, string source)
     }
 
     private Rights RightsOf(string path, Dictionary<string, HoconValue> entries, string key) =>
-        List(path, entries, key).Aggregate(Rights.None, (rights, word) => Words.TryGetValue(word, out var right)
-            ? rights | right
-            : throw Wrong($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"));
+        List(path, entries, key).Aggregate(Rights.None, (rights, word) => Words.GetValueOrDefault(word) switch
+        {
+            Rights.None => throw Wrong($"{path}.{key}: it must be a list of {string.Join(", ", Words.Keys)}"),
+            Rights.Compact when !entries.ContainsKey("keys") =>
+                throw Wrong($"{path}.{key}: compact is for a user with the setting keys; write includes it"),
+            var right => rights | right,
+        });
 
     private ConfigurationException Wrong(string message) => new($"{message} ({source})");
 

@@ -25,6 +25,9 @@ public enum Rights
     /// <summary>Act as a replica. This is full trust, and includes all other permissions.</summary>
     Replicate = 16,
 
-    /// <summary>All permissions.</summary>
+    /// <summary>Compact the history. <see cref="Write"/> for all keys includes this.</summary>
+    Compact = 32,
+
+    /// <summary>Full access.</summary>
     All = Read | Write | Members | Faults | Replicate,
 }

@@ -8,6 +8,13 @@ internal static class HoconValues
     /// <summary>Whether a key was given HOCON's null.</summary>
     public static bool IsNull(HoconValue value) => value.IsString() && value.GetString() is null;
 
+    /// <summary>
+    /// Null if the value is not a list. The parser does not report an empty list as an array, and gives it an empty
+    /// item if it has a line break.
+    /// </summary>
+    public static List<HoconValue>? ItemsOf(HoconValue value) =>
+        value.IsObject() || value.IsString() ? null : [.. value.GetArray().Where(static item => item.Values.Count > 0)];
+
     /// <summary>Returns the value as a quoted string on one line.</summary>
     public static string Quote(string value)
     {

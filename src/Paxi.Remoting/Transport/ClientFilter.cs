@@ -10,9 +10,9 @@ using Paxi.Actors.Epochs;
 using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
-using Paxi.Actors.StoreGates;
 using Paxi.Actors.Wire;
+using Paxi.Remoting.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Security;
 
@@ -22,6 +22,7 @@ namespace Paxi.Actors.Security;
 /// a command that the replica's state machine calls read-only   read
 /// another command, whose result may tell what was there        read and write
 /// a change of the retention, a bump of the revision            read, write and members
+/// a command of a user who is limited to some keys              see CommandAccess
 /// traces, Identify, the epoch, the shared configuration        any permission
 /// the status                                                   read
 /// a change of the members                                      members
@@ -47,6 +48,9 @@ internal sealed partial class ClientFilter(
 
     /// <summary>Read now: the connection disposes of its certificate.</summary>
     private readonly string? _shown = shown?.Subject;
+    private readonly CommandFilter _commands = new(access, caller);
+
+    private bool HasAnyPermission => caller is { RightsOnAnyKey: not Rights.None };
 
     private Rights Rights => caller?.Rights ?? Rights.None;
 
@@ -75,7 +79,7 @@ internal sealed partial class ClientFilter(
         {
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "Q" } => CheckRequests(payload),
             { Serializer: PaxiSerializer.FixedIdentifier, Manifest: "T" } =>
-                (Rights == Rights.None ? null : payload, null),
+                (HasAnyPermission ? payload : null, null),
             { Serializer: HyperionSerializer.FixedIdentifier } => CheckControlMessage(payload with { Manifest = "" }),
             { Serializer: Miscellaneous, Manifest: "ID" } => (MayAny() ? Identify(payload) : null, null),
             { Serializer: Primitives } when payload.Bytes.Span.SequenceEqual("configuration"u8) =>
@@ -174,80 +178,53 @@ internal sealed partial class ClientFilter(
             throw new WireFormatException("commands of a session that is not its own");
         }
 
-        var mayWrite = Rights.HasFlag(Rights.Read | Rights.Write);
-        if (mayWrite && (Rights.HasFlag(Rights.Members) || !HasAdministrative(block)))
+        if (_commands.AllowsAll(block))
         {
             return (payload, null);
         }
 
-        var mayRead = Rights.HasFlag(Rights.Read);
-        if (mayRead && !mayWrite && !access.KnowsCommands)
+        if (!_commands.CanDecide)
         {
             // The replica starts a moment after its system listens, and clients ask again.
             return (null, null);
         }
 
-        var (kept, denied) = (new List<(long, ReadOnlyMemory<byte>)>(), new List<long>());
-        while (block.NextCommand())
+        if (caller is not null && !access.AdmitsSession(caller, requests.Session))
         {
-            // An empty body opens the session, which reads need too.
-            if (mayWrite ? !IsAdministrative(block.Body) : mayRead && (block.Body.IsEmpty || access.IsRead(block.Body)))
-            {
-                kept.Add((block.Sequence, block.Body));
-            }
-            else
-            {
-                denied.Add(block.Sequence);
-            }
+            access.Refused.Report(peer, $"{caller.Name} opens sessions too fast; reuse its clients", "limit");
+            return (null, Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Overloaded, null)));
         }
 
-        return denied.Count == 0 ? (payload, null) : (
+        var denied = new List<(long Sequence, Denial Denial)>();
+        return _commands.Check(block, denied) is not { } kept ? (payload, null) : (
             kept.Count == 0
                 ? null
                 : Write(requests with { Block = BatchWriter.Block(block.Session, block.Lowest, kept) }),
-            Write(
-                Denials.Of(requests.Session, denied, Report(mayWrite ? Rights.Members : Rights.Read | Rights.Write))));
+            denied.Count == 0 ? null : Deny(requests.Session, denied));
     }
 
-    private static bool HasAdministrative(BatchReader block)
+    private AkkaPayload Deny(ulong session, List<(long Sequence, Denial Denial)> denied)
     {
-        while (block.NextCommand())
-        {
-            if (IsAdministrative(block.Body))
-            {
-                return true;
-            }
-        }
-
-        return false;
+        var reasons = denied.ConvertAll(
+            one => (one.Sequence, Text: caller?.Explain(one.Denial, _shown) ?? UnknownToken));
+        Report(reasons[0].Text);
+        return Write(Denials.Of(session, reasons));
     }
 
-    /// <summary>
-    /// A gateway refuses such a command from a client unless it comes as a <see cref="StoreRequest"/>.
-    /// </summary>
-    private static bool IsAdministrative(ReadOnlyMemory<byte> body) =>
-        StoreRequest.IsOne(body.Span)
-            && StoreBodies.IsAdministrative(StoreBodies.InnerCodeOf(StoreRequest.CommandOf(body).Span));
-
-    private bool MayAny() => Rights != Rights.None || May(Rights.Read);
+    private bool MayAny() => HasAnyPermission || May(Rights.Read);
 
     /// <summary>Checks a permission, and reports it if it is missing.</summary>
     private bool May(Rights needed)
     {
         if (!Rights.HasFlag(needed))
         {
-            Report(needed);
+            Report(Refusal(needed));
         }
 
         return Rights.HasFlag(needed);
     }
 
-    private string Report(Rights needed)
-    {
-        var refusal = Refusal(needed);
-        access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
-        return refusal;
-    }
+    private void Report(string refusal) => access.Refused.Report(peer, refusal, caller is null ? "token" : "rights");
 
     /// <summary>Returns null for a message that the serializer rejects. The serializer has logged it.</summary>
     private object? Read(AkkaPayload payload)

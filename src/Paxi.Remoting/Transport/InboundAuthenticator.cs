@@ -103,7 +103,7 @@ internal sealed class InboundAuthenticator(ActorSystem system, TrustPolicy trust
             }
 
             var caller = trust.Rules.Identify(handshake.Cookie, certificate);
-            if (caller is null or { Rights: Rights.None })
+            if (caller is null or { RightsOnAnyKey: Rights.None })
             {
                 isKnown = true;
                 var filter = new ClientFilter(system, _access, caller, peer, certificate);

@@ -1,9 +1,11 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.StoreGates;
+using Paxi.Remoting.Security;
 
 namespace Paxi.Actors.Security;
 
@@ -16,6 +18,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     private static readonly TimeSpan Recent = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
+    private readonly ConcurrentDictionary<string, SessionThrottle> _sessions = new(StringComparer.Ordinal);
     private volatile IStateMachine? _machine;
     private volatile string? _connectionError;
     private volatile Failure? _unreached;
@@ -48,6 +51,11 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
 
     public bool KnowsCommands => _machine is not null;
 
+    public bool IsStore => _machine is IBuiltInStore;
+
+    /// <summary>Valid once it <see cref="KnowsCommands"/>.</summary>
+    public bool HasTotalOrder { get; private set; }
+
     public static RemoteAccess Of(ActorSystem system) => system.WithExtension<RemoteAccess, Provider>();
 
     /// <summary>Null in a system with another transport.</summary>
@@ -57,13 +65,18 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// Creates a state machine that only classifies commands as reads or writes. Call it before the replica's roles
     /// create theirs.
     /// </summary>
-    public static void Attach(ActorSystem system, Func<IStateMachine> machine)
+    public static void Attach(ActorSystem system, Func<IStateMachine> machine, bool hasTotalOrder)
     {
         if (Find(system) is { HasRules: true } access)
         {
+            access.HasTotalOrder = hasTotalOrder;
             access._machine = machine();
         }
     }
+
+    /// <inheritdoc cref="SessionThrottle.Admits"/>
+    public bool AdmitsSession(Caller caller, ulong session) => !caller.HasKeyGrants
+        || _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Scheduler.MonotonicClock);
 
     /// <param name="fault">Null when there is a connection.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null

@@ -41,7 +41,7 @@ public sealed class ClientDenialTests : ClientSpec
     public void By_its_status_alone_the_denial_of_a_second_copy_is_no_failure()
     {
         var second = SendTwice().Second;
-        Client.Tell(Denials.Of(second.Session, second.Sequences, Reason) with { Leader = new ReplicaId(1, 1) }, null);
+        Client.Tell(DenialOf(second) with { Leader = new ReplicaId(1, 1) }, null);
         Assert.Equal(Outcome.Unknown, Ended().Outcome);
     }
 
@@ -52,5 +52,8 @@ public sealed class ClientDenialTests : ClientSpec
         return (Next(), Next(TimeSpan.FromSeconds(2)));
     }
 
-    private void Deny(SentRequests sent) => Client.Tell(Denials.Of(sent.Session, sent.Sequences, Reason), null);
+    private static ClientReplies DenialOf(SentRequests sent) =>
+        Denials.Of(sent.Session, [.. sent.Sequences.Select(static sequence => (sequence, Reason))]);
+
+    private void Deny(SentRequests sent) => Client.Tell(DenialOf(sent), null);
 }

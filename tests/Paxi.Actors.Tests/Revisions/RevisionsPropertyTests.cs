@@ -37,7 +37,8 @@ public sealed class RevisionsPropertyTests
             Run(seed, faults);
         }
 
-        Assert.Equal(Enum.GetValues<StoreFault>().Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge]),
+        Assert.Equal(Enum.GetValues<StoreFault>()
+                .Except([StoreFault.NoOrder, StoreFault.NotBegun, StoreFault.TooLarge, StoreFault.Denied]),
             faults.Order());
     }
 

@@ -104,11 +104,15 @@ internal sealed class EtcdRestore(
 
     private void Warn()
     {
-        if (snapshot.Users + snapshot.Roles > 0)
+        if (snapshot.Access.Users + snapshot.Access.Roles > 0)
         {
-            context.Error.WriteLine($"warning: The file has {Counted(snapshot.Users, "user")} and "
-                + $"{Counted(snapshot.Roles, "role")}, which are not restored. Define users in paxi.access; "
-                + "without it, every client can read and write all keys.");
+            context.Error.WriteLine($"warning: The file has {Counted(snapshot.Access.Users, "user")} and "
+                + $"{Counted(snapshot.Access.Roles, "role")}, which are not restored. Without paxi.access, every "
+                + "client can read and write all keys. This configuration gives the users the same keys:");
+            foreach (var line in snapshot.Access.Configuration())
+            {
+                context.Error.WriteLine(line);
+            }
         }
 
         if (snapshot.Orphans > 0)

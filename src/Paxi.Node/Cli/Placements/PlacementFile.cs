@@ -64,6 +64,6 @@ internal sealed class PlacementFile
     /// <summary>Whether the file itself gives the fz of exactly this prefix.</summary>
     public bool StatesZoneFaults(string prefix) => prefix.Length == 0
         ? _section.HasPath("grid.fz")
-        : Rules is { } list && PlacementSettings.ItemsOf(list)!.Select(static item => item.GetObject())
+        : Rules is { } list && HoconValues.ItemsOf(list)!.Select(static item => item.GetObject())
             .Any(rule => rule.GetKey("prefix").GetString() == prefix && rule.GetKey("fz") is not null);
 }

@@ -22,7 +22,7 @@ internal sealed class MonitoringPaths(Backend backend, CallGuard guard, EtcdMetr
         {
             if (guard.IsOn)
             {
-                guard.Check(http, path == "/metrics" ? Rights.Read : Rights.None, isProbe: path != "/metrics");
+                guard.Check(http, new(path == "/metrics" ? Rights.Read : Rights.None), isProbe: path != "/metrics");
             }
         }
         catch (RpcException refusal)

@@ -1,9 +1,9 @@
 using Paxi.Actors.Store;
 
-namespace Paxi.Actors.Revisions;
+namespace Paxi.Core.Commands;
 
 /// <summary>The keys of several ranges, each found by a binary search.</summary>
-internal readonly struct RangeSet
+internal sealed class RangeSet
 {
     /// <summary>
     /// Sorted by start. Each range ends after the previous one, so only the last that starts at or before a key must be
@@ -25,7 +25,36 @@ internal readonly struct RangeSet
         }
     }
 
-    public bool Contains(ReadOnlySpan<byte> key)
+    public IReadOnlyList<KeyRange> Ranges => _ranges;
+
+    public bool Contains(ReadOnlySpan<byte> key) => Find(key) is not null;
+
+    /// <summary>
+    /// Whether the set contains the start of the range and every key that the range can have. Adjacent and overlapping
+    /// ranges of the set count together.
+    /// </summary>
+    public bool Covers(KeyRange range)
+    {
+        // No key is empty, so the least one is a zero byte.
+        var next = range.Start.IsEmpty ? KeyRange.All.Start.Span : range.Start.Span;
+        while (Find(next) is { } found)
+        {
+            if (range.IsSingle || found.IsEndless)
+            {
+                return true;
+            }
+
+            next = found.IsSingle ? (byte[])[.. next, 0] : found.End.Span;
+            if (!range.Contains(next))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private KeyRange? Find(ReadOnlySpan<byte> key)
     {
         var (low, high) = (0, _ranges.Count);
         while (low < high)
@@ -34,7 +63,7 @@ internal readonly struct RangeSet
             (low, high) = _ranges[middle].Start.Span.SequenceCompareTo(key) <= 0 ? (middle + 1, high) : (low, middle);
         }
 
-        return low > 0 && _ranges[low - 1].Contains(key);
+        return low > 0 && _ranges[low - 1].Contains(key) ? _ranges[low - 1] : null;
     }
 
     private static bool Covers(KeyRange earlier, KeyRange later) => later.IsSingle

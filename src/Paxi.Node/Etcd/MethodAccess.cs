@@ -1,0 +1,66 @@
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+using Paxi.Actors.Security;
+using Paxi.Actors.Store;
+using Paxi.Node.Etcd.Messages;
+using Paxi.Node.Etcd.Messages.Locks;
+
+namespace Paxi.Node.Etcd;
+
+/// <summary>What a method of etcd's API needs before its request is read.</summary>
+/// <param name="AnyOf">The caller needs one of these permissions. Anybody may call a method that needs none.</param>
+/// <param name="OnAnyKey">Whether a permission for only some keys counts.</param>
+internal readonly record struct MethodAccess(Rights AnyOf, bool OnAnyKey = false)
+{
+    public static MethodAccess AnyUser { get; } = new(Rights.All, OnAnyKey: true);
+
+    /// <summary>Only replicas may call a method that is not listed.</summary>
+    public static MethodAccess Of(MethodDescriptor method, bool opensMemberList) => method.Name switch
+    {
+        _ when method.Service == Health.Descriptor => new(Rights.None),
+        "Authenticate" => new(Rights.None),
+        "MemberList" when opensMemberList => new(Rights.None),
+        "MemberList" or "AuthStatus" => AnyUser,
+        "MoveLeader" => new(Rights.Members),
+        "HashKV" or "Snapshot" => new(Rights.Read),
+        "Defragment" => new(Rights.Write),
+        "Compact" => new(Rights.Write | Rights.Compact),
+
+        // These reveal no key.
+        "Status" or "Alarm" => new(Rights.Read, OnAnyKey: true),
+
+        // The keys of these are checked by CommandOf, for each watcher, or by the store.
+        "Range" or "RangeStream" or "Txn" or "Watch" or "LeaseTimeToLive" or "LeaseLeases" or "Leader" or "Observe" =>
+            new(Rights.Read, OnAnyKey: true),
+        "Put" or "DeleteRange" or "LeaseGrant" or "LeaseRevoke" or "LeaseKeepAlive" or "Lock" or "Unlock" or "Campaign"
+            or "Proclaim" or "Resign" => new(Rights.Write, OnAnyKey: true),
+        _ => new(Rights.Replicate),
+    };
+
+    /// <summary>A command that reads and writes the same keys as the request; null if that names no key.</summary>
+    /// <exception cref="Grpc.Core.RpcException">The request is invalid.</exception>
+    public static StoreCommand? CommandOf(MethodDescriptor method, IMessage? request) => request switch
+    {
+        RangeRequest range => Requests.Of(range),
+        PutRequest put => Requests.Of(put),
+        DeleteRangeRequest delete => Requests.Of(delete),
+        TxnRequest transaction => Requests.Of(transaction, int.MaxValue),
+        LockRequest wait => ReadAndWrite(QueueOf(wait.Name)),
+        UnlockRequest unlock => new DeleteRange(Requests.Range(unlock.Key, ByteString.Empty)),
+        CampaignRequest campaign => ReadAndWrite(QueueOf(campaign.Name)),
+        ProclaimRequest { Leader: { } leader } => ReadAndWrite(KeyRange.Of(Requests.Key(leader.Key))),
+        ResignRequest { Leader: { } leader } => ReadAndWrite(KeyRange.Of(Requests.Key(leader.Key))),
+        LeaderRequest leader => new Scan(QueueOf(leader.Name)),
+        _ when method.Name == "LeaseLeases" => new ListLeases(),
+        _ => null,
+    };
+
+    /// <summary>Whether the caller has one of the permissions, or any permission if none is needed.</summary>
+    public bool IsHeldBy(Caller caller) => AnyOf == Rights.None
+        ? AnyUser.IsHeldBy(caller)
+        : ((OnAnyKey ? caller.RightsOnAnyKey : caller.Rights) & AnyOf) != Rights.None;
+
+    private static KeyRange QueueOf(ByteString name) => KeyRange.Prefix(Requests.Key(name) + '/');
+
+    private static DeleteRange ReadAndWrite(KeyRange range) => new(range) { WantsPrevious = true };
+}

@@ -1,0 +1,96 @@
+using Paxi.Actors.Clients;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Security;
+using Paxi.Actors.Store;
+using Paxi.Core.Commands;
+
+namespace Paxi.Remoting.Security;
+
+/// <summary>The permissions that a caller lacks.</summary>
+/// <param name="Range">The keys for which it lacks them; null if they do not depend on keys.</param>
+internal readonly record struct Denial(Rights Missing, KeyRange? Range = null)
+{
+    /// <summary>Names the lowest of several permissions of which any one would suffice.</summary>
+    public static Denial OfAny(Rights anyOf) => new((Rights)((int)anyOf & -(int)anyOf));
+}
+
+/// <summary>
+/// Decides whether a caller may execute a command of the key-value store. Every port translates its requests into
+/// commands and asks here. The decision never depends on stored data, so a denial reveals none.
+/// </summary>
+/// <param name="isClientPort">
+/// Whether the caller gets the store's own results, in which a write reveals what it replaced, and may send the
+/// <see cref="ClientProbes"/>.
+/// </param>
+internal readonly struct CommandAccess(Caller caller, bool isClientPort = false)
+{
+    private const Rights Both = Rights.Read | Rights.Write;
+
+    /// <summary>Returns null if the command is allowed. Only replicas may send a command that is not listed.</summary>
+    public Denial? Check(Command command) => command switch
+    {
+        _ when isClientPort && ClientProbes.Contains(command) => OnAnyKey(Rights.Read),
+        Get or GetHistory or GetSiblings => On(KeyOf(command), Rights.Read),
+        Set or Delete or SetAfter or DeleteAfter => On(KeyOf(command), ToWrite()),
+        CompareAndSet => On(KeyOf(command), Both),
+        Transact transaction => CheckAll(transaction.Commands),
+        Scan scan => On(scan.Range, Rights.Read),
+        ScanKeys scan => On(scan.Range, Rights.Read),
+        Put put => On(KeyRange.Of(put.Key), ToWrite(put.WantsPrevious)),
+        DeleteRange delete => On(delete.Range, ToWrite(delete.WantsPrevious)),
+        Conditional conditional => ReadAll(conditional.When.Select(static condition => condition.Range))
+            ?? CheckAll(conditional.Then) ?? CheckAll(conditional.Else),
+        ReadChanges read => ReadAll(read.Ranges.Skip(WatchHold.ChannelOf(read) is null ? 0 : 1)),
+
+        // The store checks the keys of the lease against ScopeOf.
+        GrantLease or RenewLeases or RevokeLease => OnAnyKey(ToWrite()),
+        GetLease or GetStoreStatus or GetRetention or BeginRevisions => OnAnyKey(Rights.Read),
+
+        // Whoever knows the ID of a lease can use it until it has its first key.
+        ListLeases => On(KeyRange.All, Rights.Read),
+        Compact when caller.HasKeyGrants && !caller.May(Rights.Write) => Lacking(Rights.Compact, caller.Rights),
+        Compact => Lacking(Rights.Write, caller.Rights),
+        SetRetention or BumpRevision or RestoreEntries => Lacking(Both | Rights.Members, caller.Rights),
+        _ => Lacking(Rights.Replicate, caller.Rights),
+    };
+
+    /// <summary>
+    /// The <see cref="StoreCommand.LeaseScope"/> with which an allowed command must be sent to a store with a total
+    /// order, or null for none. In other stores, a lease is part of its only key.
+    /// </summary>
+    public RangeSet? ScopeOf(Command command) =>
+        !caller.HasKeyGrants || command is not StoreCommand store || !LeaseScope.AppliesTo(store) ? null
+        : command is not GetLease ? WriteScope
+        : caller.May(Rights.Read) ? null
+        : caller.Keys.Readable;
+
+    /// <summary>The scope of the commands that change a lease or attach a key to it.</summary>
+    public RangeSet? WriteScope => caller.May(Rights.Write) ? null : caller.Keys.Writable;
+
+    private static KeyRange KeyOf(Command command) => KeyRange.Of(((KeyCommand)command).Key);
+
+    private static Denial? Lacking(Rights needed, Rights held, KeyRange? range = null) =>
+        (needed & ~held) is not Rights.None and var missing ? new Denial(missing, range) : null;
+
+    private Rights ToWrite(bool wantsPrevious = false) => wantsPrevious || isClientPort ? Both : Rights.Write;
+
+    private Denial? On(KeyRange range, Rights needed) =>
+        caller.May(needed) ? null : Lacking(needed, caller.Rights | caller.Keys.On(range), range);
+
+    private Denial? OnAnyKey(Rights needed) => Lacking(needed, caller.RightsOnAnyKey);
+
+    private Denial? ReadAll(IEnumerable<KeyRange> ranges) => CheckAll(ranges.Select(static range => new Scan(range)));
+
+    private Denial? CheckAll(IEnumerable<Command> commands)
+    {
+        foreach (var command in commands)
+        {
+            if (Check(command) is { } denial)
+            {
+                return denial;
+            }
+        }
+
+        return null;
+    }
+}

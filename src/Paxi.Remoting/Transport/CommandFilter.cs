@@ -1,0 +1,110 @@
+using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Security;
+using Paxi.Actors.StoreGates;
+using Paxi.Actors.Wire;
+using Paxi.Core.Commands;
+using Paxi.Remoting.Security;
+
+namespace Paxi.Remoting.Transport;
+
+/// <summary>
+/// Checks the encoded commands of one client. Permissions for all keys need no decoding, so they also work with a
+/// custom state machine.
+/// </summary>
+/// <param name="caller">Null for an unknown token.</param>
+internal sealed class CommandFilter(RemoteAccess access, Caller? caller)
+{
+    private const Rights Both = Rights.Read | Rights.Write;
+
+    /// <summary>Upper bounds for what a block adds to its commands: once, and for each command.</summary>
+    private const int BlockHeaderBytes = 32, CommandHeaderBytes = 16;
+
+    private readonly Rights _onAllKeys = caller?.Rights ?? Rights.None;
+    private readonly bool _readsAnyKey = caller?.RightsOnAnyKey.HasFlag(Rights.Read) == true;
+
+    /// <summary>False until the replica has started, if the decision needs its state machine.</summary>
+    public bool CanDecide => _onAllKeys.HasFlag(Both) || !_readsAnyKey || access.KnowsCommands;
+
+    /// <summary>A quick test that allocates nothing.</summary>
+    public bool AllowsAll(BatchReader block)
+    {
+        while (!_onAllKeys.HasFlag(Rights.Members) && block.NextCommand())
+        {
+            if (IsAdministrative(block.Body))
+            {
+                return false;
+            }
+        }
+
+        return _onAllKeys.HasFlag(Both);
+    }
+
+    /// <summary>Checks each command of a valid block.</summary>
+    /// <param name="denied">Receives the commands that are denied.</param>
+    /// <returns>The commands to pass on, or null if the block can be passed on as it is.</returns>
+    public List<(long, ReadOnlyMemory<byte>)>? Check(BatchReader block, List<(long Sequence, Denial Denial)> denied)
+    {
+        var (kept, bytes, hasGrown) = (new List<(long, ReadOnlyMemory<byte>)>(), BlockHeaderBytes, false);
+        while (block.NextCommand())
+        {
+            var body = block.Body;
+            if (Check(ref body) is { } denial)
+            {
+                denied.Add((block.Sequence, denial));
+                continue;
+            }
+
+            hasGrown |= body.Length > block.Body.Length;
+            bytes += body.Length + CommandHeaderBytes;
+            if (hasGrown && bytes > BatchReader.MaxBlockBytes)
+            {
+                // The client sends the rest again, as it does after a lost message.
+                break;
+            }
+
+            kept.Add((block.Sequence, body));
+        }
+
+        return hasGrown || denied.Count > 0 ? kept : null;
+    }
+
+    /// <summary>
+    /// A gateway refuses such a command from a client unless it comes as a <see cref="StoreRequest"/>.
+    /// </summary>
+    private static bool IsAdministrative(ReadOnlyMemory<byte> body) =>
+        StoreRequest.IsOne(body.Span)
+        && StoreBodies.IsAdministrative(StoreBodies.InnerCodeOf(StoreRequest.CommandOf(body).Span));
+
+    /// <param name="body">Gets the caller's <see cref="LeaseScope"/> if it needs one.</param>
+    private Denial? Check(ref ReadOnlyMemory<byte> body)
+    {
+        if (_onAllKeys.HasFlag(Both))
+        {
+            return IsAdministrative(body) && !_onAllKeys.HasFlag(Rights.Members) ? new Denial(Rights.Members) : null;
+        }
+
+        // An empty body opens the session, which reads need too.
+        if (!_readsAnyKey || body.IsEmpty)
+        {
+            return _readsAnyKey ? null : new Denial(Both & ~(caller?.RightsOnAnyKey ?? Rights.None));
+        }
+
+        if (!caller!.HasKeyGrants || !access.IsStore || CommandDecoder.TryDecode(body) is not { } command)
+        {
+            return _onAllKeys.HasFlag(Rights.Read) && access.IsRead(body) ? null : new Denial(Both);
+        }
+
+        var rules = new CommandAccess(caller, isClientPort: true);
+        var denial = rules.Check(command);
+        if (denial is null && access.HasTotalOrder && rules.ScopeOf(command) is { } scope)
+        {
+            var writer = new WireWriter();
+            writer.Raw(body.Span);
+            LeaseScope.Write(scope, writer);
+            body = writer.WrittenMemory;
+        }
+
+        return denial;
+    }
+}
