@@ -65,9 +65,9 @@ internal sealed class EntryLimits
     public int Measure(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        if (!key.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF'))
+        if (Ascii.IsValid(key))
         {
-            return Encoding.UTF8.GetByteCount(key);
+            return key.Length;
         }
 
         return KeyEncoding.IsWellFormed(key) && (IsExtended || !KeyEncoding.IsBinary(key))

@@ -120,6 +120,11 @@ public static class KeyEncoding
 
     private static int IndexOfByte(ReadOnlySpan<char> key)
     {
+        if (Ascii.IsValid(key))
+        {
+            return -1;
+        }
+
         for (var at = 0; key[at..].IndexOfAnyInRange('\uDC80', '\uDCFF') is >= 0 and var skipped; at++)
         {
             at += skipped;

@@ -165,6 +165,9 @@ public sealed class SimulatedClient
     {
         _body.Clear();
         KeyValueCodec.Write(command, _body);
+
+        // A gateway that marks commands refuses those that need larger limits.
+        isMarked &= !StoreBodies.IsLarge(_body.WrittenSpan);
         return BatchView.DigestOf(isMarked ? StoreBodies.Mark(_body.WrittenSpan) : _body.WrittenSpan);
     }
 }

@@ -56,6 +56,30 @@ public sealed class LargeCommandsMeasurement(ITestOutputHelper output)
         }
 
         Execute("delete values of 1 KiB", new DeleteRange(KeyRange.Prefix("large/")));
+        Print();
+    }
+
+    [MeasurementFact]
+    public void Extended_limits()
+    {
+        Fill();
+        for (var round = 0; round < 3; round++)
+        {
+            var (first, range) = (round * 100_000, KeyRange.Prefix($"key/{round:D7}"));
+            Execute("bulk delete of 100,000", new DeleteRange(range) { IsBulk = true });
+            var puts = Enumerable.Range(first, 100_000).Select(static key => new Put(Key(key), new byte[32]));
+            foreach (var chunk in puts.Chunk(StoreLimits.ExtendedParts))
+            {
+                Execute($"transaction of {chunk.Length} puts", new Conditional([], chunk, []));
+            }
+        }
+
+        Execute("bulk delete of 1,000,000", new DeleteRange(KeyRange.All) { IsBulk = true });
+        Print();
+    }
+
+    private void Print()
+    {
         foreach (var (name, times) in _times)
         {
             times.Sort();

@@ -132,7 +132,10 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
         await using var writer = Node.Connect(Authority.Issue("any"), "of-writer");
         await using var admin = Node.Connect(Authority.Issue("any"), "of-admin");
         StoreCommand[] changes =
-            [new SetRetention { MaxVersions = 16 }, new BumpRevision(0), new Actors.Revisions.RestoreEntries(1, [])];
+        [
+            new SetRetention { MaxVersions = 16 }, new BumpRevision(0), new Actors.Revisions.RestoreEntries(1, []),
+            new Actors.Revisions.RestoreEntries(1, [new StoreEntry("\udcff", default, 1, 1, 1, 0)]),
+        ];
         foreach (var change in changes)
         {
             var command = change with { Timeout = SecureNode.Patience };

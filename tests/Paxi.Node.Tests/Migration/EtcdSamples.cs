@@ -54,7 +54,6 @@ internal sealed class EtcdSamples
 
         (byte[] Key, int ValueBytes, string Error)[] excessive =
         [
-            ([(byte)'k', 0xFF], 1, "the key 'k%FF' is not UTF-8"),
             (Bytes(new string('k', 5000)), 1, "kk...' has 5000 bytes (at most"),
             (Bytes("huge"), 1_600_000, "the key 'huge' has a value of 1600000 bytes (at most"),
         ];
@@ -104,6 +103,8 @@ internal sealed class EtcdSamples
         }
 
         await etcd.CallAsync("kv/put", new { key = Bytes("é"), value = new byte[] { 0, 0xFF } });
+        await etcd.CallAsync("kv/put", new { key = new byte[] { 0x80, 0 } });
+        await etcd.CallAsync("kv/put", new { key = new byte[] { 0xFF }, lease = NegativeLease });
         await etcd.CallAsync("kv/put", new { key = new byte[] { 0xFE } });
         await etcd.CallAsync("kv/deleterange", new { key = new byte[] { 0xFE } });
         await etcd.CallAsync("auth/user/add", new { name = "ann", options = new { no_password = true } });
@@ -114,7 +115,7 @@ internal sealed class EtcdSamples
         var range = await etcd.CallAsync("kv/range", new { key = new byte[1], range_end = new byte[1] });
         var keys = (range.TryGetProperty("kvs", out var all) ? all.EnumerateArray().ToArray() : []).Select(
             static key => Describe(new StoreEntry(
-                Encoding.UTF8.GetString(key.GetProperty("key").GetBytesFromBase64()),
+                KeyEncoding.GetString(key.GetProperty("key").GetBytesFromBase64()),
                 key.TryGetProperty("value", out var value) ? value.GetBytesFromBase64() : [],
                 Number(key, "create_revision"), Number(key, "mod_revision"), Number(key, "version"),
                 Number(key, "lease"))));

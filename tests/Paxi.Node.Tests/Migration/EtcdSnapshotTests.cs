@@ -79,10 +79,10 @@ public sealed class EtcdSnapshotTests
     public async Task A_database_of_a_later_etcd_is_refused()
     {
         var file = await DatabaseAsync();
-        Replace(file, "clusterVersion3."u8, "clusterVersion3.6"u8);
-        Assert.NotEmpty(Read(file));
         Replace(file, "clusterVersion3."u8, "clusterVersion3.7"u8);
-        Assert.Contains("of etcd 3.7, and only those up to 3.6", Refusal(file), StringComparison.Ordinal);
+        Assert.NotEmpty(Read(file));
+        Replace(file, "clusterVersion3."u8, "clusterVersion3.8"u8);
+        Assert.Contains("of etcd 3.8, and only those up to 3.7", Refusal(file), StringComparison.Ordinal);
     }
 
     [ProgramFact("etcd", "etcdctl")]

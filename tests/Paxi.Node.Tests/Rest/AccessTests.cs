@@ -161,7 +161,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
     public async Task A_path_that_is_none_ends_a_strangers_connection_too()
     {
         var answer = await server.ExchangeAsync(
-            "GET /%FF HTTP/1.1\r\nHost: here\r\n\r\nGET /health HTTP/1.1\r\nHost: here\r\n\r\n", _port);
+            "GET /%zz HTTP/1.1\r\nHost: here\r\n\r\nGET /health HTTP/1.1\r\nHost: here\r\n\r\n", _port);
 
         Assert.Equal(400, answer.Code);
         Assert.DoesNotContain("HTTP/1.1 200", answer.Body, StringComparison.Ordinal);

@@ -310,8 +310,8 @@ public sealed class DotnetEtcdTests(EtcdCluster cluster) : IDisposable
             () => _client.PutAsync(Put("r", ByteString.CopyFrom(new byte[1_600_000]))),
             "etcdserver: request is too large");
         await InvalidAsync(
-            () => _client.PutAsync(new PutRequest { Key = ByteString.CopyFrom(0xff) }),
-            "paxi: a key has 1 to 4096 bytes of UTF-8; this one is not UTF-8");
+            () => _client.PutAsync(new PutRequest { Key = ByteString.CopyFrom(new byte[4097]) }),
+            "paxi: a key has 1 to 4096 bytes; this one has 4097");
         await InvalidAsync(() =>
             _client.TransactionAsync(new TxnRequest { Failure = { put, put } }), "etcdserver: duplicate key given in txn request");
         await InvalidAsync(
