@@ -12,6 +12,25 @@ namespace Paxi.Configuration;
 /// </summary>
 public static class PaxiConfigurationExtensions
 {
+    /// <summary>Adds the keys below a prefix, from the cluster that <c>ConnectionStrings:paxi</c> names.</summary>
+    /// <exception cref="InvalidOperationException">The configuration has no such connection string yet.</exception>
+    public static IConfigurationBuilder AddPaxi(
+        this IConfigurationManager configuration, string prefix, bool optional = false) =>
+        configuration.GetConnectionString(PaxiConnectionOptions.ConnectionStringName) is { Length: > 0 } text
+            ? configuration.AddPaxi(text, prefix, optional)
+            : throw new InvalidOperationException(
+                "AddPaxi needs ConnectionStrings:paxi, such as \"HOST:PORT,HOST:PORT\", in an earlier source");
+
+    /// <summary>Adds the keys below a prefix, given a <see cref="PaxiConnectionOptions.ConnectionString"/>.</summary>
+    public static IConfigurationBuilder AddPaxi(
+        this IConfigurationBuilder builder, string connectionString, string prefix, bool optional = false)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        var options = new PaxiConnectionOptions { ConnectionString = connectionString };
+        return builder.AddPaxi(
+            source => (source.Connection, source.Prefix, source.Optional) = (options, prefix, optional));
+    }
+
     /// <summary>With a client of its own, since configuration is read before there are services.</summary>
     /// <param name="connection">The properties of <see cref="PaxiConnectionOptions"/>, as for <c>AddPaxiClient</c>.</param>
     public static IConfigurationBuilder AddPaxi(

@@ -15,6 +15,7 @@ internal static class ClientSection
         {
             _ = key switch
             {
+                "connection-string" => options.ConnectionString = Text(key, value),
                 "file" => options.File = Text(key, value),
                 "first" => options.First = Text(key, value),
                 "host" => options.Host = Text(key, value),
@@ -23,8 +24,8 @@ internal static class ClientSection
                 "replicas" or "tls" when value.IsObject() => null,
                 "replicas" or "tls" => throw Wrong($"{key} must be a section"),
                 _ => throw Wrong(
-                    $"{key} is not a known setting; the known settings are replicas, file, first, host, token, "
-                    + "token-file, tls"),
+                    $"{key} is not a known setting; the known settings are connection-string, replicas, file, "
+                    + "first, host, token, token-file, tls"),
             };
         }
 

@@ -2,7 +2,9 @@ using System.Text.Json;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Coordination;
+using Akka.DependencyInjection;
 using Akka.Event;
+using Microsoft.Extensions.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
@@ -47,9 +49,10 @@ internal sealed class LeaseClients : IExtension, IDisposable
             {
                 var setup = section is not null
                     ? new PaxiLeaseSetup(section)
-                    : _system.Settings.Setup.Get<PaxiLeaseSetup>().GetOrElse(null!) ?? throw new ConfigurationException(
-                        $"the lease {settings.LeaseName} has no connection to Paxi: "
-                        + "set client.replicas or client.file in its section, or set PaxiLeaseOption.Connection");
+                    : FindSetup() ?? throw new ConfigurationException(
+                        $"the lease {settings.LeaseName} has no connection to Paxi: set ConnectionStrings:paxi or "
+                        + "PaxiLeaseOption.Connection, or in its section client.connection-string, "
+                        + "client.replicas or client.file");
                 _clients[name] = client = setup.Client ?? Connect(setup.Connection!);
                 _ = Task.Run(() => GreetAsync(client, settings.TimeoutSettings.HeartbeatInterval));
             }
@@ -80,6 +83,23 @@ internal sealed class LeaseClients : IExtension, IDisposable
 
         Task.WaitAll(closing);
         _own.ForEach(static client => client.Dispose());
+    }
+
+    /// <summary>The application's setup, or else one for the connection string in its configuration.</summary>
+    private PaxiLeaseSetup? FindSetup()
+    {
+        var setups = _system.Settings.Setup;
+        if (setups.Get<PaxiLeaseSetup>() is { HasValue: true } given)
+        {
+            return given.Value;
+        }
+
+        var configuration = setups.Get<DependencyResolverSetup>().HasValue
+            ? DependencyResolver.For(_system).Resolver.GetService<IConfiguration>()
+            : null;
+        return configuration?.GetConnectionString(PaxiConnectionOptions.ConnectionStringName) is { Length: > 0 } text
+            ? new PaxiLeaseSetup(new PaxiConnectionOptions { ConnectionString = text })
+            : null;
     }
 
     private PaxiClient Connect(PaxiConnectionOptions options)

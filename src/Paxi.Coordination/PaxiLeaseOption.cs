@@ -12,6 +12,7 @@ namespace Paxi.Coordination;
 /// <summary>
 /// <see cref="PaxiLease"/> for Akka.Hosting: give it to <see cref="PaxiLeaseHostingExtensions.WithPaxiLease"/>, and name it as the
 /// <c>LeaseImplementation</c> of a split-brain resolver, singleton or shard region. What is null is left to HOCON.
+/// Without any other connection, the lease uses <c>ConnectionStrings:paxi</c> of the application's configuration.
 /// </summary>
 public sealed class PaxiLeaseOption : LeaseOptionBase
 {

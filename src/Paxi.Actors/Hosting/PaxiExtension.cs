@@ -12,6 +12,7 @@ using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Wire;
+using Paxi.Client.Members;
 
 namespace Paxi.Actors.Hosting;
 
@@ -233,9 +234,11 @@ public sealed partial class PaxiExtension : IExtension
     {
         TransportCheck.Check(_system, _settings.Value, isReplica: false);
         var settings = _settings.Value;
-        return PaxiClient.Start(
-            PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]), _transport.Value,
-            props => _actors.Start(props, "client", "paxi-client"));
+        var own = PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]);
+        var transport = _self is null
+            ? MemberTransport.Around(_transport.Value, own.Replicas, new MemberOptions())
+            : _transport.Value;
+        return PaxiClient.Start(own, transport, props => _actors.Start(props, "client", "paxi-client"));
     }
 
     private static T Checked<T>(PaxiSettings settings, Func<T> part)

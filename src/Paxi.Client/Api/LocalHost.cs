@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Paxi.Actors.Configuration;
 
@@ -28,6 +29,27 @@ internal static class LocalHost
         }
 
         throw first!;
+    }
+
+    /// <summary>
+    /// The same, or any address of this machine while no name resolves. A replica answers on the client's connection,
+    /// so the address only has to distinguish this client from those on other machines.
+    /// </summary>
+    public static string TowardsOrAny(IEnumerable<ReplicaAddress> replicas)
+    {
+        try
+        {
+            return Towards(replicas);
+        }
+        catch (ConfigurationException)
+        {
+            return NetworkInterface.GetAllNetworkInterfaces()
+                .Where(static adapter => adapter.OperationalStatus == OperationalStatus.Up)
+                .SelectMany(static adapter => adapter.GetIPProperties().UnicastAddresses)
+                .Select(static unicast => unicast.Address)
+                .Where(static one => one.AddressFamily == AddressFamily.InterNetwork && !IPAddress.IsLoopback(one))
+                .FirstOrDefault(IPAddress.Loopback).ToString();
+        }
     }
 
     /// <summary>Whether this machine can listen on the address, or on the address that the name resolves to.</summary>

@@ -10,6 +10,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Client.Members;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
@@ -90,6 +91,19 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         new(StartActor(system, settings, transport, name), isLive: true, null);
 
     /// <summary>
+    /// Starts a client from a connection string, such as <c>"db1:4111,db2:4111"</c>. The addresses are contact points,
+    /// from which the client learns the other replicas. No connection is opened until the first command, so the cluster
+    /// need not be running. Dispose of the client to close its connections.
+    /// </summary>
+    /// <param name="connectionString">See <see cref="Hosting.PaxiConnectionOptions.ConnectionString"/>.</param>
+    /// <exception cref="ConfigurationException">The connection string is invalid.</exception>
+    public static PaxiClient Connect(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        return new Hosting.PaxiConnectionOptions { ConnectionString = connectionString }.Connect();
+    }
+
+    /// <summary>
     /// Starts a client with its own actor system, for a process that hosts no replica. Disposing of the client
     /// terminates the system. No connection is opened until the first command.
     /// </summary>
@@ -108,7 +122,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// is null.
     /// </summary>
     /// <inheritdoc cref="Connect(PaxiSettings, ReplicaId?, string?)"/>
-    public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers)
+    public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers) =>
+        Connect(settings, first, host, loggers, new MemberOptions());
+
+    internal static PaxiClient Connect(
+        PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers, MemberOptions members)
     {
         ArgumentNullException.ThrowIfNull(settings);
         var nearest = settings.Find(first ?? settings.Ids[0]);
@@ -122,7 +140,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
                 .And(new LoggerFactorySetup(outages.Around(loggers))));
         Security.RemoteAccess.Find(system)?.IsClientAlone = true;
         var transport = new AkkaTransport(system, settings);
-        return new PaxiClient(StartActor(system, own, transport, "client"), isLive: true, system)
+        var following = MemberTransport.Around(transport, own.Replicas, members);
+        return new PaxiClient(StartActor(system, own, following, "client"), isLive: true, system)
         {
             PinnedCluster = () => transport.PinnedCluster,
         };

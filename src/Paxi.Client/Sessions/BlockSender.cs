@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
@@ -22,6 +23,8 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
 
     /// <summary>The number of the next request. Numbers are never reused, even under a new session ID.</summary>
     public long NextRequest { get; private set; } = 1;
+
+    public ImmutableArray<ReplicaId> Replicas { get; set; } = settings.Replicas;
 
     public bool IsEmpty => _commands.Count == 0;
 
@@ -76,7 +79,7 @@ internal sealed class BlockSender(ReadMode mode, ClientSettings settings, IReque
         _bodies.Clear();
         _bytes = 0;
         var traced = traces is null ? null : new CommandTraces(session, traces);
-        sink.Send(settings.Replicas[target], new ClientRequests(session, request, mode, block) { Traces = traced });
+        sink.Send(Replicas[target], new ClientRequests(session, request, mode, block) { Traces = traced });
         return retryAt;
     }
 }

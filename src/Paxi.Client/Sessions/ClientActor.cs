@@ -8,6 +8,7 @@ using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Actors.Wire;
+using Paxi.Client.Members;
 using Paxi.Client.Sessions;
 
 namespace Paxi.Actors.Clients;
@@ -62,15 +63,16 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     /// <summary>Deadlines and retries may be late by this much.</summary>
     private static readonly TimeSpan Granularity = TimeSpan.FromMilliseconds(10);
 
-    private readonly ClientSettings _settings;
     private readonly IClientTransport _transport;
+    private readonly AkkaTransport? _remote;
     private readonly Random _random;
     private readonly ClientSession?[,] _byLaneAndMode = new ClientSession?[5, 4];
     private readonly List<ClientSession> _spares = [];
     private readonly long[] _ended = new long[3];
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly Sink _sink;
-    private readonly HomeZone _home;
+    private ClientSettings _settings;
+    private HomeZone _home;
     private ClientSession[] _sessions = [];
     private long _timerAt = long.MaxValue;
     private bool _flushQueued;
@@ -82,7 +84,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         (_settings, _transport, _random) = (settings, transport, random);
         _sink = new Sink(this, Context, Self);
         _home = new HomeZone(settings, _sink);
-        if (transport is AkkaTransport && settings.Replicas.Length > 1)
+        _remote = (transport as MemberTransport)?.Remote ?? transport as AkkaTransport;
+        if (_remote is not null)
         {
             Context.System.EventStream.Subscribe(Self, typeof(DisassociatedEvent));
         }
@@ -126,6 +129,12 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 break;
             case DisassociatedEvent closed:
                 OnDisconnected(closed.RemoteAddress, now);
+                break;
+            case MemberList list when _sessions.Length > 0:
+                OnMembers(list, now);
+                break;
+            case MemberFinder.RefreshDue when _sessions.Length > 0:
+                Sender.Tell(new MemberFinder.Refresh(_remote!.Find(_sessions[0].Target)));
                 break;
             case CancelCommand cancel:
                 Cancel(cancel.Command);
@@ -247,6 +256,12 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         ref var session = ref _byLaneAndMode[(int)lane, (int)mode];
         if (session is null)
         {
+            if (_sessions.Length == 0)
+            {
+                // No connection is opened before the first command.
+                (_transport as MemberTransport)?.Start(Context, _settings.Timeout);
+            }
+
             var position = first is { } replica ? _settings.Replicas.IndexOf(replica) : 0;
             session = new ClientSession(mode, _settings, _sink, _home, _random, position);
             _sessions = [.. _byLaneAndMode.OfType<ClientSession>(), .. _spares];
@@ -297,11 +312,22 @@ public sealed class ClientActor : UntypedActor, IWithTimers
         }
     }
 
+    private void OnMembers(MemberList list, long now)
+    {
+        var positions = ((MemberTransport)_transport).Replace(list.Members);
+        _settings = _settings with { Replicas = [.. list.Members.Select(static member => member.Id)] };
+        _home = new HomeZone(_settings, _sink);
+        foreach (var session in _sessions)
+        {
+            session.OnReplicasChanged(_settings, _home, positions, now);
+        }
+    }
+
     private void OnDisconnected(Address address, long now)
     {
         for (var replica = 0; replica < _settings.Replicas.Length; replica++)
         {
-            if (_transport is AkkaTransport remote && address.Equals(remote.Find(_settings.Replicas[replica])))
+            if (_settings.Replicas.Length > 1 && address.Equals(_remote?.Find(_settings.Replicas[replica])))
             {
                 foreach (var session in _sessions)
                 {
@@ -408,6 +434,8 @@ public sealed class ClientActor : UntypedActor, IWithTimers
     private RoleStatus Status()
     {
         var log = _byLaneAndMode[(int)ClientLane.Ordinary, (int)ReadMode.Log];
+        KeyValuePair<string, string>[] members =
+            _transport is MemberTransport learned ? [new("replicas", learned.ToString())] : [];
         return new RoleStatus("client",
         [
             new("session", log is null ? "none" : log.IsOpen ? "open" : "opening"),
@@ -417,6 +445,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             new("done", Text(_ended[(int)Outcome.Done])),
             new("failed", Text(_ended[(int)Outcome.Failed])),
             new("unknown", Text(_ended[(int)Outcome.Unknown])),
+            .. members,
         ]);
 
         static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
@@ -442,7 +471,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
                 ? access.ConnectionError ?? access.Unreached
                 : null;
 
-        public bool IsClusterReplaced => client._transport is AkkaTransport { IsClusterReplaced: true };
+        public bool IsClusterReplaced => client._remote is { IsClusterReplaced: true };
 
         public void Send(ReplicaId to, ClientRequests requests) => client._transport.Send(to, requests, self);
 

@@ -25,20 +25,20 @@ internal sealed class ClientSession
     /// <summary>The retry time of a command that is in flight and is not to be sent again.</summary>
     private const long NeverAgain = long.MaxValue;
 
-    private readonly ClientSettings _settings;
     private readonly IRequestSink _sink;
     private readonly CommandLedger _ledger;
     private readonly CommandQueue _queue;
     private readonly CommandWindow _window;
     private readonly StoreRetries _storeRetries;
     private readonly BatchingDelay _batching = new();
-    private readonly ReplicaSelector _replicas;
     private readonly ReplyTimer _timer;
     private readonly Backoff _backoff;
 
     /// <summary>Its block is empty between two calls of this session.</summary>
     private readonly BlockSender _block;
 
+    private ClientSettings _settings;
+    private ReplicaSelector _replicas;
     private State _state;
 
     /// <param name="mode">The read mode of its commands.</param>
@@ -248,6 +248,24 @@ internal sealed class ClientSession
     {
         _replicas.OnDisconnected(replica, now);
         ResendSoon(command => command.Target == replica, now);
+    }
+
+    /// <summary>Continues with another list of replicas, and resends what was sent to one that is not in it.</summary>
+    /// <param name="settings">The settings with the new list.</param>
+    /// <param name="home">The local replicas in it.</param>
+    /// <param name="positions">For each replica of the previous list, its new index, or -1.</param>
+    /// <param name="now">The current time.</param>
+    public void OnReplicasChanged(ClientSettings settings, HomeZone home, int[] positions, long now)
+    {
+        (_settings, _block.Replicas) = (settings, settings.Replicas);
+        _replicas = _replicas.For(settings, home, Math.Max(0, positions[_replicas.Target]));
+        var lost = _window.InFlight.Where(command => positions[command.Target] < 0).ToHashSet();
+        foreach (var command in _window.InFlight)
+        {
+            command.Target = lost.Contains(command) ? _replicas.Target : positions[command.Target];
+        }
+
+        ResendSoon(lost.Contains, now);
     }
 
     /// <summary>Handles the reply to enabling revisions. Parked commands are retried, or fail with it.</summary>

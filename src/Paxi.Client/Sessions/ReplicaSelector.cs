@@ -85,6 +85,10 @@ internal sealed class ReplicaSelector(ReadMode mode, ClientSettings settings, Ho
         (RetryTarget, _answeredBy) = (Target, Target);
     }
 
+    /// <summary>The selector for another list of replicas. If the target is not local, it probes its zone.</summary>
+    public ReplicaSelector For(ClientSettings changed, HomeZone zone, int target) =>
+        new(mode, changed, zone, target) { HasNoLeader = HasNoLeader };
+
     /// <summary>Follows a leader hint. A session that stays home follows hints only within its zone.</summary>
     public void Follow(ReplicaId leader)
     {

@@ -85,6 +85,9 @@ public sealed class AkkaTransport : ITransport, IClientTransport
     /// <summary>The cluster ID that this client expects; 0 for none.</summary>
     internal ulong PinnedCluster => _pin?.Id ?? 0;
 
+    /// <summary>Null in a system that hosts a replica or uses another transport than Paxi's.</summary>
+    internal ClusterPin? Pin => _pin;
+
     /// <inheritdoc cref="ClusterPin.IsReplaced"/>
     internal bool IsClusterReplaced => _pin is { IsReplaced: true };
 
@@ -105,6 +108,9 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             known?.Link?.Reset();
         }
     }
+
+    /// <summary>Messages to this replica are dropped from now on.</summary>
+    internal void Remove(ReplicaId id) => _peers.TryRemove(id, out _);
 
     /// <summary>The last known address of a replica, or null if the replica is unknown.</summary>
     public Address? Find(ReplicaId id) => _peers.TryGetValue(id, out var known) ? known.Address : null;

@@ -76,8 +76,11 @@ internal sealed class ClusterIds : IExtension
     /// <summary>From now on the system is a client of the replica at that address.</summary>
     public void Expect(Address replica, ClusterPin pin)
     {
-        _pins[PeerInfo.NameOf(replica)] = pin;
-        Refresh();
+        if (FindPin(replica) != pin)
+        {
+            _pins[PeerInfo.NameOf(replica)] = pin;
+            Refresh();
+        }
     }
 
     /// <summary>Returns null if the system is not a client of that address.</summary>

@@ -28,16 +28,22 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     /// <summary>How long silent addresses are waited for, if no ID has a majority without them.</summary>
     private static readonly TimeSpan SurveyTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly ulong _addresses = ClusterIds.HashOf(replicas);
     private readonly TaskCompletionSource<ulong?> _pinned = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>For each address that has reported a cluster ID: whether it was that of another cluster.</summary>
     private readonly ConcurrentDictionary<string, bool> _isForeign = new(StringComparer.Ordinal);
 
+    /// <summary>The addresses that the client uses now.</summary>
+    public ImmutableArray<Address> Replicas { get; set; } = replicas;
+
+    /// <summary>Completes when the first ID seen is pinned.</summary>
+    public Task Chosen => _pinned.Task;
+
     /// <summary>
     /// Whether a majority of the addresses last reported another cluster, as they do after a restore.
     /// </summary>
-    public bool IsReplaced => 2 * _isForeign.Count(static address => address.Value) > replicas.Length;
+    public bool IsReplaced =>
+        2 * Replicas.Count(replica => _isForeign.GetValueOrDefault(PeerInfo.NameOf(replica))) > Replicas.Length;
 
     /// <summary>0 while none is pinned.</summary>
     public ulong Id => IsConfigured ? configured!.Value : _pinned.Task.IsCompleted ? _pinned.Task.Result!.Value : 0;
@@ -46,6 +52,8 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
 
     /// <summary>Whether an ID is still to be chosen.</summary>
     public bool IsOpen => configured == 0 && !_pinned.Task.IsCompleted;
+
+    private ulong Addresses => ClusterIds.HashOf(Replicas);
 
     public void NoteReported(Address replica, bool isForeign) => _isForeign[PeerInfo.NameOf(replica)] = isForeign;
 
@@ -57,7 +65,7 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     public async Task<string?> ChooseAsync(Address contact, PeerInfo info, ClusterProbe probe)
     {
         List<ulong> answers = info.Cluster == 0 ? [] : [info.Cluster];
-        var isBootstrapping = info.Addresses != _addresses
+        var isBootstrapping = info.Addresses != Addresses
             && await SurveyAsync(PeerInfo.NameOf(contact), answers, probe).ConfigureAwait(false);
         if (isBootstrapping && IsOpen && answers.Exists(static id => id != 0) && !HasMajority(answers))
         {
@@ -82,13 +90,13 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     }
 
     private bool HasMajority(List<ulong> answers) =>
-        answers.CountBy(static id => id).Any(votes => 2 * votes.Value > replicas.Length);
+        answers.CountBy(static id => id).Any(votes => 2 * votes.Value > Replicas.Length);
 
     /// <returns>Whether a replica lists the same addresses as the client, but has no ID yet.</returns>
     private async Task<bool> SurveyAsync(string contact, List<ulong> answers, ClusterProbe probe)
     {
         using var timeout = new CancellationTokenSource(SurveyTimeout);
-        var others = replicas.Where(replica => PeerInfo.NameOf(replica) != contact);
+        var others = Replicas.Where(replica => PeerInfo.NameOf(replica) != contact);
         var pending = others.Select(replica => probe(replica, timeout.Token)).ToList();
         var isBootstrapping = false;
         while (pending.Count > 0 && IsOpen && !HasMajority(answers))
@@ -103,9 +111,9 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
             var answer = await done.ConfigureAwait(false);
             if (answer.Cluster is not { } id)
             {
-                isBootstrapping |= answer.Addresses == _addresses;
+                isBootstrapping |= answer.Addresses == Addresses;
             }
-            else if (answer.Addresses == _addresses)
+            else if (answer.Addresses == Addresses)
             {
                 _pinned.TrySetResult(id);
             }

@@ -1,13 +1,14 @@
+using System.Diagnostics;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
-/// <summary>Exchanges one handshake with a replica to learn its cluster ID, and closes the connection.</summary>
+/// <summary>Exchanges one handshake with a replica to learn its name and cluster ID, and disconnects.</summary>
 /// <param name="origin">The address that this end gives as its own.</param>
-/// <param name="replica">The address that was dialled.</param>
-internal sealed class HandshakeProbe(Address origin, Address replica) : IHandleEventListener
+internal sealed class HandshakeProbe(Address origin) : IHandleEventListener
 {
     private readonly TaskCompletionSource<ByteString?> _answer =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -20,27 +21,29 @@ internal sealed class HandshakeProbe(Address origin, Address replica) : IHandleE
 
     public void Notify(IHandleEvent ev) => _answer.TrySetResult((ev as InboundPayload)?.Payload);
 
-    /// <returns>As <see cref="ClusterProbe"/> does.</returns>
+    /// <returns>Null if the answer is not a handshake.</returns>
     /// <exception cref="OperationCanceledException">No answer came before the cancellation.</exception>
-    public async Task<ProbeAnswer> AskAsync(CancellationToken cancellation)
+    public async Task<HandshakeAnswer?> AskAsync(CancellationToken cancellation)
     {
         try
         {
             _connection.ReadHandlerSource.SetResult(this);
             var info = new PeerInfo(0, 0, IsClient: true) { IsProbe = true };
+            var sentAt = Stopwatch.GetTimestamp();
             _connection.Write(info.AppendTo(new AkkaHandshake(origin, 1, _token ?? "").ToFrame()));
             var frame = await _answer.Task.WaitAsync(cancellation).ConfigureAwait(false);
-
-            // A cookie in the answer says why the replica refuses this caller.
-            if (frame is null || AkkaHandshake.Find(frame.Memory) is not { Cookie: "", Origin: var name }
-                || PeerInfo.NameOf(name) != PeerInfo.NameOf(replica))
+            var roundTrip = Stopwatch.GetElapsedTime(sentAt);
+            if (frame is null || AkkaHandshake.Find(frame.Memory) is not { } handshake)
             {
-                return default;
+                return null;
             }
 
-            return PeerInfo.Find(frame.Memory) is { } answer
+            // A cookie in the answer says why the replica refuses this caller.
+            var isDenied = handshake.Cookie.Length > 0;
+            var ids = PeerInfo.Find(frame.Memory) is { } answer
                 ? new ProbeAnswer(answer.Cluster == 0 ? null : answer.Cluster, answer.Addresses)
                 : new ProbeAnswer(0, 0);
+            return new HandshakeAnswer(handshake.Origin, handshake.Uid, isDenied ? default : ids, isDenied, roundTrip);
         }
         finally
         {

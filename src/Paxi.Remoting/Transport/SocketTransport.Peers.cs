@@ -10,6 +10,7 @@ using Akka.Remote.Transport;
 using Google.Protobuf;
 using Paxi.Actors.Scheduling;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -26,6 +27,7 @@ public sealed partial class SocketTransport
     private readonly TrustPolicy _trust;
     private readonly RemoteAccess _access;
     private readonly ClusterIds _clusters;
+    private readonly ContactRoutes _routes;
     private readonly PeerWarnings _warnings;
     private readonly ReadHandoffs _handoffs;
     private readonly ConnectionLimit _anonymous = new(MaxAnonymous, MaxAnonymousPerAddress);
@@ -115,9 +117,15 @@ public sealed partial class SocketTransport
         }
     }
 
-    /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
     /// <inheritdoc cref="ClusterProbe"/>
-    private async Task<ProbeAnswer> ProbeAsync(Address replica, CancellationToken cancellation)
+    private async Task<ProbeAnswer> ProbeAsync(Address replica, CancellationToken cancellation) =>
+        await HandshakeAsync(_routes.To(replica), cancellation).ConfigureAwait(false) is { } answer
+        && (answer.IsFrom(replica) || _routes.IsContact(replica))
+            ? answer.Ids
+            : default;
+
+    /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
+    private async Task<HandshakeAnswer?> HandshakeAsync(Address replica, CancellationToken cancellation)
     {
         try
         {
@@ -126,19 +134,21 @@ public sealed partial class SocketTransport
             using var socket = await ConnectAsync(place, other, cancellation).ConfigureAwait(false);
             // An older replica hands the connection to Akka, which must not take it for this system's real one.
             var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
-            var probe = new HandshakeProbe(origin, replica);
-            await AuthenticateOutboundAsync(socket, replica, probe, null, null, cancellation).ConfigureAwait(false);
+            var probe = new HandshakeProbe(origin);
+            await AuthenticateOutboundAsync(socket, replica, replica, probe, null, null, cancellation)
+                .ConfigureAwait(false);
             return await probe.AskAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception fault) when (fault is SocketException or OperationCanceledException or ObjectDisposedException
             or InvalidAssociationException)
         {
-            return default;
+            return null;
         }
     }
 
     /// <param name="socket">Connected.</param>
-    /// <param name="remote">The address that was dialled.</param>
+    /// <param name="remote">The address that the peer must announce.</param>
+    /// <param name="route">The address that the socket is connected to.</param>
     /// <param name="probe">Gets the connection in place of Akka; null for Akka.</param>
     /// <param name="handoffs">Disposed of with the connection; null for a probe.</param>
     /// <param name="slot">Disposed of with the connection; null unless the peer is a client.</param>
@@ -149,10 +159,10 @@ public sealed partial class SocketTransport
     [SuppressMessage(
         "Reliability", "CA2000", Justification = "The streams go with the connection, or are disposed of.")]
     private async Task<AssociationHandle> AuthenticateOutboundAsync(
-        Socket socket, Address remote, HandshakeProbe? probe, ReadHandoffs.Entry? handoffs, IDisposable? slot,
-        CancellationToken deadline)
+        Socket socket, Address remote, Address route, HandshakeProbe? probe, ReadHandoffs.Entry? handoffs,
+        IDisposable? slot, CancellationToken deadline)
     {
-        var peer = FormattableString.Invariant($"{remote.Host}:{remote.Port}");
+        var peer = FormattableString.Invariant($"{route.Host}:{route.Port}");
         SslStream? tls = null;
         string? validationError = null;
         try
@@ -163,7 +173,7 @@ public sealed partial class SocketTransport
                 tls = new SslStream(raw);
                 await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
                 await tls.AuthenticateAsClientAsync(
-                    files.ClientOptions(remote.Host, reason => validationError = reason), deadline)
+                    files.ClientOptions(route.Host, reason => validationError = reason), deadline)
                     .ConfigureAwait(false);
                 raw.Admit();
             }
@@ -184,7 +194,7 @@ public sealed partial class SocketTransport
                     Handoffs = handoffs,
                     ReadsOnOwnThread = _access.IsClientAlone && probe is null && !SocketDefaults.CompletesInline,
                     Answered = frame => probe is not null || IsRightPeer(frame, remote, peer),
-                    AnsweredNoFrame = () => _access.ConnectionError = OtherProtocol(peer),
+                    AnsweredNoFrame = probe is null ? () => _access.ConnectionError = OtherProtocol(peer) : () => { },
                     Cluster = probe is null
                         ? new ClusterGate(System, remote, isDialled: true, ProbeAsync, _warnings)
                         : null,
@@ -249,6 +259,12 @@ public sealed partial class SocketTransport
             || PeerInfo.NameOf(own) == PeerInfo.NameOf(dialled))
         {
             return null;
+        }
+
+        if (_routes.IsContact(_routes.To(dialled)))
+        {
+            // The client resolves the contact point again when this connection closes.
+            return Refused.Line($"{peer} now leads to {ClientConnection.Whole(own)}, and the client is reconnecting");
         }
 
         var line = Refused.Line($"{peer} identifies itself as {ClientConnection.Whole(own)} and drops messages for "

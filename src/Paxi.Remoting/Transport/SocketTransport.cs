@@ -8,6 +8,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Paxi.Actors.Security;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Remoting;
 
@@ -88,6 +89,8 @@ public sealed partial class SocketTransport : Transport
         _warnings = new PeerWarnings(_log);
         _handoffs = new ReadHandoffs(system);
         _clusters = ClusterIds.Of(system);
+        _routes = ContactRoutes.Of(system);
+        _routes.ProbeAsync = HandshakeAsync;
         if (config.GetString(ClusterIds.NodeKey) is { } cluster)
         {
             _clusters.IsNode = true;
@@ -169,22 +172,23 @@ public sealed partial class SocketTransport : Transport
 
         // Akka may give up this attempt for an inbound connection, and still complete the handshake on it.
         var handoffs = _handoffs.Track(remoteAddress, isInbound: false);
+        var route = _routes.To(remoteAddress);
         AssociationHandle? connection = null;
         try
         {
             var socket = await DialAsync(
-                () => _settings.ResolveAsync(remoteAddress.Host, remoteAddress.Port ?? 0), ResolveInterval,
+                () => _settings.ResolveAsync(route.Host, route.Port ?? 0), ResolveInterval,
                 timeout.Token).ConfigureAwait(false);
-            _access.NoteDialled(remoteAddress, fault: null);
+            _access.NoteDialled(route, fault: null);
             return connection = await AuthenticateOutboundAsync(
-                socket, remoteAddress, null, handoffs, slot, timeout.Token).ConfigureAwait(false);
+                socket, remoteAddress, route, null, handoffs, slot, timeout.Token).ConfigureAwait(false);
         }
         catch (Exception cause) when (cause is SocketException or OperationCanceledException or ObjectDisposedException)
         {
             var reason = cause is OperationCanceledException
                 ? $"no connection within {_settings.ConnectTimeout}"
                 : cause.Message;
-            _access.NoteDialled(remoteAddress, reason);
+            _access.NoteDialled(route, reason);
             throw new InvalidAssociationException($"{remoteAddress}: {reason}", cause);
         }
         finally

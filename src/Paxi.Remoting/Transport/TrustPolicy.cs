@@ -20,6 +20,7 @@ internal sealed class TrustPolicy
     /// </summary>
     public const string TokenKey = "paxi-token";
 
+    private readonly ClusterIds _clusters;
     private readonly string _ownName;
     private readonly HashSet<(string Host, int? Port)> _listed = [];
 
@@ -33,7 +34,7 @@ internal sealed class TrustPolicy
     {
         var (config, source) = (system.Settings.Config, $"configuration of the actor system {system.Name}");
         var section = config.HasPath("paxi") ? config.GetConfig("paxi") : Config.Empty;
-        _ownName = system.Name;
+        (_ownName, _clusters) = (system.Name, ClusterIds.Of(system));
         Tls = TlsFiles.Of(section);
         Rules = section.IsEmpty ? AccessRules.Off : AccessRules.Read(section, source);
         Token = transport.GetString(TokenKey) is { Length: > 0 } token
@@ -106,9 +107,10 @@ internal sealed class TrustPolicy
             : (null, null);
     }
 
-    /// <summary>Whether the address is listed, or has the name of a replica's actor system.</summary>
+    /// <summary>Whether the address is listed or learned, or has the name of a replica's actor system.</summary>
     public bool MayHostReplica(Address address) => address.System == PaxiSettings.SystemName
-        || address.System == _ownName || _listed.Contains((address.Host, address.Port));
+        || address.System == _ownName || _listed.Contains((address.Host, address.Port))
+        || _clusters.FindPin(address) is not null;
 
     private static string Fingerprint(X509Certificate2 certificate) =>
         certificate.GetCertHashString(System.Security.Cryptography.HashAlgorithmName.SHA256);

@@ -216,11 +216,12 @@ public sealed class GuestTests : IAsyncLifetime
         Assert.Contains($"rpc.server.call.duration paxi paxi/order {asked}", measured);
     }
 
-    private PaxiClient ClientOfOnly(ReplicaId id) => PaxiClient.Connect(new PaxiConnectionOptions
+    private PaxiClient ClientOfOnly(ReplicaId id) => new PaxiConnectionOptions
     {
         Replicas = { [id.ToString()] = _addresses.Single(address => address.Key == id).Value.ToString() },
         Timeout = Patience,
-    }.Resolve().Settings);
+        LearnMembers = false,
+    }.Connect();
 
     private ActorSystem SystemOf(int index) => _hosts[index].Services.GetRequiredService<ActorSystem>();
 

@@ -11,12 +11,10 @@ internal sealed class RoundRunner
     private readonly Watches _watches;
     private readonly LocalWrites[] _writers;
     private readonly List<Workload> _workloads;
-    private readonly (Replica Replica, Machine Machine)[] _knownToClients;
 
     public RoundRunner(Round round, RoundPlan plan, Verdicts verdicts)
     {
         (_round, _plan, _verdicts) = (round, plan, verdicts);
-        _knownToClients = [.. Cluster.Listed.Select(static replica => (replica, replica.Machine))];
         _watches = new Watches(round);
         _writers = [new(round, round.Client, Cluster.Listed[0]), new(round, round.OtherClient, Cluster.Listed[^1])];
         _workloads = [.. _writers, new Locks(round), new ExpiringKeys(round), _watches];
@@ -108,11 +106,7 @@ internal sealed class RoundRunner
         await HealthCheck.RunStatusAsync(Cluster);
         if (!Cluster.Topology.HasTotalOrder)
         {
-            // A client does not learn the address of a replica that has moved since it connected.
-            var zones = _writers
-                .Where(writer => _knownToClients.Any(
-                    known => known.Replica.Zone == writer.HomeZone && known.Replica.Machine == known.Machine))
-                .Select(writer => (writer.HomeZone, writer.OwnerZone));
+            var zones = _writers.Select(writer => (writer.HomeZone, writer.OwnerZone));
             await _verdicts.ExpectAsync(ZoneCheck.Title, () => Task.FromResult(ZoneCheck.FindAway(zones)));
         }
     }

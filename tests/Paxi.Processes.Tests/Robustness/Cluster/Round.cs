@@ -3,7 +3,7 @@ using Paxi.Actors.Clients;
 namespace Paxi.Processes.Tests.Robustness;
 
 /// <summary>What the events, workloads and checks of one round share.</summary>
-/// <remarks>Each round has new clients, because a client does not learn the address of a moved replica.</remarks>
+/// <remarks>Each round has new clients, so that it can use their features for the first time.</remarks>
 internal sealed class Round(ClusterUnderTest cluster, int number) : IAsyncDisposable
 {
     public ClusterUnderTest Cluster => cluster;

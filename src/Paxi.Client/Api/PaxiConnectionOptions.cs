@@ -6,17 +6,39 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Security;
+using Paxi.Client.Api;
+using Paxi.Client.Members;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Hosting;
 
 /// <summary>
-/// The options of a client of remote replicas, as in <c>appsettings.json</c>. Either <see cref="File"/> or
-/// <see cref="Replicas"/> is required.
+/// The options of a client of remote replicas, as in <c>appsettings.json</c>. Exactly one of
+/// <see cref="ConnectionString"/>, <see cref="File"/> and <see cref="Replicas"/> is required.
 /// </summary>
 public sealed class PaxiConnectionOptions
 {
-    private const string Source = "the options of AddPaxiClient";
+    /// <summary>The name of Paxi's entry in the configuration section <c>ConnectionStrings</c>.</summary>
+    public const string ConnectionStringName = "paxi";
+
+    private const string Source = "the connection options of the Paxi client";
+
+    /// <summary>
+    /// One or more contact points and any options, separated by commas: <c>db1:4111,db2:4111,zone=2,timeout=5s</c>. The
+    /// options are <c>zone</c>, <c>timeout</c>, <c>read</c>, <c>cluster-id</c>, <c>learn-members</c>, <c>host</c>,
+    /// <c>token</c>, <c>token-file</c>, <c>authority</c>, <c>certificate</c>, <c>key</c> and <c>password</c>. A
+    /// property of this class overrides the option with the same meaning.
+    /// </summary>
+    public string? ConnectionString { get; set; }
+
+    /// <summary>
+    /// The zone whose replicas the client prefers. Null means the nearest zone with a <see cref="ConnectionString"/>,
+    /// and otherwise the zone of <see cref="First"/>.
+    /// </summary>
+    public int? Zone { get; set; }
+
+    /// <summary>False restricts the client to the given addresses. By default it also uses the other voters.</summary>
+    public bool? LearnMembers { get; set; }
 
     /// <summary>The path of the replicas' configuration file, such as <c>cluster.hocon</c>.</summary>
     public string? File { get; set; }
@@ -28,7 +50,7 @@ public sealed class PaxiConnectionOptions
     /// </summary>
     public IDictionary<string, string> Replicas { get; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
-    /// <summary>The ID of the replica to contact first, or null for the first one.</summary>
+    /// <summary>The ID of the replica in the file or list to contact first, or null for the first one.</summary>
     public string? First { get; set; }
 
     /// <summary>
@@ -57,6 +79,10 @@ public sealed class PaxiConnectionOptions
     /// <summary>The file that holds the token, instead of <see cref="Token"/>.</summary>
     public string? TokenFile { get; set; }
 
+    internal bool HasAddresses => HasConnectionString || File is not null || Listed.Any();
+
+    private bool HasConnectionString => !string.IsNullOrWhiteSpace(ConnectionString);
+
     private IEnumerable<KeyValuePair<string, string>> Listed =>
         Replicas.Where(static pair => !string.IsNullOrEmpty(pair.Value));
 
@@ -67,13 +93,30 @@ public sealed class PaxiConnectionOptions
     /// <exception cref="ConfigurationException">An option is invalid. The message names it.</exception>
     public PaxiClient Connect(ILoggerFactory? loggers = null)
     {
-        var (settings, first) = Resolve();
-        return PaxiClient.Connect(settings, first, Host, loggers);
+        var options = Expanded();
+        var (settings, first) = options.Resolve();
+        var host = options.Host ?? (HasConnectionString ? LocalHost.TowardsOrAny(settings.Replicas) : null);
+        return PaxiClient.Connect(settings, first, host, loggers, new MemberOptions
+        {
+            HasContactPoints = File is null,
+            LearnsMembers = options.LearnMembers ?? true,
+            Zone = options.Zone,
+        });
     }
 
     /// <exception cref="ConfigurationException">An option is invalid. The message names it.</exception>
     internal (PaxiSettings Settings, ReplicaId First) Resolve()
     {
+        if (HasConnectionString)
+        {
+            return Expanded().Resolve();
+        }
+
+        if (Zone is < 0 or > ushort.MaxValue)
+        {
+            throw Wrong($"Zone = {Zone}: it must be the number of a zone, such as 2");
+        }
+
         if (Host is not null && !LocalHost.IsOwn(Host))
         {
             throw Wrong($"Host = {Host}: it must be an address of this machine");
@@ -83,9 +126,11 @@ public sealed class PaxiConnectionOptions
         {
             (null, > 0) => SettingsLoader.Of(Source, ConfigurationFactory.ParseString(Addresses())),
             (not null, 0) => PaxiSettings.Load(File, SettingsOverrides.None),
-            _ => throw Wrong("set either File or Replicas, such as \"Replicas\": { \"1.1\": \"HOST:PORT\" }"),
+            _ => throw Wrong("set a connection string, such as \"HOST:PORT,HOST:PORT\", or either File or Replicas"),
         };
-        var first = First is null ? settings.Ids[0] : Id(nameof(First), First);
+        var first = First is null
+            ? settings.Ids.FirstOrDefault(id => id.Zone == Zone, settings.Ids[0])
+            : Id(nameof(First), First);
         if (!settings.Ids.Contains(first))
         {
             throw Wrong($"First = {First}: no such replica; it must be one of: {string.Join(", ", settings.Ids)}");
@@ -95,6 +140,42 @@ public sealed class PaxiConnectionOptions
         TransportCheck.Check(settings, isReplica: false);
         _ = PaxiClient.SettingsOf(settings, first);
         return (settings, first);
+    }
+
+    /// <summary>The same options, with the connection string converted to the other properties.</summary>
+    private PaxiConnectionOptions Expanded()
+    {
+        if (!HasConnectionString)
+        {
+            return this;
+        }
+
+        if (File is not null || Listed.Any() || First is not null)
+        {
+            throw Wrong("a connection string cannot be combined with File, Replicas or First");
+        }
+
+        var (contacts, all) = ConnectionStringParser.Parse(ConnectionString!);
+        (all.Zone, all.LearnMembers, all.Host) = (Zone ?? all.Zone, LearnMembers ?? all.LearnMembers, Host ?? all.Host);
+        (all.Timeout, all.Read) = (Timeout ?? all.Timeout, Read ?? all.Read);
+        all.ClusterId = string.IsNullOrEmpty(ClusterId) ? all.ClusterId : ClusterId;
+        all.Tls = Tls?.WithFallback(all.Tls) ?? all.Tls;
+        if (!string.IsNullOrEmpty(Token) || !string.IsNullOrEmpty(TokenFile))
+        {
+            (all.Token, all.TokenFile) = (Token, TokenFile);
+        }
+
+        var scheme = all.OwnTls() is null ? ReplicaAddresses.Plain : ReplicaAddresses.Secure;
+        foreach (var (index, contact) in contacts.Index())
+        {
+            all.Replicas[Member.Placeholder(index).ToString()] =
+                contact.Scheme.Length == 0 || contact.Remote.Protocol == scheme
+                    ? contact.ToString()
+                    : throw Wrong($"{contact}: use {ReplicaAddresses.Secure} if authority, certificate and key are "
+                        + $"set, and otherwise {ReplicaAddresses.Plain}");
+        }
+
+        return all;
     }
 
     private PaxiSettings Adjusted(PaxiSettings settings)

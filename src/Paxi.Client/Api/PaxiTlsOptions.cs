@@ -25,6 +25,15 @@ public sealed class PaxiTlsOptions
     /// </summary>
     public string? Authority { get; set; }
 
+    /// <summary>Takes each property that is null or empty from the other options.</summary>
+    internal PaxiTlsOptions WithFallback(PaxiTlsOptions? other) => new()
+    {
+        Certificate = string.IsNullOrEmpty(Certificate) ? other?.Certificate : Certificate,
+        Key = string.IsNullOrEmpty(Key) ? other?.Key : Key,
+        Password = string.IsNullOrEmpty(Password) ? other?.Password : Password,
+        Authority = string.IsNullOrEmpty(Authority) ? other?.Authority : Authority,
+    };
+
     /// <summary>Converts the options to a section <c>paxi.tls { … }</c>.</summary>
     internal Config ToHocon() => TlsPaths.ToConfig(Certificate, Key, Password, Authority);
 }

@@ -1,0 +1,104 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Quorums;
+using Paxi.Remoting.Discovery;
+
+namespace Paxi.Client.Api;
+
+/// <summary>
+/// Reads <c>HOST:PORT,HOST:PORT,OPTION=VALUE</c>. An error gives the position of the item and never its text, which may
+/// be part of a secret.
+/// </summary>
+internal static class ConnectionStringParser
+{
+    private const string Names = "zone, timeout, read, cluster-id, learn-members, host, token, token-file, "
+        + "authority, certificate, key, password";
+
+    /// <exception cref="ConfigurationException">An item is invalid, or there is no address.</exception>
+    public static (ImmutableArray<Contact> Contacts, PaxiConnectionOptions Options) Parse(string text)
+    {
+        var (contacts, options) = (new List<Contact>(), new PaxiConnectionOptions());
+        var seen = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var items = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        foreach (var (index, item) in items.Index())
+        {
+            try
+            {
+                if (item.Split('=', 2, StringSplitOptions.TrimEntries) is [var name, var value])
+                {
+                    Set(options, name.ToLowerInvariant(), value);
+                    Require(seen.Add(name), "this option is given twice");
+                    Require(value.Length > 0, "this option has no value");
+                }
+                else
+                {
+                    contacts.Add(Address(item));
+                }
+            }
+            catch (FormatException fault)
+            {
+                throw new ConfigurationException($"item {index + 1} of the connection string: {fault.Message}", fault);
+            }
+        }
+
+        return contacts.Count is 0 or > VoteSet.MaxMembers
+            ? throw new ConfigurationException(
+                $"the connection string needs 1 to {VoteSet.MaxMembers} addresses, as in \"HOST:PORT,HOST:PORT\"")
+            : ([.. contacts.DistinctBy(static contact => (contact.Host, contact.Port))], options);
+    }
+
+    private static Contact Address(string item)
+    {
+        Require(Contact.Find(item) is not { IsRest: true }, "use HOST:PORT from paxi.address, not the REST address");
+        var contact = Contact.FindActorSystem(item)
+            ?? throw new FormatException("it must be HOST:PORT or OPTION=VALUE, and commas must separate the items");
+        Require(!Contact.IsAny(contact.Host), "this is a wildcard address; use the machine's name or IP address");
+        return contact;
+    }
+
+    private static void Set(PaxiConnectionOptions options, string name, string value) => _ = name switch
+    {
+        "zone" => (object?)(options.Zone = ushort.TryParse(value, CultureInfo.InvariantCulture, out var zone)
+            ? zone
+            : throw new FormatException("zone must be the number of a zone, such as 2")),
+        "timeout" => options.Timeout = Duration(value),
+        "read" => options.Read = value is "log" or "leader" or "quorum" or "any"
+            ? Enum.Parse<ReadMode>(value, ignoreCase: true)
+            : throw new FormatException("read must be log, leader, quorum or any"),
+        "cluster-id" => options.ClusterId = ClusterIdSetting.Accepts(value)
+            ? value
+            : throw new FormatException($"cluster-id must be {ClusterIdSetting.MayBe}"),
+        "learn-members" => options.LearnMembers = bool.TryParse(value, out var learns)
+            ? learns
+            : throw new FormatException("learn-members must be true or false"),
+        "host" => options.Host = value,
+        "token" => options.Token = value,
+        "token-file" => options.TokenFile = value,
+        "authority" => (options.Tls ??= new()).Authority = value,
+        "certificate" => (options.Tls ??= new()).Certificate = value,
+        "key" => (options.Tls ??= new()).Key = value,
+        "password" => (options.Tls ??= new()).Password = value,
+        _ => throw new FormatException($"unknown option; commas must separate the items, and the options are {Names}"),
+    };
+
+    private static TimeSpan Duration(string value)
+    {
+        var number = value.TrimEnd('m', 's');
+        var unit = value[number.Length..] switch { "ms" => 1, "s" => 1000, "m" => 60_000, _ => 0 };
+        return double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out var count)
+            && count * unit is >= 1 and < TimeSpan.MillisecondsPerDay
+            ? TimeSpan.FromMilliseconds(count * unit)
+            : throw new FormatException("timeout must be a duration of less than a day, such as 500ms, 5s or 2m");
+    }
+
+    private static void Require(bool holds, string error)
+    {
+        if (!holds)
+        {
+            throw new FormatException(error);
+        }
+    }
+}

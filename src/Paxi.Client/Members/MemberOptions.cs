@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Paxi.Actors;
+
+namespace Paxi.Client.Members;
+
+/// <summary>How a client finds the members of its cluster.</summary>
+internal sealed record MemberOptions
+{
+    /// <summary>
+    /// Whether the configured addresses are contact points, at which a replica may announce another address. Those in
+    /// the replicas' own file are not, because a different name there means that DNS is stale.
+    /// </summary>
+    public bool HasContactPoints { get; init; }
+
+    /// <summary>Whether the client also uses addresses that it was not given.</summary>
+    public bool LearnsMembers { get; init; } = true;
+
+    /// <summary>The client's zone. Null for that of the first address if it has an ID, or else the nearest.</summary>
+    public int? Zone { get; init; }
+}
+
+/// <summary>A replica and the address of its actor system.</summary>
+internal readonly record struct Member(ReplicaId Id, Address Address)
+{
+    private const ushort UnknownZone = ushort.MaxValue;
+
+    public bool HasId => Id.Zone != UnknownZone;
+
+    /// <summary>Stands for the ID of a contact point until the cluster has reported it.</summary>
+    /// <param name="index">The position of the contact point, from 0. The IDs have the same order as text.</param>
+    public static ReplicaId Placeholder(int index) => new(UnknownZone, (ushort)(100 + index));
+}
+
+/// <summary>The replicas that a client uses from now on, starting with those of its zone. It is never empty.</summary>
+internal sealed record MemberList(ImmutableArray<Member> Members) : INoSerializationVerificationNeeded;

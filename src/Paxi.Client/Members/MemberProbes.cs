@@ -1,0 +1,95 @@
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Remoting;
+using Paxi.Remoting.Discovery;
+using Paxi.Remoting.Transport;
+
+namespace Paxi.Client.Members;
+
+/// <summary>
+/// The requests of <see cref="MemberFinder"/>. Each uses the client's TLS settings and token, needs only one permission
+/// of any kind, and returns null instead of throwing. Thread-safe.
+/// </summary>
+internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    private readonly ContactRoutes _routes = ContactRoutes.Of(system);
+    private readonly ClusterIds _clusters = ClusterIds.Of(system);
+
+    /// <summary>The address that a contact point announces, or null if that is not a valid address.</summary>
+    public static Address? NameIn(HandshakeAnswer answer, Address contact) =>
+        Contact.FindActorSystem(answer.Name.WithProtocol(contact.Protocol).ToString())?.Remote;
+
+    /// <summary>From now on, every connection to the address is checked against the client's cluster ID.</summary>
+    public void Expect(Address address) => _clusters.Expect(address, pin);
+
+    public async Task<HandshakeAnswer?> HandshakeAsync(Address address)
+    {
+        using var timeout = new CancellationTokenSource(Timeout);
+        return await _routes.ProbeAsync(address, timeout.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns null unless the replica with that address answers, and belongs to the cluster.</summary>
+    public async Task<HandshakeAnswer?> VerifyAsync(Address address, ulong cluster)
+    {
+        var answer = await HandshakeAsync(_routes.To(address)).ConfigureAwait(false);
+        if (answer is null || !answer.IsFrom(address))
+        {
+            return null;
+        }
+
+        // A replica on Akka's own transport has no cluster ID in its handshake.
+        var reported = answer.Ids.Cluster is 0
+            ? (await AskAsync(address).ConfigureAwait(false))?.Deployment
+            : answer.Ids.Cluster;
+        return reported == cluster ? answer : null;
+    }
+
+    /// <summary>Returns null unless the replica describes the cluster that the client uses.</summary>
+    /// <param name="address">The replica to ask.</param>
+    /// <param name="known">The cluster ID in earlier descriptions, or null before the first.</param>
+    public async Task<ClusterInfo?> DescribeAsync(Address address, ulong? known)
+    {
+        if (await AskAsync(address).ConfigureAwait(false) is not { Epoch: not null, Deployment: not 0 } info)
+        {
+            return null;
+        }
+
+        if (pin.IsOpen && _clusters.ReportedBy(address) != 0)
+        {
+            // The client is still comparing the clusters at its addresses.
+            await pin.Chosen.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return info.Deployment == pin.Id ? info : null;
+        }
+
+        var expected = pin.IsOpen ? known : pin.Id;
+        return expected is null or 0 || expected == info.Deployment ? info : null;
+    }
+
+    private async Task<ClusterInfo?> AskAsync(Address address)
+    {
+        // In an application's actor system, the top-level name may belong to the application.
+        string[] parents = address.System == PaxiSettings.SystemName
+            ? [$"user/{EmbeddedActors.Name}", "user"]
+            : [$"user/{EmbeddedActors.Name}"];
+        try
+        {
+            var actors = Array.ConvertAll(
+                parents, parent => system.ActorSelection($"{address}/{parent}/{ClusterInfo.ActorName}"));
+            var found = await Task.WhenAll(actors.Select(static one => one.Ask<object>(new Identify(null), Timeout)))
+                .ConfigureAwait(false);
+            var index = Array.FindIndex(found, static answer => answer is ActorIdentity { Subject: not null });
+            return index >= 0
+                && await actors[index].Ask<object>(ClusterInfo.Question, Timeout).ConfigureAwait(false) is string json
+                ? ClusterInfo.Parse(json)
+                : null;
+        }
+        catch (Exception silence)
+            when (silence is AskTimeoutException or OperationCanceledException or SchedulerException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,60 @@
+using CsCheck;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Hosting;
+using Paxi.Client.Api;
+using Paxi.Tests;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Members;
+
+/// <summary>These tests only parse, and open no connection.</summary>
+public sealed class ConnectionStringTests
+{
+    private const string Sample = " db1:1, [::1]:2,akka.tcp://Shop@db3:3,DB1:1,Zone=2,timeout=1.5s,read=any,token=a==,";
+
+    [Fact]
+    public void Addresses_keep_their_order_and_properties_override_options()
+    {
+        var (settings, _) = new PaxiConnectionOptions { ConnectionString = Sample, Read = ReadMode.Leader }.Resolve();
+
+        Assert.Equal(
+            "akka.tcp://paxi@db1:1 akka.tcp://paxi@[::1]:2 akka.tcp://Shop@db3:3", string.Join(' ', settings.Seeds));
+        Assert.Equal(
+            (TimeSpan.FromSeconds(1.5), ReadMode.Leader, "a=="),
+            (settings.Section.GetTimeSpan("client.timeout"), settings.ReadMode, settings.Access.OwnToken));
+    }
+
+    [Theory]
+    [InlineData("", "set a connection string")]
+    [InlineData("zone=1", "needs 1 to 64 addresses")]
+    [InlineData("a:1,b", "item 2 of the connection string: it must be HOST:PORT")]
+    [InlineData("a:1;token=secret", "commas must separate")]
+    [InlineData("a:1,password=top,secret", "item 3")]
+    [InlineData("http://a:1", "not the REST address")]
+    [InlineData("0.0.0.0:1", "wildcard")]
+    [InlineData("a:1,timeout=5", "such as 500ms")]
+    [InlineData("a:1,zone=1,ZONE=2", "twice")]
+    [InlineData("a:1,authority=", "no value")]
+    [InlineData("akka.ssl.tcp://paxi@a:1", "if authority, certificate and key are set")]
+    public void An_error_says_what_is_wrong_and_shows_no_secret(string text, string expected)
+    {
+        var options = new PaxiConnectionOptions { ConnectionString = text };
+        var message = Assert.Throws<ConfigurationException>(() => options.Resolve()).Message;
+
+        Assert.Contains(expected, message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_damaged_string_is_read_or_refused_in_one_line() =>
+        Gen.Select(Gen.Int[0, Sample.Length - 3], Gen.Int[0, 3], Gen.String[Gen.Char["=,:@[]\"\n\0-.e9ä "], 0, 4])
+            .ForAll(2000, static edit =>
+            {
+                var text = Sample.Remove(edit.Item1, edit.Item2).Insert(edit.Item1, edit.Item3);
+                if (Record.Exception(() => ConnectionStringParser.Parse(text)) is { } fault)
+                {
+                    Assert.DoesNotContain(Assert.IsType<ConfigurationException>(fault).Message, char.IsControl);
+                }
+            });
+}

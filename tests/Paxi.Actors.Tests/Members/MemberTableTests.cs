@@ -1,0 +1,92 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Client.Members;
+using Paxi.Remoting.Discovery;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Members;
+
+/// <summary>A member is written as ID=HOST, with ? for an unknown ID.</summary>
+public sealed class MemberTableTests
+{
+    [Theory]
+    [InlineData("?=b", "1.1=a 1.2=b 1.3=c", "", "1.2=b")]
+    [InlineData("?=b", "1.1=a 1.2=b 1.3=c", "a c", "1.2=b 1.1=a 1.3=c")]
+    [InlineData("?=a ?=b", "1.4=d 1.5=e", "d e", "1.4=d 1.5=e")]
+    [InlineData("?=a", "1.4=d", "", "?=a")]
+    [InlineData("1.1=b 1.2=a", "1.1=a 1.2=b", "", "1.2=b 1.1=a")]
+    [InlineData("2.1=b 1.1=a", "1.1=a 2.1=c", "", "2.1=b 1.1=a")]
+    [InlineData("2.1=b 1.1=a", "1.1=a 2.1=c", "c", "2.1=c 1.1=a")]
+    [InlineData("1.1=a", "1.4=d", "d", "1.4=d 1.1=a")]
+    public void The_list_has_the_given_and_the_verified_addresses(
+        string given, string voters, string verified, string expected)
+    {
+        var table = Table(given, voters);
+        Array.ForEach(verified.Split(' '), host => table.SetVerified(At(host), true));
+
+        Assert.Equal(Parse(expected), table.List().ToArray());
+    }
+
+    [Theory]
+    [InlineData(null, "70 1 140", 2)]
+    [InlineData(null, "0.9 0.3 0.5", 1)]
+    [InlineData(null, "200 75 70", 2)]
+    [InlineData(3, "70 1 140", 3)]
+    [InlineData(9, "70 1 140", 1)]
+    public void The_zone_is_the_given_or_the_nearest(int? zone, string milliseconds, int expected)
+    {
+        var table = Table("?=a ?=b ?=c", "1.1=a 2.1=b 3.1=c", new() { Zone = zone });
+        foreach (var (member, time) in table.List().OrderBy(static one => one.Id).Zip(milliseconds.Split(' ')))
+        {
+            var roundTrip = TimeSpan.FromMilliseconds(double.Parse(time, CultureInfo.InvariantCulture));
+            table.AddRoundTrip(member.Address, roundTrip);
+            table.AddRoundTrip(member.Address, TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(expected, table.List()[0].Id.Zone);
+    }
+
+    [Fact]
+    public void An_earlier_epoch_is_ignored() => Assert.False(Table("?=a", "1.1=a").Learn(Info("1.2=b", epoch: 1)));
+
+    [Fact]
+    public void A_replica_is_reached_through_a_contact_point_that_answers_until_its_own_address_does()
+    {
+        var table = Table("?=x ?=y", "1.1=a");
+        table.SetName(At("x"), At("a"));
+        table.SetName(At("y"), At("a"));
+        table.OnSilent(At("x"));
+        table.OnSilent(At("y"));
+        Assert.Equal([(At("a"), At("y"))], table.Routes);
+
+        table.SetVerified(At("a"), true);
+        Assert.Empty(table.Routes);
+    }
+
+    private static MemberTable Table(string given, string voters, MemberOptions? options = null)
+    {
+        var table = new MemberTable([.. Parse(given)], options ?? new());
+        table.Learn(Info(voters, epoch: 3));
+        return table;
+    }
+
+    private static ClusterInfo Info(string voters, long epoch)
+    {
+        var members = Parse(voters);
+        return new ClusterInfo(
+            members[0].Id, members[0].Id, 7, new Epoch(epoch, [.. members.Select(static one => one.Id)], []),
+            [.. members.Select(static one => new ReplicaAddress(one.Id, one.Address, null))],
+            ImmutableSortedDictionary<string, string>.Empty);
+    }
+
+    private static Member[] Parse(string members) =>
+    [
+        .. members.Split(' ').Select(static word => word.Split('=')).Select(static (pair, index) =>
+            new Member(pair[0] == "?" ? Member.Placeholder(index) : ReplicaId.Parse(pair[0]), At(pair[1]))),
+    ];
+
+    private static Address At(string host) => new("akka.tcp", "paxi", host, 1);
+}
