@@ -115,14 +115,14 @@ program() { "${brief[@]}" timeout 120 dotnet "$1/$2/bin/Debug/net10.0/$2.dll" "$
 
 run_samples() { # run_samples FOLDER WEB-PORT
   local node first started=() web=http://127.0.0.1:$2 seat=${1##*/} status
-  [ "$(program "$1" Client "$folder/cluster.hocon" | tee -a "$log" | grep -cxE 'True world|Done|again')" = 3 ] || return 1
+  [ "$(program "$1" Client "localhost:${ports[1]}" | tee -a "$log" | grep -cxE 'True world|Done|again')" = 3 ] || return 1
   [ "$(program "$1" Bank | tee -a "$log" | grep -cE '^ann has 70$|: passed$')" = 7 ] || return 1
   if [ -d "$1/Integrations" ]; then
-    program "$1" Integrations "--Paxi:File=$folder/cluster.hocon" | tee -a "$log" | grep -E '^sent by mail-.* under fence' || return 1
+    program "$1" Integrations "--ConnectionStrings:paxi=localhost:${ports[1]}" | tee -a "$log" | grep -E '^sent by mail-.* under fence' || return 1
   fi
 
   start "$1/web.log" env -C "$1/Web" "${brief[@]}" dotnet bin/Debug/net10.0/Web.dll --urls "$web" \
-    $(for node in 1 2 3; do echo "--Paxi:Replicas:1.$node=127.0.0.1:${ports[$node]}"; done)
+    "--ConnectionStrings:paxi=localhost:${ports[1]},127.0.0.1:${ports[2]}"
   started+=("$group")
   first=$(free_ports 1)
   until is_free $((first + 1)) && is_free $((first + 2)); do first=$(free_ports 1); done

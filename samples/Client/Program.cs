@@ -1,10 +1,8 @@
 using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
 
-var settings = PaxiSettings.Load(args.FirstOrDefault() ?? "cluster.hocon", SettingsOverrides.None);
-await using var paxi = PaxiClient.Connect(settings);
+await using var paxi = PaxiClient.Connect(args.FirstOrDefault() ?? "localhost:4111");
 
 await paxi.SetAsync("42", "hello");
 var swap = await paxi.CompareAndSetAsync("42", expected: "hello", "world");

@@ -1,9 +1,7 @@
 using Paxi.Actors.Clients;
-using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 
-var settings = PaxiSettings.Load(args.FirstOrDefault() ?? "cluster.hocon", SettingsOverrides.None);
-await using var paxi = PaxiClient.Connect(settings);
+await using var paxi = PaxiClient.Connect(args.FirstOrDefault() ?? "localhost:4111");
 
 await paxi.SetAsync("config/colour", "red");
 await foreach (var entry in paxi.ScanAsync("config/"))

@@ -1,4 +1,4 @@
-// Against `paxi up --algorithm paxos --zones 1 --nodes 3`:  dotnet run -- --Paxi:Replicas:1.1=127.0.0.1:4111
+// Against `paxi up --algorithm paxos --zones 1 --nodes 3`:  dotnet run -- --ConnectionStrings:paxi=localhost:4111
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;
@@ -18,9 +18,9 @@ using Paxi.Coordination;
 using Paxi.DistributedLock;
 
 var builder = Host.CreateApplicationBuilder(args);
-builder.Configuration.AddPaxi(builder.Configuration.GetSection("Paxi"), prefix: "shop");
+builder.Configuration.AddPaxi(prefix: "shop");
 
-builder.Services.AddPaxiClient(builder.Configuration.GetSection("Paxi"));
+builder.Services.AddPaxiClient();
 builder.Services.AddPaxiCache(options => options.Prefix = "shop-cache/");
 
 builder.Services.AddSingleton<IDistributedLockProvider>(
@@ -29,11 +29,7 @@ builder.Services.AddSingleton<IDistributedLockProvider>(
 var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 var billing = Props.Create(() => new Billing(started));
 
-var lease = new PaxiLeaseOption
-{
-    Connection = builder.Configuration.GetRequiredSection("Paxi").Get<PaxiConnectionOptions>(),
-    HeartbeatTimeout = TimeSpan.FromSeconds(60),
-};
+var lease = new PaxiLeaseOption { HeartbeatTimeout = TimeSpan.FromSeconds(60) };
 builder.Services.AddAkka("shop", akka => akka
     .WithRemoting("127.0.0.1", 0)
     .WithPaxiLease(lease)

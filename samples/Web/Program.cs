@@ -2,7 +2,7 @@ using Paxi.Actors.Clients;
 using Paxi.Actors.Hosting;
 
 var builder = WebApplication.CreateBuilder(args);
-builder.Services.AddPaxiClient(builder.Configuration.GetSection("Paxi"));
+builder.Services.AddPaxiClient();
 builder.Services.AddHealthChecks().AddPaxi();
 
 var app = builder.Build();

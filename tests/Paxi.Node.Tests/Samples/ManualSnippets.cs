@@ -19,7 +19,7 @@ internal static class ManualSnippets
 {
     public static void Register(WebApplicationBuilder builder)
     {
-        builder.Services.AddPaxiClient(options => options.Replicas["1.1"] = "127.0.0.1:4111");
+        builder.Services.AddPaxiClient("localhost:4111");
     }
 
     public static async Task UsePerObjectStoreAsync(IPaxiClient paxi)

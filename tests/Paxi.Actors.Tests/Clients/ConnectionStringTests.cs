@@ -6,7 +6,7 @@ using Paxi.Client.Api;
 using Paxi.Tests;
 using Xunit;
 
-namespace Paxi.Actors.Tests.Members;
+namespace Paxi.Actors.Tests.Clients;
 
 /// <summary>These tests only parse, and open no connection.</summary>
 public sealed class ConnectionStringTests

@@ -13,7 +13,7 @@ using Paxi.Protocols;
 using Paxi.TestKit;
 using Xunit;
 
-namespace Paxi.Actors.Tests.Members;
+namespace Paxi.Actors.Tests.Clients;
 
 /// <summary>Connection strings that lead to embedded replicas.</summary>
 [Trait("Category", "processes")]
@@ -30,6 +30,7 @@ public sealed class ContactPointTests
         {
             await using var node = new SecureNode(null, $"""
                 paxi.address."1.1" = "akka.tcp://paxi@127.0.0.1:{closed}"
+                paxi.journal = memory
                 akka.remote.dot-netty.tcp.public-port = {closed}
                 """, [relay.InnerPort]).WithReplica();
 

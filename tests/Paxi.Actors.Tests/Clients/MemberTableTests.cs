@@ -7,7 +7,7 @@ using Paxi.Client.Members;
 using Paxi.Remoting.Discovery;
 using Xunit;
 
-namespace Paxi.Actors.Tests.Members;
+namespace Paxi.Actors.Tests.Clients;
 
 /// <summary>A member is written as ID=HOST, with ? for an unknown ID.</summary>
 public sealed class MemberTableTests
