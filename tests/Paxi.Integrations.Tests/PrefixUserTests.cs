@@ -65,6 +65,22 @@ public sealed class PrefixUserTests
         Assert.StartsWith("denied: ", (await client.SendAsync(new Delete("flag"))).Error);
     }
 
+    [Fact]
+    public async Task CommandsThatOutgrowTheirBlockWithTheUsersRangesAreAllExecuted()
+    {
+        var entries = "abcdefg".Select(static letter => $"{{ key = {new string(letter, 4000)}, may = [read, write] }}");
+        await using var replica = await InMemoryReplica.StartAsync(
+            ProtocolList.Find("paxos"),
+            settings: $"access.users.a {{ token = t, keys = [{string.Join(',', entries)}] }}");
+        await using var client = Connect(replica);
+        await replica.Client.CountAsync(KeyRange.All);
+
+        // They wait together for the session to open.
+        var replies = await Task.WhenAll(
+            Enumerable.Range(0, 150).Select(_ => client.SendAsync(new GrantLease(TimeSpan.FromHours(1)))));
+        Assert.All(replies, static reply => Assert.Null(reply.Error));
+    }
+
     private static PaxiClient Connect(InMemoryReplica replica) => new PaxiConnectionOptions
     {
         Replicas = { ["1.1"] = replica.Address },

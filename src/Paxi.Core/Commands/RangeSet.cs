@@ -31,10 +31,15 @@ internal sealed class RangeSet
 
     /// <summary>
     /// Whether the set contains the start of the range and every key that the range can have. Adjacent and overlapping
-    /// ranges of the set count together.
+    /// ranges of the set count together. A range that ends at its start has no keys, so every set covers it.
     /// </summary>
     public bool Covers(KeyRange range)
     {
+        if (range is { IsSingle: false, IsEndless: false } && range.Start.Span.SequenceEqual(range.End.Span))
+        {
+            return true;
+        }
+
         // No key is empty, so the least one is a zero byte.
         var next = range.Start.IsEmpty ? KeyRange.All.Start.Span : range.Start.Span;
         while (Find(next) is { } found)

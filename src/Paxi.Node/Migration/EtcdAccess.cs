@@ -52,6 +52,7 @@ internal sealed class EtcdAccess
         "paxi.access.users {",
         "  # Add a user for the replicas, with may = [replicate].",
         "  # etcd stores only hashes of passwords. Put each user's password into its token-file.",
+        "  # Unlike in etcd, a certificate also matches by its DNS names, and case is ignored.",
         .. _users.Take(AccessSection.MaxUsers - 1).SelectMany(LinesOf).Select(static line => $"  {line}"),
         .. _users.Skip(AccessSection.MaxUsers - 1).Select(static user =>
             $"  # Left out: the user {Quote(user.Name)}, because the limit is {AccessSection.MaxUsers} users."),

@@ -25,8 +25,8 @@ internal sealed class KeyGrants(IReadOnlyList<KeyGrant> grants)
         || grants.Sum(static grant => grant.Range.Start.Length + grant.Range.End.Length) > LeaseScope.MaxBoundBytes;
 
     /// <summary>The permissions that apply to every possible key of the range.</summary>
-    public Rights On(KeyRange range) =>
-        (Readable.Covers(range) ? Rights.Read : Rights.None) | (Writable.Covers(range) ? Rights.Write : Rights.None);
+    public Rights On(KeyRange range) => OnAnyKey
+        & ((Readable.Covers(range) ? Rights.Read : 0) | (Writable.Covers(range) ? Rights.Write : 0));
 
     private static RangeSet With(IReadOnlyList<KeyGrant> grants, Rights right) =>
         new([.. grants.Where(grant => grant.Rights.HasFlag(right)).Select(static grant => grant.Range)]);

@@ -246,6 +246,15 @@ public sealed class RightsTests(RuledReplica replica) : IClassFixture<RuledRepli
     }
 
     [Fact]
+    public async Task Permissions_for_keys_grant_nothing_in_a_custom_state_machine()
+    {
+        const string Rules = "paxi.access.users.shop { token = t, keys = [{ key = k, may = [read, write] }] }";
+        await using var node = new SecureNode(null, Rules).WithReplica(machine: () => new StateMachines.Diary());
+        await using var client = node.Connect(null, "t");
+        Assert.StartsWith("denied: shop", (await client.SendAsync(new Get("k"))).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Status_needs_the_right_to_read()
     {
         using var peer = await DialAsync("of-feeder");
