@@ -444,6 +444,13 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         return true;
     }
 
+    /// <summary>
+    /// The epochs actor compares cluster IDs as soon as the first epoch is decided, but the links learn that epoch only
+    /// when it is durable. Until then, the configured voters stand for those that have joined.
+    /// </summary>
+    private bool IsUnrelatedToBootstrap(Envelope envelope) =>
+        _epoch == 0 && _identity is null && _unrelated?.IsUnrelated(envelope, _members) == true;
+
     private void Deliver(Envelope envelope)
     {
         var identity = FindIdentity(envelope.Messages);
@@ -456,7 +463,7 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         if (isForeign || !_byId.TryGetValue(envelope.From, out var link) || !HasOurSettings(envelope, link))
         {
             _refused += envelope.Messages.Count;
-            if (envelope.From != _self && identity is not null)
+            if (envelope.From != _self && identity is not null && !IsUnrelatedToBootstrap(envelope))
             {
                 if (envelope.Messages.OfType<JournalSummary>().FirstOrDefault() is { } summary)
                 {

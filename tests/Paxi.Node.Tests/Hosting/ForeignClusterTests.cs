@@ -55,7 +55,10 @@ public sealed class ForeignClusterTests
             $"1.1 warning: 127.0.0.1:{reassigned.Remote.Port} has a {Mismatch}", StringComparison.Ordinal));
     }
 
-    /// <summary>A single replica runs at the address of 1.3 of a larger cluster, which dials it.</summary>
+    /// <summary>
+    /// A single replica runs at the address of 1.3 of a larger cluster, which dials it during each commit of its
+    /// bootstrap and afterwards.
+    /// </summary>
     [Fact]
     public async Task A_larger_cluster_stops_only_a_cluster_that_consists_of_its_own_replicas()
     {
@@ -70,21 +73,34 @@ public sealed class ForeignClusterTests
             await File.WriteAllTextAsync(file, $"paxi.address.\"{id}\" = \"{address}\"");
             var single = Deployment.Of(PaxiSettings.Load(file, new SettingsOverrides { Data = larger.Data }));
             var self = single.Settings.Replicas[0];
-            var store = NodeStores.Open(single, [self])[0];
+            var store = new SteppedJournal(NodeStores.Open(single, [self])[0]);
             await using var node = new ReplicaNode(single, self, store, null, larger.Console);
             await node.StartAsync(CancellationToken.None);
-            await larger.UntilAsync("it has bootstrapped", () => Task.FromResult(node.Epoch.Identity is not null));
+            for (var stepsLeft = 7; stepsLeft >= 0; stepsLeft--)
+            {
+                await UntilDialledAsync(node, messages: 12);
+                store.Step(isLast: stepsLeft == 0);
+            }
 
-            // Both replicas send their identity in every interval to a voter that has never joined.
-            var enough = await RefusedAsync(node) + 100;
-            await larger.UntilAsync("both have dialled", async () => await RefusedAsync(node) > enough);
+            await larger.UntilAsync($"{id} has bootstrapped and is {expected}", async () =>
+                await node.StatusAsync(CancellationToken.None) is var status
+                && status.Find("epochs", "epoch") == "1" && status.State == expected);
+            await UntilDialledAsync(node, messages: 100);
 
             Assert.Equal(expected, (await node.StatusAsync(CancellationToken.None)).State);
             await node.StopAsync();
         }
 
+        // Both replicas send their identity in every interval to a voter that has never joined.
+        async Task UntilDialledAsync(ReplicaNode node, int messages)
+        {
+            var enough = await RefusedAsync(node) + messages;
+            await larger.UntilAsync("both have dialled", async () => await RefusedAsync(node) > enough);
+        }
+
         static async Task<long> RefusedAsync(ReplicaNode node) => long.Parse(
-            (await node.StatusAsync(CancellationToken.None)).Find("links", "refused")!, CultureInfo.InvariantCulture);
+            (await node.StatusAsync(CancellationToken.None)).Find("links", "refused") ?? "0",
+            CultureInfo.InvariantCulture);
     }
 
     [Fact]
