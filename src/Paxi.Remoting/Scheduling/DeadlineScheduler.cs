@@ -23,6 +23,9 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     /// </summary>
     private const long LongestSleep = TimeSpan.TicksPerSecond / 4;
 
+    /// <summary>The default heartbeat interval. The intervals of most other timers are multiples of it.</summary>
+    private const long Alignment = TimeSpan.TicksPerSecond / 10;
+
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(2);
 
     private readonly object _gate = new();
@@ -30,6 +33,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     private readonly List<Entry> _due = [];
     private readonly Func<long> _clock;
     private readonly Thread _thread;
+    private readonly long _origin;
     private long _order;
     private int _sweepAt = SmallQueue;
     private bool _stopped;
@@ -42,7 +46,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
     /// <param name="clock">Monotonic, in ticks of 100 ns.</param>
     internal DeadlineScheduler(Config config, ILoggingAdapter log, Func<long> clock) : base(config, log)
     {
-        _clock = clock;
+        (_clock, _origin) = (clock, clock());
         _thread = new Thread(Run) { IsBackground = true, Name = "paxi timers" };
         _thread.Start();
     }
@@ -80,6 +84,14 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
             _thread.Join(JoinTimeout);
         }
     }
+
+    /// <summary>
+    /// Moves periodic timers to common instants, so that they share one wake-up and their messages share packets. A
+    /// timer never fires early, and each period grows by at most a tenth until the timer is aligned.
+    /// </summary>
+    internal static long Align(long due, long interval, long origin) => interval % Alignment == 0
+        ? due + Math.Min((Alignment - ((due - origin) % Alignment)) % Alignment, interval / 10)
+        : due;
 
     protected override void InternalScheduleTellOnce(
         TimeSpan delay, ICanTell receiver, object message, IActorRef sender, ICancelable cancelable) =>
@@ -185,7 +197,7 @@ public sealed class DeadlineScheduler : SchedulerBase, IDateTimeOffsetNowTimePro
                     {
                         // Timers repeat at a fixed rate, but runs that were missed while the process was paused are
                         // skipped.
-                        entry.NextDue = Math.Max(entry.Due + entry.Interval, now + 1);
+                        entry.NextDue = Align(Math.Max(entry.Due + entry.Interval, now + 1), entry.Interval, _origin);
                     }
                 }
 

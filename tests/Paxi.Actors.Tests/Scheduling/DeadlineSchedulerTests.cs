@@ -127,6 +127,19 @@ public sealed class DeadlineSchedulerTests : IDisposable
         Assert.Equal(["last"], Take(1));
     }
 
+    [Theory]
+    [InlineData(1007, 100, 1007)]
+    [InlineData(1003, 100, 1007)]
+    [InlineData(1008, 100, 1018)]
+    [InlineData(1008, 1000, 1107)]
+    [InlineData(1008, 250, 1008)]
+    public void Periodic_timers_approach_common_instants(long due, long interval, long expected)
+    {
+        const long Unit = TimeSpan.TicksPerMillisecond;
+
+        Assert.Equal(expected * Unit, DeadlineScheduler.Align(due * Unit, interval * Unit, origin: 7 * Unit));
+    }
+
     [Fact]
     public void A_repetition_goes_on_until_it_is_cancelled()
     {
