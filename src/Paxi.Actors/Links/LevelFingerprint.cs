@@ -10,6 +10,9 @@ namespace Paxi.Actors.Links;
 /// </summary>
 internal static class LevelFingerprint
 {
+    /// <summary>Sent by a replica without roles that leaves the comparison until both are in the same epoch.</summary>
+    public const uint Any = 0;
+
     /// <param name="cluster">The cluster ID, which has the level that applies from the first envelope on.</param>
     public static uint Of(uint settings, FeatureLevel agreed, ulong cluster = 0) =>
         unchecked(settings + Math.Max(Offset(agreed), Offset(BootstrapFeatures.Of(cluster).Level)));

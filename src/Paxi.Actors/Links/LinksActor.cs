@@ -516,7 +516,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>A replica that decides or executes by other rules is not heard at all; said once, and again when it has changed.</summary>
     private bool HasOurSettings(Envelope envelope, PeerLink link)
     {
-        if (envelope.Epoch != _epoch || _fingerprint == 0 || LevelFingerprint.Matches(_fingerprint, envelope.Settings))
+        if (envelope.Epoch != _epoch || _fingerprint == LevelFingerprint.Any
+            || LevelFingerprint.Matches(_fingerprint, envelope.Settings)
+            || (_epoch == 0 && LevelFingerprint.Matches(LevelFingerprint.Any, envelope.Settings)))
         {
             // In another epoch there are other voters, so the fingerprints cannot be compared; of such an envelope only the epochs and the gateway take something. Neither relies on the
             // settings: epochs are decided by majorities, whatever the quorums of the protocol, and a gateway hands on commands and their results. Once both are in one epoch they compare.

@@ -341,8 +341,10 @@ public sealed class ReplicaActor : UntypedActor, IWithTimers
     /// <summary>Lets the replica exchange stamps and epochs with peers that have the same configuration.</summary>
     private void StartLinksWithoutRoles(DeploymentIdentity? identity, Epoch epoch)
     {
-        var configured = new Epoch(1, _start.Quorums.Members);
-        var fingerprint = _start.Agreed.WithGridOf(_epoch).FingerprintIn(configured);
+        // The grid of a later epoch may differ from that of the configuration, and from that of a peer's older epoch.
+        var fingerprint = _epoch is { HasPlacement: true, Number: > 1 }
+            ? LevelFingerprint.Any
+            : _start.Agreed.WithGridOf(_epoch).FingerprintIn(new Epoch(1, _start.Quorums.Members));
         _links.Tell(new LinksActor.StartRoles(0, 0, fingerprint, epoch.Members)
         {
             Cluster = identity?.Id ?? 0,

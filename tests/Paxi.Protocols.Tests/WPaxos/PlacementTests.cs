@@ -102,6 +102,28 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    public void Starting_replicas_hear_each_other_although_only_one_has_stored_a_new_fz()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, Rules);
+        var (outdated, current) = (cluster.Node("3.3"), cluster.Node("3.2"));
+        cluster.ChangeMembers(current.Id, [], [ReplicaId.Parse("1.1")]);
+        cluster.World.Advance(TimeSpan.FromSeconds(5));
+        cluster.Node("1.1").Crash();
+        outdated.Crash();
+        Assert.Null(Apply(cluster, new Placement(0, null, cluster.Epochs.Newest.Placement!.Rules)));
+        current.Crash();
+
+        // Their configuration lists the removed replica, so they wait for its cluster ID before their roles start.
+        outdated.Start();
+        current.Start();
+        cluster.World.Advance(TimeSpan.FromSeconds(5));
+
+        Done(cluster.ClientAt("3.3"), new Set("three/a", s_value));
+        AssertStored(cluster, "3.2", "three/a");
+        Assert.Equal("0", cluster.StatusOf(outdated.Id)!.Find("links", "refused"));
+    }
+
+    [Fact]
     public void The_first_placement_needs_every_voter()
     {
         using var cluster = Regions.Start(WPaxosProtocol.WPaxos);
