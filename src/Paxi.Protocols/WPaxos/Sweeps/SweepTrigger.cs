@@ -12,7 +12,7 @@ internal readonly record struct SweepTrigger(long Dead, long Used, long? Quota, 
     private const int MaxSweepsPerQuota = 32;
 
     /// <summary>The pause grows with the erased keys, so a large quota does not postpone a sweep beyond this.</summary>
-    private const long LargeBytes = 32 << 20;
+    private const long LargeBytes = 8 << 20;
 
     /// <summary>About this many live keys lengthen the pause as much as one erased key does.</summary>
     private const int LivePerDead = 8;
