@@ -39,10 +39,26 @@ public partial interface IPaxiClient
         StoreClient.Of(this).CountAsync(range, cancellation);
 
     /// <summary>Reads a key with its revisions and its lease. Returns null if the key is absent.</summary>
+    /// <remarks>If you need only the value, use <c>GetAsync</c>, which works in every protocol.</remarks>
     Task<StoreEntry?> GetEntryAsync(string key, CancellationToken cancellation = default) =>
         StoreClient.Of(this).GetEntryAsync(key, cancellation);
 
-    /// <summary>Writes a value, optionally attached to a lease.</summary>
+    /// <summary>Writes a key that is deleted after a time, unless it is written again before.</summary>
+    /// <remarks>For a key that lives as long as this process, use <see cref="GrantLeaseAsync"/>.</remarks>
+    /// <param name="timeToLive">It must be positive. A time below 1 s counts as 1 s.</param>
+    /// <exception cref="PaxiFailedException">Nothing was written, as in a protocol without leases.</exception>
+    /// <exception cref="PaxiUnknownOutcomeException">The key may be written, with its time to live.</exception>
+    Task<PutResult> PutAsync(
+        string key, string value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+
+    /// <inheritdoc cref="PutAsync(string, string, TimeSpan, CancellationToken)"/>
+    Task<PutResult> PutAsync(
+        string key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+
+    /// <summary>Writes a value, optionally with a lease or a time to live, and returns its revision.</summary>
+    /// <remarks>If you need none of these, use <c>SetAsync</c>, which works in every protocol.</remarks>
     /// <exception cref="StoreRefusedException">The lease has expired or was revoked.</exception>
     Task<PutResult> PutAsync(Put put, CancellationToken cancellation = default) =>
         StoreClient.Of(this).DoAsync<PutResult>(put, cancellation);

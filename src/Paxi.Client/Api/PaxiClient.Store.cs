@@ -44,6 +44,16 @@ public sealed partial class PaxiClient
         Store.GetEntryAsync(key, cancellation);
 
     /// <inheritdoc/>
+    public Task<PutResult> PutAsync(
+        string key, string value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+
+    /// <inheritdoc/>
+    public Task<PutResult> PutAsync(
+        string key, ReadOnlyMemory<byte> value, TimeSpan timeToLive, CancellationToken cancellation = default) =>
+        PutAsync(new Put(key, value) { TimeToLive = timeToLive }, cancellation);
+
+    /// <inheritdoc/>
     public Task<PutResult> PutAsync(Put put, CancellationToken cancellation = default) =>
         Store.DoAsync<PutResult>(put, cancellation);
 

@@ -11,6 +11,7 @@ using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
 using Paxi.Client.Members;
+using Paxi.Client.Sessions;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
 
 namespace Paxi.Actors.Clients;
@@ -147,14 +148,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         };
     }
 
-    /// <summary>
-    /// Sends a command. The reply says whether it succeeded, failed or has an unknown outcome. No outcome throws an
-    /// exception.
-    /// </summary>
-    /// <remarks>
-    /// Cancellation stops the wait. A command that was not sent yet is dropped and fails. A command that was sent has
-    /// an unknown outcome and may still take effect.
-    /// </remarks>
+    /// <inheritdoc/>
     public Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(command);
@@ -231,6 +225,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             return Task.FromResult(Replies.Failed(Replies.CancelledUnsent));
         }
 
+        if (ExpiringWrite.Of(command, Random.Shared) is { } write)
+        {
+            return SendStepsAsync(write, span, cancellation);
+        }
+
         PendingCommand pending;
         var completion = new TaskCompletionSource<Reply>(
             isInline ? TaskCreationOptions.None : TaskCreationOptions.RunContinuationsAsynchronously);
@@ -265,6 +264,17 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     {
         var random = new SeededRandom(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
         return ClientActor.Props(settings, transport, random).WithDispatcher(Dispatchers.Client);
+    }
+
+    private async Task<Reply> SendStepsAsync(ExpiringWrite write, Activity? span, CancellationToken cancellation)
+    {
+        Reply? result = null;
+        while (result is null)
+        {
+            result = write.OnReply(await Send(write.Next, cancellation, span).ConfigureAwait(false));
+        }
+
+        return result;
     }
 
     private async Task<Reply> WithCancellationAsync(

@@ -148,6 +148,10 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             case StatusQuery:
                 Sender.Tell(Status());
                 break;
+            case not Reply when Sender is FutureActorRef<Reply>:
+                Sender.Tell(Replies.Failed(
+                    $"invalid: {message.GetType().Name} is not a command; ask with one such as new Get(key)"));
+                break;
             default:
                 Unhandled(message);
                 break;
@@ -168,16 +172,31 @@ public sealed class ClientActor : UntypedActor, IWithTimers
 
     private void OnCommand(Command command, long now)
     {
+        if (ExpiringWrite.Of(command, _random) is { } write)
+        {
+            Context.ActorOf(ExpiringWriteActor.Props(write, Sender).WithDispatcher(Context.Props.Dispatcher));
+            return;
+        }
+
+        PendingCommand pending;
         try
         {
-            Accept(PendingCommand.Of(command, Sender), now);
+            pending = PendingCommand.Of(command, Sender);
         }
         catch (InvalidCommandException fault)
         {
             Sender.Tell(Replies.Unsendable(command, fault));
             return;
         }
+        catch (Exception fault) when (fault is ArgumentException or NullReferenceException)
+        {
+            // A restart of this actor would leave the sender without an answer, and end all other commands.
+            Sender.Tell(Replies.Failed(
+                $"invalid: a key, a list or another part of this {command.GetType().Name} is null or malformed"));
+            return;
+        }
 
+        Accept(pending, now);
         if (!_flushQueued)
         {
             // The flush is queued behind everything in the mailbox, so those commands are sent together.

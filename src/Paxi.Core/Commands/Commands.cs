@@ -1,6 +1,10 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
+using Paxi.Core.Commands;
 
 namespace Paxi.Actors.Clients;
 
@@ -24,7 +28,16 @@ public abstract record KeyCommand(string Key) : Command;
 public sealed record Get(string Key) : KeyCommand(Key);
 
 /// <summary>Writes a value. The reply contains the previous value.</summary>
-public sealed record Set(string Key, ReadOnlyMemory<byte> Value) : KeyCommand(Key);
+/// <remarks>To write a key that expires, use <see cref="Put"/> with <see cref="Put.TimeToLive"/>.</remarks>
+public sealed record Set(string Key, ReadOnlyMemory<byte> Value) : KeyCommand(Key)
+{
+    /// <summary>Writes text as UTF-8.</summary>
+    [OverloadResolutionPriority(CommandValues.TextPriority)]
+    public Set(string Key, string Value)
+        : this(Key, CommandValues.Of(Value))
+    {
+    }
+}
 
 /// <summary>Deletes a key. The reply contains the previous value.</summary>
 public sealed record Delete(string Key) : KeyCommand(Key);
@@ -35,7 +48,21 @@ public sealed record Delete(string Key) : KeyCommand(Key);
 /// </summary>
 /// <param name="Expected">The expected value, or null if the key must be absent.</param>
 public sealed record CompareAndSet(string Key, ReadOnlyMemory<byte>? Expected, ReadOnlyMemory<byte> Value)
-    : KeyCommand(Key);
+    : KeyCommand(Key)
+{
+    /// <summary>Compares with an array. A null array means that the key must be absent.</summary>
+    public CompareAndSet(string Key, byte[]? Expected, ReadOnlyMemory<byte> Value)
+        : this(Key, CommandValues.OrAbsent(Expected), Value)
+    {
+    }
+
+    /// <summary>Compares and writes text as UTF-8. Null means that the key must be absent.</summary>
+    [OverloadResolutionPriority(CommandValues.TextPriority)]
+    public CompareAndSet(string Key, string? Expected, string Value)
+        : this(Key, Expected is null ? null : CommandValues.Of(Expected), CommandValues.Of(Value))
+    {
+    }
+}
 
 /// <summary>
 /// Reads the versions of a key that the store keeps, oldest first. Deleting a key also removes its earlier versions.
@@ -45,7 +72,7 @@ public sealed record GetHistory(string Key) : KeyCommand(Key);
 /// <summary>
 /// Executes get, set, delete and compare-and-set commands atomically and in order. Each command sees the writes of the
 /// earlier ones. A compare-and-set that does not match reports this in its own reply, and the other commands are still
-/// executed.
+/// executed. To make several writes depend on a comparison, use <see cref="Conditional"/>.
 /// </summary>
 public sealed record Transact(IReadOnlyList<KeyCommand> Commands) : Command;
 
@@ -79,6 +106,9 @@ public sealed record Reply : INoSerializationVerificationNeeded
 
     /// <summary>The value that a get read or that a write replaced. Null if the key was absent.</summary>
     public ReadOnlyMemory<byte>? Value { get; init; }
+
+    /// <summary><see cref="Value"/> as UTF-8 text. Null if the key was absent or the command did not succeed.</summary>
+    public string? Text => Value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
 
     /// <summary>
     /// False if <see cref="Value"/> is meaningless, because the protocol does not order writes and so cannot know which
@@ -118,4 +148,14 @@ public sealed record Reply : INoSerializationVerificationNeeded
 
     /// <summary>The replica that proposed the command.</summary>
     public ReplicaId Leader { get; init; }
+
+    /// <summary>Omits <see cref="Text"/>, because replies get logged and a value may be secret or large.</summary>
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append(CultureInfo.InvariantCulture,
+            $"Outcome = {Outcome}, Error = {Error}, Value = {Value}, IsValueKnown = {IsValueKnown}, "
+            + $"Swapped = {Swapped}, Versions = {Versions}, Siblings = {Siblings}, Parts = {Parts}, Store = {Store}, "
+            + $"Slot = {Slot}, Ballot = {Ballot}, Executed = {Executed}, Leader = {Leader}");
+        return true;
+    }
 }

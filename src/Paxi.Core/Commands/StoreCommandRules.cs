@@ -142,6 +142,8 @@ internal static class StoreCommandRules
         Check(put.Value, limits);
         Require(!put.KeepsValue || put.Value.IsEmpty, "a put that keeps the value has none of its own");
         Require(!put.KeepsLease || put.Lease == 0, "a put that keeps the lease has none of its own");
+        Require(put.TimeToLive is null, "a time to live must be positive and cannot be combined with a lease; "
+            + "in a transaction, it must be the same for all puts, and they must be in the outermost Then");
     }
 
     private static void Check(Condition condition, EntryLimits limits)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Paxi.Actors.Clients;
 using Paxi.Core.Commands;
 
@@ -62,6 +63,23 @@ public sealed record Scan(KeyRange Range) : StoreOperation
 /// <summary>Writes a value. The result is a <see cref="PutResult"/>.</summary>
 public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperation
 {
+    /// <summary>Writes text as UTF-8.</summary>
+    [OverloadResolutionPriority(CommandValues.TextPriority)]
+    public Put(string Key, string Value)
+        : this(Key, CommandValues.Of(Value))
+    {
+    }
+
+    /// <summary>
+    /// The time after which the key is deleted, or null for none. A positive time below 1 s counts as 1 s.
+    /// </summary>
+    /// <remarks>
+    /// The client first grants a lease that nobody renews, so await the reply before you send a command that must
+    /// follow the write. The timeout applies to each step. In a <see cref="Conditional"/>, only the puts of the
+    /// outermost <see cref="Conditional.Then"/> may have a time to live, and it must be the same for all of them.
+    /// </remarks>
+    public TimeSpan? TimeToLive { get; init; }
+
     /// <summary>
     /// The ID of the lease to attach the key to, or 0 for none. The key is deleted when the lease expires or is
     /// revoked.

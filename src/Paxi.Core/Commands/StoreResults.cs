@@ -52,7 +52,11 @@ public sealed record ScanResult(IReadOnlyList<StoreEntry> Entries, long Count, b
 }
 
 /// <summary>The result of a <see cref="Put"/>.</summary>
-public sealed record PutResult(StoreEntry? Previous) : StoreResult;
+public sealed record PutResult(StoreEntry? Previous) : StoreResult
+{
+    /// <summary>The lease of a <see cref="Put.TimeToLive"/> outside a transaction. Otherwise 0.</summary>
+    public long GrantedLease { get; init; }
+}
 
 /// <summary>The result of a <see cref="DeleteRange"/>.</summary>
 public sealed record DeleteResult(long Deleted, IReadOnlyList<StoreEntry> Previous) : StoreResult;

@@ -1,0 +1,20 @@
+using System.Text;
+
+namespace Paxi.Core.Commands;
+
+/// <summary>Converts the text and the arrays that callers pass as values.</summary>
+internal static class CommandValues
+{
+    /// <summary>Lets the arguments <c>null</c> and <c>default</c> select bytes instead of being ambiguous.</summary>
+    public const int TextPriority = -1;
+
+    public static byte[] Of(string value)
+    {
+        ArgumentNullException.ThrowIfNull(value);
+        return Encoding.UTF8.GetBytes(value);
+    }
+
+    /// <summary>The implicit conversion would turn a null array into an empty value.</summary>
+    public static ReadOnlyMemory<byte>? OrAbsent(byte[]? value) =>
+        value is null ? default(ReadOnlyMemory<byte>?) : new ReadOnlyMemory<byte>(value);
+}
