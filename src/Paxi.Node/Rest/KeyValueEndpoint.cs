@@ -153,6 +153,12 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
             return;
         }
 
+        if (KeyWriteOptions.Apply(ref meant, context.Request, mayRead) is { } error)
+        {
+            await Answers.TextAsync(context, StatusCodes.Status400BadRequest, error);
+            return;
+        }
+
         if (Check(meant) is { } denial && _limited is var (user, guard))
         {
             await guard.DenyAsync(context, user, denial);
@@ -161,7 +167,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
 
         using var traced = TraceHeaders.Continue(context.Request.Headers);
         var reply = await send(meant, context.RequestAborted);
-        reply = mayRead ? reply : reply with { Value = null, Siblings = null };
+        reply = mayRead ? KeyWriteOptions.WithPrevious(reply) : reply with { Value = null, Siblings = null };
         var headers = context.Response.Headers;
         headers["Id"] = caller.Id;
         headers["Cid"] = caller.Cid;
@@ -169,6 +175,10 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
         {
             case Outcome.Done when reply.Siblings is { } siblings:
                 await SiblingHeaders.AnswerAsync(context, siblings);
+                break;
+            case Outcome.Done when KeyWriteOptions.IsUnmet(meant, reply):
+                await Answers.TextAsync(
+                    context, StatusCodes.Status412PreconditionFailed, "not written: the key exists");
                 break;
             case Outcome.Done:
                 if (hasSlots)
@@ -204,7 +214,7 @@ internal sealed class KeyValueEndpoint(SendCommand send, ReadMode readMode, bool
                 headers["Outcome"] = "failed";
                 var isCallers = meant is SiblingCommand
                     ? reply.Error?.StartsWith("invalid", StringComparison.Ordinal) == true
-                    : reply.Store is StoreRefusal { Fault: StoreFault.TooLarge };
+                    : reply.Store is StoreRefusal { Fault: StoreFault.TooLarge or StoreFault.NoOrder };
                 var code = isCallers ? StatusCodes.Status400BadRequest : StatusCodes.Status500InternalServerError;
                 await Answers.TextAsync(context, code, $"not done, without effect: {reply.Error}");
                 break;
