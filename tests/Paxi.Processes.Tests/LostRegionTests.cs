@@ -43,6 +43,8 @@ public sealed class LostRegionTests(ITestOutputHelper output)
         await clients.UntilAcknowledgedAsync(30);
         Assert.Matches(": 1.1, 2.1$", await LeaveAsync(0, "--accept-loss", "--lock-ttl", "3"));
         await AssertRestoredAsync(1);
+        await RunAsync(0, PaxiProcess.Start("leave", "3", "--accept-loss", "--at", cluster.Rest[0].ToString()));
+        await RunAsync(2, PaxiProcess.Start("leave", "9", "--accept-loss", "--at", cluster.Rest[0].ToString()));
 
         cluster.StartWith(2, "--join", cluster.Rest[0].ToString());
         await cluster.UntilAsync("the old disk is refused", async () =>

@@ -101,6 +101,11 @@ internal sealed class LossPlanner(
             return new LossReport($"{LossReport.Start}{query.Zone} has not finished joining, so nothing is lost.");
         }
 
+        if (Base.Members.All(voter => voter.Zone != query.Zone) && Base.Generation.LostJournals.MayInclude(query.Zone))
+        {
+            return new LossReport($"{LossReport.Start}{query.Zone} is not a member, so nothing more is lost.");
+        }
+
         try
         {
             var joint = JointEpoch(new RemoveLostZone(query.Zone, TimeSpan.Zero));

@@ -42,7 +42,7 @@ public sealed record KeyGeneration
         }
 
         var journals = identity?.Journals.Where(pair => pair.Key.Zone == loss.Zone).Select(static pair => pair.Value);
-        var next = this with { PendingLoss = null, LostJournals = LostJournals.With(journals ?? []) };
+        var next = this with { PendingLoss = null, LostJournals = LostJournals.With(loss.Zone, journals ?? []) };
         return !loss.RestoresAny ? next : next with
         {
             Number = Number + 1,

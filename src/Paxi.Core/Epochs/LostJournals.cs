@@ -4,10 +4,17 @@ using Paxi.Actors.Wire;
 namespace Paxi.Core.Epochs;
 
 /// <summary>The IDs of the journals of zones that were removed as lost. Immutable and compared by content.</summary>
+/// <remarks>
+/// The journals of each zone are followed by a marker with the zone's number. A release that does not know the markers
+/// takes them for IDs that no journal has, and passes them on.
+/// </remarks>
 internal sealed record LostJournals(ImmutableArray<ulong> Ids)
 {
     /// <summary>An older journal is treated like that of any other replica without a vote, and starts empty.</summary>
     private const int MaxIds = 1024;
+
+    /// <summary>"ZONE" in ASCII. The low 16 bits are for the zone's number.</summary>
+    private const ulong ZoneMarker = 0x5A4F4E45_00000000;
 
     public static LostJournals None { get; } = new([]);
 
@@ -22,7 +29,12 @@ internal sealed record LostJournals(ImmutableArray<ulong> Ids)
         return new([.. ids]);
     }
 
-    public LostJournals With(IEnumerable<ulong> ids) => new([.. Ids.Concat(ids).TakeLast(MaxIds)]);
+    public LostJournals With(ushort zone, IEnumerable<ulong> ids) =>
+        new([.. Ids.Concat(ids).Append(ZoneMarker | zone).TakeLast(MaxIds)]);
+
+    /// <summary>Whether the zone was removed as lost, or the last removal has not recorded its zone.</summary>
+    public bool MayInclude(ushort zone) =>
+        Ids.Contains(ZoneMarker | zone) || (Ids is [.., var last] && last >> 16 != ZoneMarker >> 16);
 
     public void Write(WireWriter writer)
     {

@@ -61,10 +61,20 @@ public sealed class MemberVerbTests : CommandLineSpec
         Assert.Contains(last, ran.Out + ran.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task The_removal_of_a_zone_that_the_replicas_remember_can_be_repeated()
+    {
+        Cluster.Replica = (_, path) => (HttpStatusCode.OK, path == "/members?lost=3" ? "Zone 3 is gone." : _epoch);
+        var ran = await RunAsync("leave 3 --accept-loss --lock-ttl 2m");
+
+        Assert.Equal(0, ran.Status);
+        Assert.Contains("nothing to remove", ran.Error, StringComparison.Ordinal);
+    }
+
     /// <summary>The replicas ignore the new parameters, as those of release 0.3.0 do.</summary>
     [Theory]
     [InlineData("leave 2 --accept-loss", 1, "upgrade the surviving replicas")]
-    [InlineData("leave 3 --accept-loss", 0, "nothing to remove")]
+    [InlineData("leave 3 --accept-loss", 2, "zone 3 has no voter")]
     [InlineData("leave 2 --lock-ttl 5", 2, "--lock-ttl needs --accept-loss")]
     public async Task No_removal_is_requested_if_it_is_impossible_or_complete(string line, int status, string message)
     {

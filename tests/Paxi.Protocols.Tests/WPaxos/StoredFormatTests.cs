@@ -37,6 +37,16 @@ public sealed class StoredFormatTests
     }
 
     [Fact]
+    public void The_lost_journals_of_a_zone_are_followed_by_its_number()
+    {
+        var unmarked = Epoch.Generation.LostJournals;
+        var marked = unmarked.With(4, [43]);
+
+        Assert.Equal<ulong>([42, 43, 0x5A4F4E45_00000004], marked.Ids.AsEnumerable());
+        Assert.Equal((true, true, false), (unmarked.MayInclude(3), marked.MayInclude(4), marked.MayInclude(9)));
+    }
+
+    [Fact]
     public void The_records_of_sweeps_and_of_a_lost_zone_in_format_1_are_read()
     {
         using var store = new MemoryJournalStore();

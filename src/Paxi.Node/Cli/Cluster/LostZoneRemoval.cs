@@ -40,6 +40,14 @@ internal sealed class LostZoneRemoval(
     {
         if (!voters.Any(voter => voter.Zone == zone))
         {
+            // A mistyped number must not pass for the removal of the zone that is lost.
+            if (!cluster.Settings.Ids.Any(replica => replica.Zone == zone)
+                && (Survivors.Length == 0 || await ReportAsync(cancellation) is not null))
+            {
+                throw new UsageException($"zone {zone} has no voter, and no replica reports that it was removed as "
+                    + $"lost; the voters are {string.Join(", ", voters)}");
+            }
+
             print(epoch);
             return End(ExitStatus.Good, $"zone {zone} has no voter, so there is nothing to remove");
         }

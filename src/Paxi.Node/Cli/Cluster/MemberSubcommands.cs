@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Diagnostics;
 using Paxi.Actors;
 using Paxi.Actors.Epochs;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli;
 
@@ -64,11 +65,13 @@ internal static class MemberSubcommands
             Description = "with wpaxos: remove a zone that is lost for good, and give up the writes that only it has",
             Arity = ArgumentArity.Zero,
         };
-        var lockTtl = Inputs.Number(
+        var lockTtl = Inputs.Optional<double>(
             "--lock-ttl", "S",
             "with --accept-loss: the longest TTL of any lock or lease; keys that may lose writes stay unavailable "
             + $"for this long (default: {DefaultLockSeconds})",
-            0, RemoveLostZone.MaxSeconds);
+            $"a number of seconds, 0 to {RemoveLostZone.MaxSeconds}, or a duration such as 2m",
+            static (string text, out double seconds) =>
+                Durations.TryParse(text, 0, RemoveLostZone.MaxSeconds, out seconds));
         var verb = new Verb("leave", VerbGroup.Run, "Remove all replicas of a zone from the voters", "paxi leave 4")
         {
             Notes = ["If the zone is lost, run the command without --accept-loss to see what may be lost.", .. s_notes],
@@ -84,7 +87,7 @@ internal static class MemberSubcommands
             if (parsed.GetValue(acceptLoss))
             {
                 return await lost.RunAsync(
-                    parsed.GetValue(lockTtl) ?? DefaultLockSeconds, found.Epoch,
+                    (int)Math.Ceiling(parsed.GetValue(lockTtl) ?? DefaultLockSeconds), found.Epoch,
                     epoch => Print(context, epoch, found.IsJson), cancellation);
             }
 
