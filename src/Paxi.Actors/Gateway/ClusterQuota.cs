@@ -71,6 +71,7 @@ internal sealed class ClusterQuota
         Figure("quota_used", Own.UsedBytes),
         Figure("quota", Own.QuotaBytes),
         Figure("quota_default", _defaultBytes),
+        Figure("quota_configured", StoreQuota.IsConfigured(_context.Settings) ? _defaultBytes : 0),
         Figure("quota_set", _change.Bytes),
         Figure("quota_version", _durableVersion),
         .. Fullest.IsFull ? [KeyValuePair.Create("quota_full", Fullest.Replica.ToString())] : NoFigures,

@@ -3,6 +3,7 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.StateMachines;
@@ -313,7 +314,7 @@ internal sealed class StoreAdmission(
     }
 
     private byte[] MarkedBegin() => StoreBodies.MarkedBegin(
-        context.Settings.GetByteSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
+        context.Settings.GetSize("store.history-bytes") ?? StoreLimits.DefaultHistoryBytes,
         unchecked((long)(context.Epoch.Identity?.Id ?? 0)));
 
     private void Ask()

@@ -31,6 +31,10 @@ internal static class StoreQuota
         _ => string.Create(CultureInfo.InvariantCulture, $"{bytes} bytes"),
     };
 
+    /// <summary>Whether the section <c>paxi</c> gives a size.</summary>
+    public static bool IsConfigured(Config settings) =>
+        settings.GetString(SettingKind.QuotaKey, SettingKind.Auto) != SettingKind.Auto;
+
     /// <summary>The quota of a replica while no operator has set one; null for none.</summary>
     /// <param name="settings">The section <c>paxi</c>, with defaults.</param>
     /// <param name="memoryBytes">The heap that the replica may use; null if it is not known.</param>
@@ -50,7 +54,7 @@ internal static class StoreQuota
         }
 
         // A replica that installs a snapshot holds the state and its history twice. The last third is for garbage.
-        var history = settings.GetByteSize("store.history-bytes") ?? 0;
+        var history = settings.GetSize("store.history-bytes") ?? 0;
         return Math.Max((memory - ReservedBytes - (2 * history)) / 3, memory / 16);
     }
 }

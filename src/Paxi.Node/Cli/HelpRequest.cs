@@ -7,10 +7,11 @@ namespace Paxi.Node.Cli;
 /// <summary>What both programs tell of themselves: the word <c>help</c>, and help and version as JSON.</summary>
 internal static class HelpRequest
 {
-    /// <summary><c>help VERB</c> is <c>VERB --help</c>, and <c>help WORD</c> is as wrong as <c>WORD</c>; any other command line stays.</summary>
+    /// <summary>Turns <c>help VERB</c> into <c>VERB --help</c>, and <c>version</c> into <c>--version</c>.</summary>
     public static IReadOnlyList<string> AsOption(RootCommand root, IReadOnlyList<string> arguments) =>
         UnknownTopic(root, arguments) is { } word ? [word]
         : arguments is ["help", ..] ? [.. arguments.Skip(1).Take(1), "--help"]
+        : arguments is ["version", ..] ? ["--version", .. arguments.Skip(1)]
         : arguments;
 
     /// <summary>The word behind <c>help</c> where it is no verb; else null.</summary>

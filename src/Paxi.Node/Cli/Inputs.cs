@@ -236,7 +236,8 @@ internal static class Inputs
         }
     }
 
-    private static bool TrySeconds(string text, out double seconds) => TryDouble(text, -MaxSeconds, MaxSeconds, out seconds);
+    private static bool TrySeconds(string text, out double seconds) =>
+        Durations.TryParse(text, -MaxSeconds, MaxSeconds, out seconds);
 
     private static bool TryMilliseconds(string text, out double milliseconds) => TryDouble(text, 0, MaxMilliseconds, out milliseconds);
 
@@ -244,7 +245,7 @@ internal static class Inputs
 
     private static bool TryTimeout(string text, out TimeSpan time)
     {
-        var good = TryDouble(text, 0.001, 3600, out var seconds);
+        var good = Durations.TryParse(text, 0.001, 3600, out var seconds);
         time = good ? TimeSpan.FromSeconds(seconds) : default;
         return good;
     }

@@ -23,7 +23,7 @@ public static class OptionReader
     /// <summary>Reads a size in bytes.</summary>
     public static long Size(Config paxi, string key, long least, long most)
     {
-        var value = Read(paxi, key, static (config, path) => config.GetByteSize(path) ?? -1, "a size, such as 256k");
+        var value = Read(paxi, key, static (config, path) => config.GetSize(path) ?? -1, "a size, such as 256k");
         return value >= least && value <= most
             ? value
             : throw new ArgumentException(string.Create(CultureInfo.InvariantCulture,
@@ -62,6 +62,10 @@ public static class OptionReader
             : throw new ArgumentException(string.Create(
                 CultureInfo.InvariantCulture, $"paxi.{key} = {text}; it must be a number from {least} to {most}"));
     }
+
+    /// <summary>Like <see cref="Config.GetByteSize(string)"/>, which accepts no fraction such as 1.5 GB.</summary>
+    internal static long? GetSize(this Config paxi, string key) =>
+        (long?)SettingKind.SizeOf(paxi.GetString(key) ?? "") ?? paxi.GetByteSize(key);
 
     private static T Read<T>(Config paxi, string key, Func<Config, string, T> read, string form)
     {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 
 namespace Paxi.Actors.Configuration;
 
@@ -10,7 +11,7 @@ internal static class PreferredZonesSetting
     /// <summary>The key, relative to <c>paxi</c>.</summary>
     public const string Key = "leader.preferred-zones";
 
-    public const string MayBe = "none, or different zone numbers in one string, such as \"2, 1\"";
+    public const string MayBe = "none, or a list of different zone numbers, such as [2, 1]";
 
     public static bool Accepts(string text) => Parse(text) is not null;
 
@@ -19,9 +20,14 @@ internal static class PreferredZonesSetting
     /// <exception cref="ArgumentException">The value is invalid.</exception>
     public static ImmutableArray<ushort> Read(Config paxi)
     {
-        var text = paxi.GetString(Key) ?? "";
+        var text = (paxi.GetValue(Key) is { } value ? SettingKind.TextOf(Key, value) : null) ?? "";
         return Parse(text) ?? throw new ArgumentException($"paxi.{Key} = {text}; it must be {MayBe}");
     }
+
+    /// <summary>The list as one string, in which form it is shared with other nodes. Null if it is no list.</summary>
+    public static string? TextOfList(HoconValue value) => !value.Values.Exists(static part => part.IsArray()) ? null
+        : value.GetArray() is { Count: > 0 } zones ? string.Join(", ", zones.Select(static zone => zone.GetString()))
+        : "none";
 
     private static ImmutableArray<ushort>? Parse(string text)
     {

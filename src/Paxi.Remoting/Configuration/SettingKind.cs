@@ -37,6 +37,11 @@ internal sealed partial class SettingKind
     /// </summary>
     public string Shortest(string text) => _shortest?.Invoke(text) ?? text;
 
+    /// <summary>The value of a setting as text. Null for a section, or a list where none is allowed.</summary>
+    public static string? TextOf(string path, HoconValue value) => value.IsString() ? value.GetString() ?? Null
+        : path == PreferredZonesSetting.Key ? PreferredZonesSetting.TextOfList(value)
+        : null;
+
     /// <summary>Reads a size from 1 byte to 1 PiB.</summary>
     public static bool TryQuota(string text, out long bytes)
     {
@@ -164,15 +169,16 @@ internal sealed partial class SettingKind
     };
 
     /// <summary>In milliseconds; null when it is no time.</summary>
-    private static double? TimeOf(string text) => DurationForm().Match(text) is { Success: true } match
+    public static double? TimeOf(string text) => DurationForm().Match(text) is { Success: true } match
         ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
             * Milliseconds(ShortUnit(match.Groups[2].Value))
         : null;
 
     /// <summary>In bytes; null when it is no size.</summary>
-    private static double? SizeOf(string text) => SizeForm().Match(text) is { Success: true } match
-        ? double.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture) * Factor(match.Groups[2].Value)
-        : null;
+    public static double? SizeOf(string text) =>
+        SizeForm().Match(text) is { Success: true, Groups: [_, var number, var unit] }
+            ? Math.Round(double.Parse(number.ValueSpan, CultureInfo.InvariantCulture) * Factor(unit.Value))
+            : null;
 
     private static string ShortTime(string text) =>
         DurationForm().Match(text) is { Success: true, Groups: [_, var number, { Length: > 2 } unit] }
@@ -183,7 +189,8 @@ internal sealed partial class SettingKind
         unit == "ms" || unit.StartsWith("milli", StringComparison.Ordinal) ? "ms" : unit[..1];
 
     private static string ShortSize(string text) =>
-        SizeForm().Match(text) is { Success: true, Groups: [_, _, { Length: > 1 }] }
+        SizeForm().Match(text) is { Success: true, Groups: [_, var number, var unit] }
+        && (unit.Length > 1 || number.ValueSpan.Contains('.'))
             ? string.Create(CultureInfo.InvariantCulture, $"{SizeOf(text):0}")
             : text;
 
@@ -207,10 +214,13 @@ internal sealed partial class SettingKind
     };
 
     [GeneratedRegex(
-        @"^(\d{1,9}(?:\.\d{1,6})?) ?(ms|millis|milliseconds?|s|seconds?|m|minutes?|h|hours?)$",
+        @"^([0-9]{1,9}(?:\.[0-9]{1,6})?) ?(ms|millis|milliseconds?|s|seconds?|m|minutes?|h|hours?)$",
         RegexOptions.CultureInvariant)]
     private static partial Regex DurationForm();
 
-    [GeneratedRegex(@"^(\d{1,16}) ?(b|B|bytes?|[kmg]|[KMG](?:iB?)?|[kMG]B)?$", RegexOptions.CultureInvariant)]
+    /// <summary>A fraction needs a unit that is larger than a byte.</summary>
+    [GeneratedRegex(
+        @"^([0-9]{1,16}(?:\.[0-9]{1,6}(?= ?[kmgKMG]))?) ?(b|B|bytes?|[kmg]|[KMG](?:iB?)?|[kMG]B)?$",
+        RegexOptions.CultureInvariant)]
     private static partial Regex SizeForm();
 }

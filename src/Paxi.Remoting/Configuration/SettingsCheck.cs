@@ -82,7 +82,7 @@ internal static class SettingsCheck
             var path = prefix + key;
             if (!reference.Items.TryGetValue(key, out var standard))
             {
-                return Unknown($"paxi.{prefix}", key, reference.Items.Keys);
+                return Unknown($"paxi.{prefix}", key, reference.Items.Keys, FindNested(reference, key));
             }
 
             // PlacementSettings checks the list of rules.
@@ -121,7 +121,7 @@ internal static class SettingsCheck
     private static SettingFault? FindFault(string path, string key, HoconValue value, string standard)
     {
         var kind = SettingKind.Of(path, key, standard);
-        var text = value.IsString() ? value.GetString() ?? SettingKind.Null : null;
+        var text = SettingKind.TextOf(path, value);
         return text is null || !kind.Accepts(text) ? Wrong($"paxi.{path}", key, text, kind) : null;
     }
 
@@ -132,10 +132,15 @@ internal static class SettingsCheck
     private static string OneLine(string text) =>
         text.Length > 100 ? text[..100].ReplaceLineEndings(" ") + "…" : text.ReplaceLineEndings(" ");
 
-    private static SettingFault Unknown(string prefix, string key, IEnumerable<string> known)
+    /// <summary>Finds a key that was written without its section, such as <c>fz</c> for <c>grid.fz</c>.</summary>
+    private static string? FindNested(HoconObject reference, string key) => reference.Items
+        .Where(section => section.Value.IsObject() && section.Value.GetObject().Items.ContainsKey(key))
+        .ToArray() is [var only] ? $"{only.Key}.{key}" : null;
+
+    private static SettingFault Unknown(string prefix, string key, IEnumerable<string> known, string? nested = null)
     {
         var names = known.ToList();
-        var hint = NearMiss.Find(key, names) is { } near
+        var hint = (NearMiss.Find(key, names) ?? nested) is { } near
             ? $"; did you mean {near}?"
             : $"; the known settings are {string.Join(", ", names)}";
         return new SettingFault(key, $"{prefix}{OneLine(key)} is not a known setting{hint}");

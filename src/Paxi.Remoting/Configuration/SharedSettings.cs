@@ -51,7 +51,7 @@ public static class SharedSettings
         return Defaults.Keys.Where(IsShared)
             .Select(key => KeyValuePair.Create(
                 key, SettingKind.Of(key, key, Defaults[key])
-                    .Shortest(section.GetValue(key).GetString() ?? SettingKind.Null)))
+                    .Shortest(SettingKind.TextOf(key, section.GetValue(key)) ?? SettingKind.Null)))
             .Where(static pair => pair.Value != Defaults[pair.Key])
             .Concat(section.HasPath(own) && section.GetValue(own).IsObject() ? Leaves(own, section.GetValue(own)) : [])
             .ToImmutableSortedDictionary(StringComparer.Ordinal);

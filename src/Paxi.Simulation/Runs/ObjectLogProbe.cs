@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
 
 namespace Paxi.TestKit.Simulation;
@@ -71,7 +72,7 @@ internal sealed class ObjectLogProbe(RunContext run, ProbeClients probes)
     /// </summary>
     public bool VotesStayBounded()
     {
-        var most = 2 * run.Cluster.Settings.GetByteSize("snapshot.every-bytes");
+        var most = 2 * run.Cluster.Settings.GetSize("snapshot.every-bytes");
         var until = run.World.Now + run.Options.LivenessBound;
         foreach (var replica in run.Cluster.Epochs.Newest.Voters.Except(run.Broken))
         {

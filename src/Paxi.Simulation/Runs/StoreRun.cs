@@ -2,6 +2,7 @@ using System.Text;
 using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
 using Paxi.Actors.Store;
 using Paxi.TestKit.StoreRuns;
 
@@ -18,7 +19,7 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
 
     public void AddChecks(StoreMix mix, Func<bool> mayBegin)
     {
-        var bounds = new StoreBounds(run.Cluster.Settings.GetByteSize("store.history-bytes")!.Value, MaxLifetime);
+        var bounds = new StoreBounds(run.Cluster.Settings.GetSize("store.history-bytes")!.Value, MaxLifetime);
         var check = run.Cluster.StoreCheck = new StoreCheck(
             new StoreChoices(run.Cluster.Ledger.Reference), bounds, () => run.World.Now);
         Context = new StoreContext(run.Workload, mix, run.Cluster, mayBegin);

@@ -29,4 +29,18 @@ public sealed class KeyLeaseVerbTests : CommandLineSpec
         Assert.Equal(1, (await RunAsync($"lease renew {id} --key k")).Status);
         Assert.Equal(2, (await RunAsync($"lease show {id} --key k")).Status);
     }
+
+    [Fact]
+    public async Task Other_common_spellings_are_accepted()
+    {
+        await using var replica = await InMemoryReplica.StartAsync(ProtocolList.Find("wpaxos"));
+        Cluster.Store = replica.Client;
+        var id = (await RunAsync("set k v --ttl 10m --timeout 30s --json")).Json.GetProperty("lease").GetString();
+
+        var renewed = (await RunAsync($"lease renew {id} --key k --json")).Json;
+        Assert.Equal(600, renewed.GetProperty("ttl_seconds").GetDouble());
+        Assert.Equal(2, (await RunAsync("set k v --ttl 20ms")).Status);
+        Assert.Equal((await RunAsync("help delete")).Out, (await RunAsync("del --help")).Out);
+        Assert.Equal((await RunAsync("--version")).Out, (await RunAsync("version")).Out);
+    }
 }

@@ -13,6 +13,7 @@ public sealed class QuotaVerbTests : CommandLineSpec
     {
         Cluster.Replica = (port, _) => Status(port);
         Assert.Matches(@"1\.2 +2 MiB +4 MiB +50 % +default", (await RunAsync("quota")).Out);
+        Assert.Matches(@"1\.3 .* store\.quota", (await RunAsync("quota")).Out);
         var status = await RunAsync("status");
         Assert.Contains("store: 3 MiB of 4 MiB used (75 %) on 1.3", status.Out, StringComparison.Ordinal);
     }
@@ -48,6 +49,15 @@ public sealed class QuotaVerbTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_size_may_have_a_fraction_and_a_space()
+    {
+        Cluster.Replica = (port, path) => path == "/status" ? Status(port) : (HttpStatusCode.Conflict, "no");
+        await RunAsync("quota 1.5 GB");
+
+        Assert.Contains("size=1500000000&", Cluster.Requests.Last(IsChange), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Without_a_majority_nothing_is_changed()
     {
         Cluster.Replica = (port, _) => port == 8181 ? Status(port) : (HttpStatusCode.ServiceUnavailable, "");
@@ -61,6 +71,8 @@ public sealed class QuotaVerbTests : CommandLineSpec
     [Theory]
     [InlineData("0")]
     [InlineData("much")]
+    [InlineData("1.5")]
+    [InlineData("1 5g")]
     [InlineData("9999999g")]
     public async Task A_wrong_size_is_a_usage_error(string size) =>
         Assert.Equal(2, (await RunAsync($"quota {size}")).Status);
@@ -75,6 +87,7 @@ public sealed class QuotaVerbTests : CommandLineSpec
             "gateway": {
               "quota_used": "{{(port - 8180) << 20}}", "quota": "{{(_set > 0 ? _set : 4 << 20)}}",
               "quota_default": "{{4 << 20}}", "quota_set": "{{_set}}",
+              "quota_configured": "{{(port == 8183 ? 4 << 20 : 0)}}",
               "quota_version": "{{(_set > 0 ? 4 : port - 8180)}}"
             }
           }

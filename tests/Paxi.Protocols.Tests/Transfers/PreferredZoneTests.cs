@@ -138,7 +138,8 @@ public sealed class PreferredZoneTests : HandoverSpec
     [InlineData("\"\"", false)]
     [InlineData("1.1", false)]
     [InlineData("65536", false)]
-    [InlineData("[2, 1]", false)]
+    [InlineData("[2, 1]", true)]
+    [InlineData("[2, 2]", false)]
     public void The_setting_is_validated(string value, bool isValid)
     {
         var written = ConfigurationFactory.ParseString($"leader.preferred-zones = {value}").Root.GetObject();
@@ -146,7 +147,7 @@ public sealed class PreferredZoneTests : HandoverSpec
         var fault = SettingsCheck.FindFault(written, Reference.Whole.GetConfig("paxi").Root.GetObject(), "");
 
         Assert.Equal(isValid, fault is null);
-        Assert.True(isValid || fault!.Message.EndsWith("such as \"2, 1\"", StringComparison.Ordinal), fault?.Message);
+        Assert.True(isValid || fault!.Message.EndsWith("such as [2, 1]", StringComparison.Ordinal), fault?.Message);
     }
 
     /// <summary>The present leader, and each different one after it.</summary>

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Paxi.Actors.Quotas;
 using Paxi.Node.Rest;
 
@@ -16,23 +15,11 @@ internal static class QuotaSubcommand
 
     public static Verb Create(CliContext context)
     {
-        var size = new Argument<long?>("SIZE")
-        {
-            Description =
-                "the new quota for every replica, such as 512m or 20g; the word 'default' returns each "
-                + "replica to its configured or automatic quota",
-            Arity = ArgumentArity.ZeroOrOne,
-            CustomParser = static result =>
-            {
-                if (!QuotaEndpoint.TryParseSize(result.Tokens[0].Value, out var bytes))
-                {
-                    result.AddError("SIZE must be a size such as 512m or 20g, or default; "
-                        + $"got {Inputs.Quote(result.Tokens[0].Value)}");
-                }
-
-                return bytes;
-            },
-        };
+        var size = Inputs.OptionalText(
+            "SIZE",
+            "the new quota for every replica, such as 512m or 1.5 GB; the word 'default' returns each "
+            + "replica to its configured or automatic quota");
+        var unit = Inputs.OptionalText("UNIT", "the unit of SIZE, if a space separates them");
         var (config, json) = (Inputs.Config(), Inputs.Json());
         var verb = new Verb(Name, VerbGroup.Inspect, "Show or set the size limit of the store", "paxi quota")
         {
@@ -44,17 +31,24 @@ internal static class QuotaSubcommand
             ],
         };
         verb.Add(size);
+        verb.Add(unit);
         verb.Add(config);
         verb.Add(json);
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
+            var wanted = ReadSize(parsed.GetValue(size), parsed.GetValue(unit));
             var status = await ClusterStatus.ReadAsync(cluster, cancellation);
-            return parsed.GetValue(size) is { } bytes
+            return wanted is { } bytes
                 ? await ChangeAsync(context, cluster, status, bytes, parsed.GetValue(json), cancellation)
                 : Print(context, status, parsed.GetValue(json));
         });
         return verb;
     }
+
+    private static long? ReadSize(string? size, string? unit) =>
+        (unit is null ? size : $"{size} {unit}") is not { } text ? null
+        : QuotaEndpoint.TryParseSize(text, out var bytes) ? bytes
+        : throw new UsageException($"SIZE must be a size such as 512m or 20g, or default; got {Inputs.Quote(text)}");
 
     /// <summary>
     /// Reads the version from a majority and waits until a majority has stored the next one. Any two majorities share a
@@ -149,7 +143,7 @@ internal static class QuotaSubcommand
             if (ReplicaQuota.Of(replica) is { } quota)
             {
                 table.Add(replica.Id.ToString(), StoreQuota.Format(quota.Used), StoreQuota.Format(quota.Quota),
-                    quota.Percent, quota.Set > 0 ? "paxi quota" : "default");
+                    quota.Percent, quota.Source);
             }
             else
             {

@@ -12,6 +12,11 @@ namespace Paxi.Node.Cli;
 /// <param name="Version">The version of the newest change that it has on disk.</param>
 internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long Default, long Set, long Version)
 {
+    /// <summary>Whether <see cref="Default"/> is from the configuration.</summary>
+    public bool IsConfigured { get; init; }
+
+    public string Source => Set > 0 ? "paxi quota" : IsConfigured ? "store.quota" : "default";
+
     public string Percent => string.Create(CultureInfo.InvariantCulture, $"{100 * Used / Quota} %");
 
     public string Summary =>
@@ -24,6 +29,9 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
         return Number("quota") is > 0 and var quota
             ? new(replica.Id, Number("quota_used"), quota, Number("quota_default"), Number("quota_set"),
                 Number("quota_version"))
+            {
+                IsConfigured = Number("quota_configured") > 0,
+            }
             : null;
 
         long Number(string name) =>

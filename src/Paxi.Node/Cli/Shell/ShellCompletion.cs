@@ -81,7 +81,7 @@ internal sealed class ShellCompletion(RootCommand root, PaxiSettings settings)
 
     private IEnumerable<Verb> Verbs => root.Subcommands.OfType<Verb>().Where(verb => verb.InShell);
 
-    private Verb? Find(string name) => Verbs.FirstOrDefault(verb => verb.Name == name);
+    private Verb? Find(string name) => Verbs.FirstOrDefault(verb => verb.Name == name || verb.Aliases.Contains(name));
 
     /// <summary>How many arguments stand before the cursor, options and their values left out.</summary>
     private static int Positional(Verb verb, IReadOnlyList<string> before)

@@ -44,30 +44,11 @@ internal static class LeaseSubcommand
         return verb;
     }
 
-    /// <param name="timeToLive">The time to live of a new lease, which replaces that of <paramref name="put"/>.</param>
-    public static async Task<int> PutAsync(StoreCall call, Put put, TimeSpan? timeToLive)
+    public static async Task<int> PutAsync(StoreCall call, Put put)
     {
-        if (timeToLive is { } time)
-        {
-            try
-            {
-                put = put with { Lease = (await call.DoAsync<LeaseResult>(new GrantLease(time))).Id };
-            }
-            catch (PaxiFailedException refused) when (refused.Reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
-            {
-                // A protocol that has no leases of single keys either refuses the put as well.
-                put = KeyLeases.Starting(put, KeyLeases.NewId(time, Random.Shared.NextInt64()));
-            }
-            catch (PaxiUnknownOutcomeException fault)
-            {
-                // The key was not written, and a lease without keys expires harmlessly.
-                return call.NotDone(fault.Reply with { Outcome = Outcome.Failed });
-            }
-        }
-
         var result = await call.DoAsync<PutResult>(put);
-        var lease = LeaseText.Show(timeToLive is null ? put.Lease : Math.Abs(put.Lease));
-        return call.Done(timeToLive is null ? "ok" : $"ok, lease {lease}", json =>
+        var lease = LeaseText.Show(put.TimeToLive is null ? put.Lease : result.GrantedLease);
+        return call.Done(put.TimeToLive is null ? "ok" : $"ok, lease {lease}", json =>
         {
             json.WriteKey("key", put.Key);
             json.WriteNumber("revision", result.Revision);
@@ -96,9 +77,9 @@ internal static class LeaseSubcommand
 
         if (action == "grant")
         {
-            return LeaseText.TryTimeToLive(what ?? "", out var time)
+            return Durations.TryTimeToLive(what ?? "", out var time)
                 ? call => GrantAsync(call, time)
-                : throw Wrong(LeaseText.TimeToLive);
+                : throw Wrong(Durations.TimeToLive);
         }
 
         var id = LeaseText.TryId(what ?? "", out var given) ? given : throw Wrong(LeaseText.Id);

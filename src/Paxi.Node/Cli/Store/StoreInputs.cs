@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using Paxi.Actors.Store;
+using Paxi.Node.Common;
 
 namespace Paxi.Node.Cli.Coordination;
 
@@ -21,7 +22,7 @@ internal static class StoreInputs
         Inputs.Optional<long>("--lease", "ID", help, LeaseText.Id, LeaseText.TryId);
 
     public static Option<TimeSpan?> TimeToLive(string help) =>
-        Inputs.Optional<TimeSpan>("--ttl", "S", help, LeaseText.TimeToLive, LeaseText.TryTimeToLive);
+        Inputs.Optional<TimeSpan>("--ttl", "S", help, Durations.TimeToLive, Durations.TryTimeToLive);
 
     public static KeyRange Range(string key, bool isPrefix) => isPrefix ? KeyRange.Prefix(key) : KeyRange.Of(key);
 

@@ -104,9 +104,10 @@ internal static class StoreSubcommands
         var value = Inputs.OptionalText("VALUE", "the value as text; - reads it from standard input");
         var file = Inputs.Word("--file", "F", "read the value from this file");
         var lease = StoreInputs.Lease("attach the key to this lease, so that it expires with the lease");
-        var timeToLive = StoreInputs.TimeToLive("make the key expire after this many seconds, using a new lease");
+        var timeToLive = StoreInputs.TimeToLive("make the key expire after this time, such as 20s or 5m, using a new lease");
         var common = new CommonOptions();
         var verb = new Verb("put", VerbGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
+        verb.Aliases.Add("set");
         verb.Add(key);
         verb.Add(Inputs.Escaped());
         verb.Add(value);
@@ -118,9 +119,9 @@ internal static class StoreSubcommands
             var bytes = await ReadValueAsync(context, parsed.GetValue(value), parsed.GetValue(file), cancellation);
             if ((parsed.GetValue(lease), parsed.GetValue(timeToLive)) is var (id, time) and not (null, null))
             {
-                var put = new Put(name, bytes) { Lease = id ?? 0 };
+                var put = new Put(name, bytes) { Lease = id ?? 0, TimeToLive = time };
                 return await StoreCall.RunAsync(
-                    context, common, parsed, cluster, call => LeaseSubcommand.PutAsync(call, put, time), cancellation);
+                    context, common, parsed, cluster, call => LeaseSubcommand.PutAsync(call, put), cancellation);
             }
 
             var reply = await common.SendAsync(parsed, cluster, new Set(name, bytes), cancellation);
@@ -147,6 +148,7 @@ internal static class StoreSubcommands
         {
             Notes = [Outcomes],
         };
+        verb.Aliases.Add("del");
         verb.Add(key);
         verb.Add(Inputs.Escaped());
         common.AddTo(verb, prefix, all);
