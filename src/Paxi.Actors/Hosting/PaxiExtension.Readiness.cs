@@ -12,7 +12,8 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
 
     /// <summary>
     /// Null while the replica is ready: it runs, its disk responds, it has not diverged, and it has a quorum and a
-    /// leader where its protocol needs one. Else one line that says what is missing. Takes 3 s at most.
+    /// leader where its protocol needs one. A replica that joins must also have its vote. Otherwise one line that says
+    /// what is missing. Takes 3 s at most.
     /// </summary>
     public async Task<string?> WhyNotReadyAsync(CancellationToken cancellation = default) =>
         WhyNotReady(await StatusAsync(cancellation).ConfigureAwait(false));
@@ -39,7 +40,7 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
             {
                 case { State: ReplicaState.Failed } failed:
                     throw new InvalidOperationException($"replica {_self} has failed: {failed.Reason}");
-                case { } status when status.WhyNotReady(_needsLeader) is null:
+                case { } status when WhyNotReady(status) is null:
                     return;
             }
 
@@ -47,9 +48,14 @@ public sealed partial class PaxiExtension : IEmbeddedPaxi
         }
     }
 
-    internal string? WhyNotReady(ReplicaStatus? status) => status is not null ? status.WhyNotReady(_needsLeader)
-        : Replica is null ? "this actor system has not started a replica"
-        : "the replica does not answer; it may be reading its journal";
+    internal string? WhyNotReady(ReplicaStatus? status) => (status, _member?.WhyNotJoined) switch
+    {
+        (null, _) when Replica is null => "this actor system has not started a replica",
+        (null, _) => "the replica does not answer; it may be reading its journal",
+        ({ State: ReplicaState.Running }, { } joining) => joining,
+        ({ State: ReplicaState.Starting }, { } joining) => $"{status.WhyNotReady(_needsLeader)}; {joining}",
+        _ => status.WhyNotReady(_needsLeader),
+    };
 
     internal async Task<ReplicaStatus?> StatusAsync(CancellationToken cancellation)
     {

@@ -34,6 +34,7 @@ public sealed partial class PaxiExtension : IExtension
     private readonly Lazy<AkkaTransport> _transport;
     private PaxiClient? _client;
     private ReplicaHandle? _replica;
+    private EmbeddedMember? _member;
     private ReplicaId? _self;
     private bool _needsLeader;
 
@@ -167,15 +168,13 @@ public sealed partial class PaxiExtension : IExtension
             Checked(settings, () => ConfiguredPlacement.ForBootstrap(options.Protocol, settings.Ids, settings.Section));
         }
 
-        if (_system.HasExtension<Cluster>())
-        {
-            _actors.Start(MembershipActor.Props(_transport.Value), MembershipActor.Name, "paxi-membership");
-        }
-
-        return Start(new ReplicaStart
+        _member = new EmbeddedMember(_system, settings, options, _actors, _transport.Value);
+        var replica = Start(new ReplicaStart
         {
             Self = options.Self,
             Joins = options.Joins,
+            HostAsksForVote = options.Joins,
+            Observer = _member,
             Protocol = options.Protocol,
             Quorums = quorums,
             Settings = settings.Section,
@@ -187,6 +186,13 @@ public sealed partial class PaxiExtension : IExtension
             MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
             Seed = BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))),
         });
+        if (_system.HasExtension<Cluster>())
+        {
+            _actors.Start(
+                MembershipActor.Props(_transport.Value, replica.Links), MembershipActor.Name, "paxi-membership");
+        }
+
+        return replica;
     }
 
     private ReplicaHandle Start(ReplicaStart start)

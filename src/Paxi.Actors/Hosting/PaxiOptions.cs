@@ -56,8 +56,13 @@ public sealed class PaxiOptions : PaxiClientOptions
     public Func<IStateMachine>? StateMachine { get; init; }
 
     /// <summary>
-    /// Whether a replica with an empty journal replaces one that has lost its disk: it asks for that one's vote. Else it answers nothing where its id has a past. See <see cref="ReplicaStart.Joins"/>.
+    /// Whether the replica joins a running cluster, like <c>paxi server --join</c>. It then never bootstraps one. If it
+    /// starts without a vote, because its ID is new, it was removed or it has lost its journal, it asks for one.
     /// </summary>
+    /// <remarks>
+    /// The voters find a new ID through Akka.Cluster, so give this system the roles of
+    /// <see cref="Membership.NodeRoles.Of"/>. The listed replicas of a new zone become voters together.
+    /// </remarks>
     public bool Joins { get; init; }
 
     /// <summary>Opens the journal, which is closed with the actor system; null for what <c>paxi.journal</c> and <c>paxi.data</c> say.</summary>

@@ -40,7 +40,7 @@ internal sealed class ContextFactory(
             FirstStart = startup.FirstStart,
             Configured = start.Quorums.Members,
             HoldsBack = startup.Wait == StartupWait.ClusterIds,
-            AsksForVote = startup.AsksForVote,
+            AsksForVote = startup.AsksForVote && !start.HostAsksForVote,
             ChangesMembers = start.Protocol.ChangesMembers,
         };
         return (context, links);

@@ -41,6 +41,12 @@ public sealed record ReplicaStart
     /// </summary>
     public bool Joins { get; init; }
 
+    /// <summary>
+    /// Whether the host asks for a missing vote, so that being listed in <see cref="FirstEpoch"/> starts no request.
+    /// A replica that finds its journal lost still asks to be replaced.
+    /// </summary>
+    internal bool HostAsksForVote { get; init; }
+
     /// <summary>Stands for the address where the actor system has none, so that a simulated replica can move.</summary>
     internal string? Address { get; init; }
 

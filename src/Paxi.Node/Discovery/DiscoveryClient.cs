@@ -7,10 +7,10 @@ using System.Text;
 using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
-using Paxi.Node.Hosting;
 using Paxi.Node.Rest;
 using Paxi.Remoting.Discovery;
 

@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Membership;
 using Paxi.Node.Configuration;
 using Paxi.Remoting.Discovery;
 
@@ -69,7 +70,7 @@ internal sealed class JoinTarget
 
     /// <summary>The new replicas of a zone get their votes together.</summary>
     private static ImmutableArray<ReplicaId> Newcomers(PaxiSettings settings, ReplicaAddress self, Epoch epoch) =>
-        [.. settings.Ids.Where(other => other.Zone == self.Id.Zone).Except(epoch.Voters).Order()];
+        [.. VoteRequest.NewcomersOf(settings, self.Id.Zone, epoch)];
 
     /// <summary>Null if no replica of the journal's cluster answers soon.</summary>
     private async Task<Address?> TryAskAsync(

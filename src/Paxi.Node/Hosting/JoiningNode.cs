@@ -3,6 +3,7 @@ using Akka.Actor;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Journal;
+using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
@@ -46,7 +47,7 @@ internal sealed class JoiningNode(ReplicaAddress self, ImmutableArray<ReplicaId>
     {
         var alone = SharedSettings.Create("--address, --http-address", [self], [], own);
         await PortCheck.CheckAsync(alone, self, output.Error, cancellation);
-        var file = new ClusterInfoFile(alone, self, output);
+        var file = new ClusterInfoFile(alone, self, line => output.Error($"warning: {line}"));
         var kept = file.Read();
         output.Line($"asking {string.Join(", ", contacts)} for the configuration");
         var (told, source) = kept is null

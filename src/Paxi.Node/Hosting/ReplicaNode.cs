@@ -62,8 +62,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
     private IActorRef? _rosterActor;
     private readonly Epoch? _first;
     private readonly AddressBook _roster;
-    private readonly ClusterInfoFile _kept;
-    private readonly bool _hasFile;
+    private readonly Action<ClusterInfo> _keep;
     private readonly ImmutableArray<Address> _seeds;
 
     /// <summary>Whether it founds the cluster where there is none.</summary>
@@ -90,11 +89,12 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _observer.EpochBegan += OnEpoch;
         NodeMetrics.Start();
         _requests = new RequestTimes(self.Id);
-        _hasFile = arrival?.Told is null;
-        _kept = new ClusterInfoFile(deployment.Settings, self, output);
-        // A copy of a data directory that runs at another address must not go to the replicas of the original.
-        var told = arrival?.Told ?? (_kept.Read() is { } kept && kept.Find(self.Id)!.Remote.Equals(self.Remote) ? kept : null);
-        _roster = new AddressBook(deployment, self.Id, told, arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
+        var file = new ClusterInfoFile(deployment.Settings, self, line => output.Error($"warning: {line}"));
+        _keep = arrival?.Told is null ? file.WriteIfNeeded : file.Write;
+        var told = arrival?.Told ?? file.ReadUnlessMoved();
+        _roster = new AddressBook(
+            deployment.Settings, deployment.Protocol, self.Id, told,
+            arrival?.Told?.Founder ?? deployment.Settings.Ids[0]);
         foreach (var moved in _roster.Moved)
         {
             output.Error(
@@ -112,7 +112,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         if (arrival?.Told is { } handed)
         {
             // On disk before it can get a vote: from then on the others may be unable to do without it.
-            Keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
+            _keep(_roster.Now with { Epoch = handed.Epoch, Deployment = handed.Deployment });
         }
 
         _security = RestSecurity.Of(deployment.Settings, self, line => output.Error($"{self.Id} warning: {line}"))
@@ -338,12 +338,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
     {
         var settings = _deployment.Settings;
         var transport = new AkkaTransport(system, settings);
-        foreach (var replica in _roster.Unlisted)
-        {
-            transport.Move(replica.Id, replica.Remote);
-        }
-
-        _rosterActor = system.ActorOf(AddressBookActor.Props(_roster, Keep), AddressBookActor.Name);
+        _roster.AddUnlistedTo(transport);
+        _rosterActor = system.ActorOf(AddressBookActor.Props(_roster, _keep), AddressBookActor.Name);
         system.EventStream.Subscribe(_rosterActor, typeof(MembershipView));
         var memoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReplicasInProcess;
         var handle = ReplicaHandle.Start(system, new ReplicaStart
@@ -411,18 +407,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
 
     private TimeSpan RoundTripTo(ReplicaId peer) => _deployment.Regions!.RoundTrip(_self.Id.Zone, peer.Zone);
 
-    private IEnumerable<Address> Voters() =>
-        _roster.Now.Replicas.Where(replica => Epoch.Members.Contains(replica.Id)).Select(static replica => replica.Remote);
-
-    /// <summary>A node whose file has always listed everybody where they are needs nothing else.</summary>
-    private void Keep(ClusterInfo now)
-    {
-        var listed = _deployment.Settings.Replicas.Select(static replica => (replica.Id, replica.Remote));
-        if (now.Epoch is not null && (!_hasFile || _kept.Exists || now.Replicas.Any(replica => !listed.Contains((replica.Id, replica.Remote)))))
-        {
-            _kept.Write(now);
-        }
-    }
+    private IEnumerable<Address> Voters() => _roster.AddressesOf(Epoch);
 
     private void OnEpoch(Epoch epoch)
     {

@@ -225,7 +225,8 @@ public sealed class ClusterInfoTests : ConfigurationFiles
     private AddressBook RosterOf(string paxi)
     {
         var settings = LoadPaxi(paxi);
-        var roster = new AddressBook(Deployment.Of(settings), settings.Ids[0], null, settings.Ids[0]);
+        var roster = new AddressBook(
+            settings, Deployment.Of(settings).Protocol, settings.Ids[0], null, settings.Ids[0]);
         roster.Begin(new Epoch(1, settings.Ids));
         return roster;
     }

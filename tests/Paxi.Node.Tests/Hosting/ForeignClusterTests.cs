@@ -5,6 +5,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Store;
 using Paxi.Node.Cli;

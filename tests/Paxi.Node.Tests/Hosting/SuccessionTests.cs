@@ -31,7 +31,7 @@ public sealed class SuccessionTests
         Assert.NotNull((await ClusterInfoAsync(node)).Find(later));
 
         await using var next = await node.SucceedAsync(cluster.Console);
-        var kept = new ClusterInfoFile(cluster.Settings, self, cluster.Console).Read()!;
+        var kept = new ClusterInfoFile(cluster.Settings, self, cluster.Console.Error).Read()!;
         Assert.Equal((2L, true), (kept.Epoch!.Number, kept.Find(later) is not null));
     }
 

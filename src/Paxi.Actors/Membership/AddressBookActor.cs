@@ -1,15 +1,13 @@
 using Akka.Actor;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Membership;
-using Paxi.Node.Configuration;
 using Paxi.Remoting.Discovery;
 
-namespace Paxi.Node.Hosting;
+namespace Paxi.Actors.Membership;
 
 /// <summary>Keeps a node's <see cref="AddressBook"/> up to date, and serves it over Akka.Remote.</summary>
 internal sealed class AddressBookActor : ReceiveActor
 {
-    /// <summary>Its name under <c>/user</c>.</summary>
+    /// <summary>Its name under <c>/user</c>, or under <c>/user/paxi</c> in an application.</summary>
     public const string Name = ClusterInfo.ActorName;
 
     /// <summary>Answered with the JSON of a <see cref="ClusterInfo"/>.</summary>

@@ -1,13 +1,12 @@
 using System.Collections.Immutable;
-using Paxi.Actors;
+using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Membership;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
-using Paxi.Node.Configuration;
 using Paxi.Remoting.Discovery;
 
-namespace Paxi.Node.Hosting;
+namespace Paxi.Actors.Membership;
 
 /// <summary>
 /// The current addresses of the replicas as one node knows them: from its settings, from a peer or its own saved copy,
@@ -19,30 +18,32 @@ internal sealed class AddressBook
 
     /// <summary>Where each replica was before its last move.</summary>
     private readonly Dictionary<ReplicaId, ReplicaAddress> _before = [];
+
+    /// <summary>The replicas that were known at the start and that the settings do not list.</summary>
+    private readonly ImmutableArray<ReplicaAddress> _unlisted;
     private HashSet<ReplicaId> _running = [];
     private volatile ClusterInfo _now;
 
     /// <param name="received">The configuration from another replica, or saved by this one before a restart.</param>
     /// <param name="founder">See <see cref="ClusterInfo.Founder"/>.</param>
-    public AddressBook(Deployment deployment, ReplicaId self, ClusterInfo? received, ReplicaId founder)
+    public AddressBook(
+        PaxiSettings settings, IProtocol protocol, ReplicaId self, ClusterInfo? received, ReplicaId founder)
     {
-        var settings = deployment.Settings;
-        Unlisted = [.. received?.Replicas.Where(replica => !settings.Ids.Contains(replica.Id)) ?? []];
+        _unlisted = [.. received?.Replicas.Where(replica => !settings.Ids.Contains(replica.Id)) ?? []];
         Moved = [.. received?.Replicas.Where(replica => replica.Id != self
             && settings.Replicas.Any(listed => listed.Id == replica.Id && !listed.Remote.Equals(replica.Remote)))
                 ?? []];
-        foreach (var replica in settings.Replicas.Concat(Unlisted).Concat(Moved))
+        foreach (var replica in settings.Replicas.Concat(_unlisted).Concat(Moved))
         {
             Place(replica);
         }
 
+        // An application selects its protocol in code, whatever the setting says.
+        var shared = SharedSettings.Of(settings, protocol.Settings.Name);
         _now = new ClusterInfo(
             self, founder, 0, null, [.. _places.Values],
-            SharedSettings.Of(settings, deployment.Protocol.Settings.Name));
+            settings.Algorithm == protocol.Name ? shared : shared.SetItem("algorithm", protocol.Name));
     }
-
-    /// <summary>The replicas that were known at the start and that the settings do not list.</summary>
-    public ImmutableArray<ReplicaAddress> Unlisted { get; }
 
     /// <summary>
     /// The replicas last seen at another address than the settings give. Either address may be correct until the
@@ -51,6 +52,19 @@ internal sealed class AddressBook
     public ImmutableArray<ReplicaAddress> Moved { get; }
 
     public ClusterInfo Now => _now;
+
+    /// <summary>The known addresses of the voters of an epoch.</summary>
+    public IEnumerable<Address> AddressesOf(Epoch epoch) =>
+        _now.Replicas.Where(replica => epoch.Members.Contains(replica.Id)).Select(static replica => replica.Remote);
+
+    /// <summary>Lets a restarted replica reach those that joined later, even before Akka.Cluster has formed.</summary>
+    public void AddUnlistedTo(AkkaTransport transport)
+    {
+        foreach (var replica in _unlisted)
+        {
+            transport.Move(replica.Id, replica.Remote);
+        }
+    }
 
     public void Begin(Epoch epoch) => Publish(_now with
     {

@@ -1,0 +1,126 @@
+using Akka.Actor;
+using Akka.Cluster;
+using Akka.Event;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Links;
+using Paxi.Actors.Membership;
+using Paxi.Actors.Quorums;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Hosting;
+
+/// <summary>Follows the epochs of an embedded replica, to keep its address book and to ask for its vote.</summary>
+internal sealed class EmbeddedMember : IReplicaObserver
+{
+    private readonly ActorSystem _system;
+    private readonly PaxiSettings _settings;
+    private readonly PaxiOptions _options;
+    private readonly AddressBook _addresses;
+    private readonly IActorRef _addressBookActor;
+    private readonly ILoggingAdapter _log;
+    private volatile Epoch? _epoch;
+    private volatile string? _whyNotJoined;
+
+    /// <summary>Starts the actor of the address book. The journal must be open.</summary>
+    public EmbeddedMember(
+        ActorSystem system, PaxiSettings settings, PaxiOptions options, EmbeddedActors actors, AkkaTransport transport)
+    {
+        (_system, _settings, _options, _log) = (system, settings, options, Logging.GetLogger(system, this));
+
+        // A journal that the application opens has no known directory.
+        var file = options.Store is null
+            ? new ClusterInfoFile(settings, settings.Find(Self), line => _log.Warning("{0}", line))
+            : null;
+        _addresses = new AddressBook(settings, options.Protocol, Self, file?.ReadUnlessMoved(), settings.Ids[0]);
+        _addresses.AddUnlistedTo(transport);
+        _addressBookActor = actors.Start(
+            AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info)), AddressBookActor.Name,
+            "paxi-roster");
+        system.EventStream.Subscribe(_addressBookActor, typeof(MembershipView));
+        if (options.Joins && !HasClusterRoles())
+        {
+            _whyNotJoined = $"voters that do not list {Self} find it only if it is in their Akka.Cluster with the "
+                + "roles of NodeRoles.Of";
+        }
+    }
+
+    /// <summary>What a joining replica is waiting for. Null once it votes, and for every other replica.</summary>
+    public string? WhyNotJoined => _whyNotJoined;
+
+    public bool Watches => false;
+
+    public bool NamesLogs => false;
+
+    private ReplicaId Self => _options.Self;
+
+    public void Began(ReplicaId replica, Epoch epoch, QuorumSystem quorums)
+    {
+        var previous = _epoch;
+        _epoch = epoch;
+        _addressBookActor.Tell(epoch, ActorRefs.NoSender);
+
+        // Only a start asks for a vote, or an operator could not remove a running replica.
+        if (previous is null && _options.Joins)
+        {
+            // A joint epoch may be rolled back, so a voter that it adds must keep asking.
+            var hasVote = (epoch.IsJoint ? epoch.Before : epoch.Voters).Contains(Self);
+            _whyNotJoined = hasVote ? null : $"{Self} has no vote yet";
+            _ = hasVote ? Task.CompletedTask : Task.Run(() => JoinAsync(epoch));
+        }
+        else if (!epoch.Members.Contains(Self) && previous?.Members.Contains(Self) != false && _whyNotJoined is null)
+        {
+            _log.Warning("Replica {0} has no vote in {1}. A start with PaxiOptions.Joins asks for one.", Self, epoch);
+        }
+    }
+
+    public void Promised(ReplicaId replica, string log, Ballot ballot) { }
+
+    public void Accepted(ReplicaId replica, string log, long slot, Ballot ballot, Batch batch) { }
+
+    public void Led(ReplicaId replica, string log, Ballot ballot) { }
+
+    public void Decided(ReplicaId replica, string log, long slot, Batch batch) { }
+
+    public void Executed(ReplicaId replica, string log, long slot, Batch batch) { }
+
+    public void Restored(ReplicaId replica, string log, long slot) { }
+
+    private bool HasClusterRoles() =>
+        _system.HasExtension<Cluster>() && Cluster.Get(_system).SelfRoles.IsSupersetOf(NodeRoles.Of(Self));
+
+    private async Task JoinAsync(Epoch epoch)
+    {
+        // A zone of one tolerates no failure, so a new zone joins as a whole. Elsewhere a replica does not wait for
+        // others, because it may be replacing a voter while the settings still list replicas that were removed.
+        var settled = epoch.IsJoint ? new Epoch(epoch.Number - 1, epoch.Before) : epoch;
+        ReplicaId[] newcomers = settled.Voters.Any(voter => voter.Zone == Self.Zone)
+            ? [Self]
+            : [.. VoteRequest.NewcomersOf(_settings, Self.Zone, settled)];
+        _whyNotJoined = $"{Self} has no vote yet: waiting for {string.Join(", ", newcomers)} to catch up";
+        _log.Info("Replica {0}", _whyNotJoined);
+
+        using var ended = new CancellationTokenSource();
+        var request = new VoteRequest(_system, _settings, Self, () => _epoch!)
+            .RunAsync(newcomers, () => _addresses.AddressesOf(_epoch!), OnRefused, ended.Token);
+        await Task.WhenAny(request, _system.WhenTerminated).ConfigureAwait(false);
+        await ended.CancelAsync().ConfigureAwait(false);
+        await request.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (request.IsCompletedSuccessfully)
+        {
+            _whyNotJoined = null;
+            _log.Info("Replica {0} votes: {1}", Self, _epoch);
+        }
+        else if (request.Exception?.InnerException is { } fault)
+        {
+            OnRefused($"{fault.Message}; restart it to ask again");
+        }
+    }
+
+    private void OnRefused(string reason)
+    {
+        _whyNotJoined = $"{Self} has no vote yet: {reason}";
+        _log.Warning("Replica {0}", _whyNotJoined);
+    }
+}

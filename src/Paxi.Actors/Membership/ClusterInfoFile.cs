@@ -1,0 +1,85 @@
+using System.Text;
+using Paxi.Actors.Configuration;
+using Paxi.Remoting.Discovery;
+
+namespace Paxi.Actors.Membership;
+
+/// <summary>
+/// A node's own <see cref="ClusterInfo"/>, in the directory of its journal, with which it comes and goes. The journal
+/// knows who votes; this knows where they are, when nobody runs who could be asked.
+/// </summary>
+internal sealed class ClusterInfoFile(PaxiSettings settings, ReplicaAddress self, Action<string> warn)
+{
+    private string _written = "";
+
+    public string Path { get; } =
+        System.IO.Path.Combine(settings.DataDirectory, self.Id.ToString(), "deployment.json");
+
+    private bool Exists => settings.Journal == JournalKind.Disk && File.Exists(Path);
+
+    /// <summary>Null if there is no file. A file that cannot be used also causes a warning.</summary>
+    public ClusterInfo? Read()
+    {
+        if (!Exists)
+        {
+            return null;
+        }
+
+        try
+        {
+            if (new FileInfo(Path).Length <= ClusterInfo.MaxBytes
+                && ClusterInfo.Parse(File.ReadAllText(Path)) is { Epoch: not null } kept && kept.From == self.Id)
+            {
+                return kept;
+            }
+
+            warn($"{Path} is damaged, and is ignored");
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            warn($"{Path} cannot be read, and is ignored: {fault.Message}");
+        }
+
+        return null;
+    }
+
+    /// <summary>A copy of a data directory at another address must not contact the original's peers.</summary>
+    public ClusterInfo? ReadUnlessMoved() =>
+        Read() is { } saved && saved.Find(self.Id)!.Remote.Equals(self.Remote) ? saved : null;
+
+    /// <summary>A replica whose settings have always listed every address needs no file.</summary>
+    public void WriteIfNeeded(ClusterInfo info)
+    {
+        var listed = settings.Replicas.Select(static replica => (replica.Id, replica.Remote));
+        if (Exists || info.Replicas.Any(replica => !listed.Contains((replica.Id, replica.Remote))))
+        {
+            Write(info);
+        }
+    }
+
+    /// <summary>Replaces the file atomically. Call it from one thread at a time, while the journal is open.</summary>
+    public void Write(ClusterInfo info)
+    {
+        var text = info.ToJson();
+        if (info.Epoch is null || settings.Journal != JournalKind.Disk || text == _written)
+        {
+            return;
+        }
+
+        try
+        {
+            using (var file = File.Create(Path + ".new"))
+            {
+                file.Write(Encoding.UTF8.GetBytes(text));
+                file.Flush(flushToDisk: true);
+            }
+
+            File.Move(Path + ".new", Path, overwrite: true);
+            _written = text;
+        }
+        catch (Exception fault) when (fault is IOException or UnauthorizedAccessException)
+        {
+            warn($"{Path} cannot be written, so a restart may not find the others: {fault.Message}");
+        }
+    }
+}

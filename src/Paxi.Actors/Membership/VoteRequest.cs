@@ -1,0 +1,95 @@
+using Akka.Actor;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Replicas;
+
+namespace Paxi.Actors.Membership;
+
+/// <summary>
+/// Asks the voters of a running cluster to add this replica, for <c>paxi server --join</c> and for embedded replicas.
+/// They apply their rules and permissions, and add it when it has caught up.
+/// </summary>
+/// <param name="system">The actor system in which the replica runs.</param>
+/// <param name="epoch">The newest epoch that the replica knows.</param>
+internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, ReplicaId self, Func<Epoch> epoch)
+{
+    private static readonly TimeSpan s_askTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
+
+    /// <summary>The replicas of a zone that the settings list and that do not vote yet.</summary>
+    public static IEnumerable<ReplicaId> NewcomersOf(PaxiSettings settings, ushort zone, Epoch epoch) =>
+        settings.Ids.Where(id => id.Zone == zone).Except(epoch.Voters).Order();
+
+    /// <summary>The epoch of the replica at an address; null if it does not answer soon.</summary>
+    public static Task<EpochView?> AskEpochAsync(ActorSystem system, Address address, CancellationToken cancellation) =>
+        AskAsync<EpochView>(system, address, EpochRequest.Instance, s_askTimeout, cancellation);
+
+    /// <summary>Waits until another voter may be stopped. In a chain, that is some seconds after the change.</summary>
+    public static async Task UntilVotingAsync(ReplicaId self, Func<Epoch> epoch, CancellationToken cancellation)
+    {
+        while (!HasVote(epoch(), self) || !epoch().Involves(self))
+        {
+            await Task.Delay(s_pause, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Asks one voter after the other until the replica votes.</summary>
+    /// <param name="newcomers">The replicas that become voters together, including this one.</param>
+    /// <param name="voters">The addresses to ask. They are read again for each attempt.</param>
+    /// <param name="refused">Called with the reason of a refusal, unless the last one had the same.</param>
+    public async Task RunAsync(
+        ReplicaId[] newcomers, Func<IEnumerable<Address>> voters, Action<string> refused,
+        CancellationToken cancellation)
+    {
+        var lastError = "";
+        for (var turn = 0; !HasVote(epoch(), self); turn++)
+        {
+            if (voters().ToArray() is [_, ..] known
+                && await AddAsync(known[turn % known.Length], newcomers, cancellation).ConfigureAwait(false)
+                    is { Error: { } error } answer
+                && error != lastError && !HasVote(epoch(), self) && !answer.Epoch.Voters.Contains(self))
+            {
+                refused(lastError = error);
+            }
+
+            await Task.Delay(s_pause, cancellation).ConfigureAwait(false);
+        }
+
+        await UntilVotingAsync(self, epoch, cancellation).ConfigureAwait(false);
+    }
+
+    private static bool HasVote(Epoch epoch, ReplicaId id) => !epoch.IsJoint && epoch.Voters.Contains(id);
+
+    private static async Task<T?> AskAsync<T>(
+        ActorSystem system, Address address, object message, TimeSpan timeout, CancellationToken cancellation)
+        where T : class
+    {
+        try
+        {
+            // An application may have an actor of its own at /user/replica, unless its system is named like a node's.
+            var replica = system.ActorSelection($"{address}/user/{EmbeddedActors.Name}/{ReplicaHandle.ReplicaName}");
+            if (address.System == PaxiSettings.SystemName
+                || await replica.Ask<object>(new Identify(null), s_askTimeout, cancellation).ConfigureAwait(false)
+                    is not ActorIdentity { Subject: not null })
+            {
+                replica = system.ActorSelection($"{address}/user/{ReplicaHandle.ReplicaName}");
+            }
+
+            return await replica.Ask<object>(message, timeout, cancellation).ConfigureAwait(false) as T;
+        }
+        catch (AskTimeoutException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A change may take long, so a quick request first checks that the voter is up.</summary>
+    private async Task<ChangeEnded?> AddAsync(Address voter, ReplicaId[] newcomers, CancellationToken cancellation)
+    {
+        var timeout = EpochOptions.Create(settings.Section).ChangeTimeout + s_askTimeout;
+        return await AskEpochAsync(system, voter, cancellation).ConfigureAwait(false) is null ? null
+            : await AskAsync<ChangeEnded>(system, voter, new ChangeMembers(newcomers, []), timeout, cancellation)
+                .ConfigureAwait(false);
+    }
+}

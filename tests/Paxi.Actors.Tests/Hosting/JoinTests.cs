@@ -1,0 +1,144 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Membership;
+using Paxi.Protocols;
+using Paxi.Remoting.Discovery;
+using Paxi.TestKit;
+using Xunit;
+
+namespace Paxi.Actors.Tests.Hosting;
+
+/// <summary>Embedded replicas that join through the Akka.Cluster of their application.</summary>
+[Trait("Category", "processes")]
+public sealed class JoinTests : IAsyncLifetime
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(90);
+    private static readonly ReplicaId[] s_ids = [new(1, 1), new(2, 1), new(2, 2)];
+
+    private readonly string _data = Directory.CreateTempSubdirectory("paxi-join-").FullName;
+    private readonly int[] _ports = [.. FreePorts.Take(s_ids.Length)];
+    private readonly Dictionary<int, ActorSystem> _systems = [];
+    private string _algorithm = "paxos";
+    private string _settings = "";
+    private string _provider = "cluster";
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await StopAllAsync();
+        Directory.Delete(_data, recursive: true);
+    }
+
+    [Theory]
+    [InlineData("paxos")]
+    [InlineData("wpaxos")]
+    public async Task A_new_zone_joins_in_one_change_and_is_found_again_after_a_restart(string algorithm)
+    {
+        _algorithm = algorithm;
+        await Start(0, listed: 1).Client.SetAsync("k", "before");
+        var second = Start(1, listed: 3);
+        await UntilWaitingAsync(second, "waiting for 2.1, 2.2");
+        await Task.WhenAll(second.WhenReadyAsync(), Start(2, listed: 3).WhenReadyAsync()).WaitAsync(s_timeout);
+
+        await UntilAsync(async () => await InfoAsync() is { Epoch: { IsJoint: false, Voters.Length: 3 } });
+        var info = await InfoAsync();
+        Assert.Equal((3, 3, algorithm), (info.Epoch!.Number, info.Replicas.Length, info.ForClient("test").Algorithm));
+        Assert.Equal("before", await second.Client.SetAsync("k", "after"));
+
+        // Without Akka.Cluster, the first replica has only the addresses that it has saved.
+        await StopAllAsync();
+        _provider = "remote";
+        PaxiExtension[] restarted = [Start(0, listed: 1), Start(1, listed: 3), Start(2, listed: 3)];
+        await Task.WhenAll(restarted.Select(static paxi => paxi.WhenReadyAsync())).WaitAsync(s_timeout);
+        Assert.Equal("after", await restarted[0].Client.SetAsync("k", "restarted"));
+    }
+
+    [Fact]
+    public async Task A_voter_that_has_lost_its_journal_is_replaced()
+    {
+        _provider = "remote";
+        var all = Enumerable.Range(0, 3).Select(index => Start(index, listed: 3, joins: false)).ToList();
+        await Task.WhenAll(all.Select(static paxi => paxi.WhenReadyAsync())).WaitAsync(s_timeout);
+        var before = (await InfoAsync()).Epoch!.Number;
+        await _systems[2].Terminate();
+        Directory.Delete(Path.Combine(_data, "2.2"), recursive: true);
+
+        await Start(2, listed: 3).WhenReadyAsync().WaitAsync(s_timeout);
+
+        await UntilAsync(async () => (await InfoAsync()).Epoch is { Voters.Length: 3 } now && now.Number > before);
+    }
+
+    [Fact]
+    public async Task A_cluster_that_forbids_changes_refuses_with_its_reason()
+    {
+        _settings = "epochs.changes = off";
+        await Start(0, listed: 1).WhenReadyAsync().WaitAsync(s_timeout);
+
+        await UntilWaitingAsync(Start(1, listed: 2), MemberChangeAccess.Off.Refusal());
+
+        Assert.Single((await InfoAsync()).Epoch!.Members);
+    }
+
+    [Fact]
+    public async Task A_replica_that_the_voters_cannot_find_says_what_it_needs()
+    {
+        _provider = "remote";
+        await UntilWaitingAsync(Start(1, listed: 2), "NodeRoles.Of");
+    }
+
+    private static Task UntilWaitingAsync(PaxiExtension paxi, string reason) =>
+        UntilAsync(async () => (await paxi.WhyNotReadyAsync())?.Contains(reason, StringComparison.Ordinal) == true);
+
+    private static async Task UntilAsync(Func<Task<bool>> holds)
+    {
+        using var timeout = new CancellationTokenSource(s_timeout);
+        while (!await holds())
+        {
+            await Task.Delay(50, timeout.Token);
+        }
+    }
+
+    private async Task<ClusterInfo> InfoAsync() => ClusterInfo.Parse(
+        await _systems[0].ActorSelection("/user/paxi/roster").Ask<string>(AddressBookActor.Question, s_timeout))!;
+
+    private Task StopAllAsync() => Task.WhenAll(_systems.Values.Select(static system => system.Terminate()));
+
+    private string AddressOf(int index) => $"\"akka.tcp://shop@127.0.0.1:{_ports[index]}\"";
+
+    private PaxiExtension Start(int index, int listed, bool? joins = null)
+    {
+        var config = ConfigurationFactory.ParseString($$"""
+            akka {
+              loglevel = OFF
+              actor.provider = {{_provider}}
+              coordinated-shutdown.run-by-actor-system-terminate = off
+              cluster.seed-nodes = [{{AddressOf(0)}}]
+              cluster.roles = [{{string.Join(',', NodeRoles.Of(s_ids[index]).Select(HoconValues.Quote))}}]
+              cluster.downing-provider-class = ""
+            }
+            paxi {
+              address { {{string.Join(',', s_ids.Take(listed).Select((id, at) => $"\"{id}\" = {AddressOf(at)}"))}} }
+              data = {{HoconValues.Quote(_data)}}
+              client.timeout = 90s
+              {{_settings}}
+            }
+            """);
+        var system = _systems[index] = ActorSystem.Create(
+            "shop", config.WithFallback(CounterHosts.Remoting(_ports[index])).WithFallback(Reference.Whole));
+
+        // The application may use the name at which a node has its replica.
+        system.ActorOf(Props.Empty, "replica");
+        var paxi = PaxiExtension.Get(system);
+        paxi.StartReplica(new PaxiOptions
+        {
+            Self = s_ids[index],
+            Protocol = ProtocolList.Find(_algorithm),
+            Joins = joins ?? (index > 0),
+        });
+        return paxi;
+    }
+}
