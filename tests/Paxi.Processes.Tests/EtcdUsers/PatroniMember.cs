@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Paxi.TestKit;
 using Paxi.Tests;
@@ -104,12 +103,5 @@ internal sealed class PatroniMember(string name, IEnumerable<string> endpoints) 
         Directory.Delete(_directory, recursive: true);
     }
 
-    /// <summary>PostgreSQL refuses to run as root.</summary>
-    private ExternalProgram Run(params string[] command)
-    {
-        string[] words = Environment.IsPrivilegedProcess
-            ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", .. command]
-            : command;
-        return new ExternalProgram(new ProcessStartInfo(words[0], words[1..]) { WorkingDirectory = _directory });
-    }
+    private ExternalProgram Run(params string[] command) => PostgresServer.Run(_directory, command);
 }

@@ -1,0 +1,73 @@
+// Sharded, event-sourced carts without a database. Start three processes, with --node 1, --node 2 and --node 3.
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Cluster.Hosting.SBR;
+using Akka.Cluster.Sharding;
+using Akka.Hosting;
+using Akka.Persistence.Query;
+using Akka.Remote.Hosting;
+using Akka.Streams.Dsl;
+using Paxi.Actors;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Hosting;
+using Paxi.Actors.Membership;
+using Paxi.Coordination;
+using Paxi.Persistence;
+using Paxi.Protocols;
+using Sharding;
+
+var builder = WebApplication.CreateBuilder(args);
+builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
+var self = new ReplicaId(1, builder.Configuration.GetValue<ushort>("node", 1));
+var addresses = (builder.Configuration["nodes"] ?? "127.0.0.1:4401,127.0.0.1:4402,127.0.0.1:4403").Split(',').Index()
+    .ToDictionary(
+        node => new ReplicaId(1, (ushort)(node.Index + 1)), node => Address.Parse($"akka.tcp://shop@{node.Item}"));
+var byCart = HashCodeMessageExtractor.Create(30, message => (message as CartCommand)?.Cart);
+
+var lease = new PaxiLeaseOption
+{
+    Connection = new PaxiConnectionOptions { ConnectionString = string.Join(',', addresses.Values) },
+    OperationTimeout = TimeSpan.FromSeconds(30),
+};
+builder.Services.AddAkka("shop", akka => akka
+    .WithRemoting(addresses[self].Host, addresses[self].Port)
+    .WithClustering(new ClusterOptions
+    {
+        SeedNodes = [.. addresses.Values.Select(address => address.ToString())],
+        Roles = [.. NodeRoles.Of(self)],
+        SplitBrainResolver = new LeaseMajorityOption { LeaseImplementation = lease },
+    })
+    .AddHocon("akka.cluster.split-brain-resolver.stable-after = 10s", HoconAddMode.Prepend)
+    .WithPaxi(new PaxiOptions { Self = self, Addresses = [.. addresses], Protocol = ProtocolList.Find("paxos") })
+    .WithPaxiLease(lease)
+    .WithPaxiPersistence()
+    .WithShardRegion<Cart>("carts", id => Props.Create(() => new Cart(id)), byCart, new ShardOptions()));
+
+var app = builder.Build();
+var timeout = TimeSpan.FromSeconds(15);
+app.MapPut("/carts/{cart}/{item}", (string cart, string item, IRequiredActor<Cart> carts) =>
+    carts.ActorRef.Ask<ItemAdded>(new AddItem(cart, item), timeout));
+app.MapGet("/carts/{cart}", (string cart, IRequiredActor<Cart> carts) =>
+    carts.ActorRef.Ask<CartItems>(new GetItems(cart), timeout));
+
+app.MapGet("/events/{cart}", async (string cart, ActorSystem system) =>
+{
+    var events = await system.ReadJournalFor<PaxiReadJournal>(PaxiReadJournal.Identifier)
+        .CurrentEventsByPersistenceId($"cart-{cart}", 0, long.MaxValue)
+        .RunWith(Sink.Seq<EventEnvelope>(), system);
+    return events.Select(envelope => new { envelope.SequenceNr, envelope.Event });
+});
+
+app.MapPut("/banner/{text}", async (string text, IRequiredActor<PaxiClient> paxi) =>
+{
+    var reply = await paxi.ActorRef.Ask<Reply>(new Set("banner", text), timeout);
+    return reply.Outcome == Outcome.Done ? Results.Ok() : Results.Problem(reply.Error);
+});
+app.MapGet("/banner", async (IRequiredActor<PaxiClient> paxi) =>
+{
+    var reply = await paxi.ActorRef.Ask<Reply>(new Get("banner"), timeout);
+    return reply.Outcome == Outcome.Done ? Results.Text(reply.Text) : Results.Problem(reply.Error);
+});
+
+await app.RunAsync(builder.Configuration["urls"] ?? $"http://127.0.0.1:{5400 + self.Node}");

@@ -1,0 +1,80 @@
+using Akka.Configuration;
+using Akka.Hosting;
+using Akka.Persistence.Hosting;
+using Paxi.Actors.Hosting;
+using Paxi.Shared;
+
+namespace Paxi.Persistence;
+
+/// <summary>Akka.Persistence in Paxi, for Akka.Hosting.</summary>
+public static class PaxiPersistenceHostingExtensions
+{
+    // An open circuit breaker would block the recoveries and deletions that free a full store, and prolong each outage.
+    // The client already limits its queue and the time of each command.
+    private const string PluginSettings = """
+        plugin-dispatcher = akka.actor.default-dispatcher
+        circuit-breaker { max-failures = 2147483647, call-timeout = 2m, reset-timeout = 1s }
+        """;
+
+    /// <summary>Adds the journal, the snapshot store and the queries, with replicas that run elsewhere.</summary>
+    /// <param name="connectionString">The addresses of some replicas, as <c>HOST:PORT,HOST:PORT</c>.</param>
+    /// <exception cref="ArgumentException">The connection string is null or empty.</exception>
+    /// <exception cref="InvalidOperationException">The builder already has these plugins.</exception>
+    public static AkkaConfigurationBuilder WithPaxiPersistence(
+        this AkkaConfigurationBuilder builder, string connectionString)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(connectionString);
+        var connection = new PaxiConnectionOptions { ConnectionString = connectionString };
+        return builder.WithPaxiPersistence(new PaxiPersistenceOptions { Connection = connection });
+    }
+
+    /// <summary>
+    /// Adds the journal, the snapshot store and the queries. Without options, they use the replica that <c>WithPaxi</c>
+    /// embeds. The host fails to start if there is no connection, or if the protocol has no total order.
+    /// </summary>
+    /// <exception cref="ArgumentException">An option is invalid. The message names it.</exception>
+    /// <exception cref="InvalidOperationException">The builder already has these plugins.</exception>
+    public static AkkaConfigurationBuilder WithPaxiPersistence(
+        this AkkaConfigurationBuilder builder, PaxiPersistenceOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        options ??= new PaxiPersistenceOptions();
+        SafeName.CheckPrefix(options.Prefix, nameof(options));
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.StartupTimeout, TimeSpan.FromMilliseconds(1));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.StartupTimeout, TimeSpan.FromDays(1));
+        if (options is { Connection: not null, Client: not null })
+        {
+            throw new ArgumentException("Set either Connection or Client, but not both.", nameof(options));
+        }
+
+        if (builder.Setups.OfType<StoreConnection.Settings>().Any())
+        {
+            throw new InvalidOperationException("Call WithPaxiPersistence only once for an actor system.");
+        }
+
+        return builder
+            .AddSetup(new StoreConnection.Settings(options))
+            .WithJournal(new JournalPlugin(options.IsDefaultPlugin), options.ConfigureJournal)
+            .WithSnapshot(new SnapshotPlugin(options.IsDefaultPlugin))
+            .AddHocon($"{PaxiReadJournal.Identifier}.{ClassSetting<ReadJournalProvider>()}", HoconAddMode.Append)
+            .AddStartup((system, _) => StoreConnection.Of(system).CheckAtStartupAsync());
+    }
+
+    private static string ClassSetting<T>() => $"class = \"{typeof(T).FullName}, Paxi.Persistence\"";
+
+    private sealed class JournalPlugin(bool isDefault) : JournalOptions(isDefault)
+    {
+        public override string Identifier { get; set; } = "paxi";
+
+        // The replay filter repairs what concurrent writers have stored, which this journal prevents.
+        protected override Config InternalDefaultConfig =>
+            $"{ClassSetting<PaxiJournal>()}\nreplay-filter.mode = \"off\"\n{PluginSettings}";
+    }
+
+    private sealed class SnapshotPlugin(bool isDefault) : SnapshotOptions(isDefault)
+    {
+        public override string Identifier { get; set; } = "paxi";
+
+        protected override Config InternalDefaultConfig => $"{ClassSetting<PaxiSnapshotStore>()}\n{PluginSettings}";
+    }
+}

@@ -1,0 +1,109 @@
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Hosting.Logging;
+using Paxi.Actors.Clients;
+using Paxi.Actors.Commands;
+using Paxi.Actors.Store;
+using Paxi.Shared;
+
+namespace Paxi.Persistence;
+
+/// <summary>The client that the plugins of an actor system share. They get it once the protocol is checked.</summary>
+internal sealed class StoreConnection : IExtension
+{
+    private readonly ActorSystem _system;
+    private readonly PaxiPersistenceOptions _options;
+    private readonly Task<IPaxiClient> _client;
+    private volatile bool _isChecked;
+
+    private StoreConnection(ActorSystem system)
+    {
+        _system = system;
+        _options = system.Settings.Setup.Get<Settings>() is { HasValue: true } settings
+            ? settings.Value.Options
+            : throw new ConfigurationException("Configure Paxi.Persistence with WithPaxiPersistence of Akka.Hosting.");
+
+        // The caller may be an actor, whose thread must not create another actor system.
+        _client = Task.Run(ConnectAsync);
+    }
+
+    public static StoreConnection Of(ActorSystem system) => system.WithExtension<StoreConnection, Provider>();
+
+    public async ValueTask<EventLog> EventsAsync(string persistenceId, CancellationToken cancellation) =>
+        new(await ClientAsync(cancellation).ConfigureAwait(false), PrefixOf(persistenceId), persistenceId);
+
+    public async ValueTask<SnapshotSet> SnapshotsAsync(string persistenceId, CancellationToken cancellation) =>
+        new(await ClientAsync(cancellation).ConfigureAwait(false), PrefixOf(persistenceId), persistenceId);
+
+    /// <summary>An unavailable cluster is no error, because the first embedded replica starts alone.</summary>
+    public async Task CheckAtStartupAsync()
+    {
+        if (_options is { Client: null, Connection: null } && !ActorRegistry.For(_system).TryGet<PaxiClient>(out _))
+        {
+            throw new ConfigurationException("WithPaxiPersistence has no connection to Paxi. "
+                + "Pass a connection string, or also call WithPaxi or WithPaxiClient.");
+        }
+
+        try
+        {
+            await CheckAsync(_options.StartupTimeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        catch (IOException fault)
+        {
+            Logging.GetLogger(_system, "Paxi.Persistence").Warning("{0}", fault.Message);
+        }
+    }
+
+    /// <summary>A safe name has no slash, so the prefix of one ID is never the start of another's.</summary>
+    private string PrefixOf(string persistenceId) => $"{_options.Prefix}{SafeName.Of(persistenceId)}/";
+
+    private Task<IPaxiClient> ClientAsync(CancellationToken cancellation) =>
+        _isChecked ? _client : CheckAsync(null, cancellation);
+
+    private async Task<IPaxiClient> CheckAsync(TimeSpan? timeout, CancellationToken cancellation)
+    {
+        var client = await _client.WaitAsync(cancellation).ConfigureAwait(false);
+        var status = new GetStoreStatus { Mode = ReadMode.Any, Timeout = timeout };
+        var reply = await client.SendAsync(status, cancellation).ConfigureAwait(false);
+        if (reply.Store is StoreRefusal { Fault: StoreFault.NoOrder })
+        {
+            throw new ConfigurationException("Paxi.Persistence needs a protocol with a total order, "
+                + "which this cluster does not have. Use a cluster that runs paxos or raft.");
+        }
+
+        if (reply.Outcome != Outcome.Done)
+        {
+            throw new IOException($"Persistent actors cannot use Paxi yet: {reply.Error}");
+        }
+
+        _isChecked = true;
+        return client;
+    }
+
+    private async Task<IPaxiClient> ConnectAsync()
+    {
+        if (_options.Connection is not { } connection)
+        {
+            return _options.Client
+                ?? new PaxiClient(await ActorRegistry.For(_system).GetAsync<PaxiClient>().ConfigureAwait(false));
+        }
+
+        var logging = _system.Settings.Setup.Get<LoggerFactorySetup>();
+        var client = connection.Connect(logging.HasValue ? logging.Value.LoggerFactory : null);
+        _system.RegisterOnTermination(client.Dispose);
+        return client;
+    }
+
+    public sealed class Settings(PaxiPersistenceOptions options) : Setup
+    {
+        public PaxiPersistenceOptions Options => options;
+    }
+
+    private sealed class Provider : ExtensionIdProvider<StoreConnection>
+    {
+        public override StoreConnection CreateExtension(ExtendedActorSystem system) => new(system);
+    }
+}

@@ -1,0 +1,64 @@
+using Akka.Actor;
+using Akka.Hosting;
+using Akka.Persistence;
+using Akka.Persistence.Query;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Paxi.Persistence;
+
+namespace Paxi.Integrations.Tests.Persistence;
+
+/// <summary>A hosted actor system with persistence plugins.</summary>
+internal sealed class Application(IHost host) : IAsyncDisposable
+{
+    public ActorSystem System { get; } = host.Services.GetRequiredService<ActorSystem>();
+
+    public PersistenceExtension Plugins => Akka.Persistence.Persistence.Instance.Apply(System);
+
+    public PaxiReadJournal Queries => System.ReadJournalFor<PaxiReadJournal>(PaxiReadJournal.Identifier);
+
+    public static Task<Application> StartAsync(Action<AkkaConfigurationBuilder> configure) => Task.Run(async () =>
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddAkka("shop", akka => configure(akka.AddHocon("""
+            akka { loglevel = OFF, stdout-loglevel = OFF }
+            akka.persistence.journal-plugin-fallback.recovery-event-timeout = 2m
+            """, HoconAddMode.Prepend)));
+        var host = builder.Build();
+        var application = new Application(host);
+        try
+        {
+            await host.StartAsync();
+            return application;
+        }
+        catch
+        {
+            await application.DisposeAsync();
+            throw;
+        }
+    });
+
+    public async Task<Entity> RecoverAsync(string id, Recovery? recovery = null)
+    {
+        var entity = new Entity(System, id, recovery);
+        await entity.ExpectAsync<RecoveryCompleted>();
+        return entity;
+    }
+
+    /// <summary>What a new actor recovers, as in <c>2:b 3:c highest:3</c>.</summary>
+    public async Task<string> ReplayAsync(string id, Recovery? recovery = null)
+    {
+        var entity = await RecoverAsync(id, recovery);
+        System.Stop(entity.Actor);
+        return string.Join(' ', entity.Recovered);
+    }
+
+    public Task<object> AskSnapshotStoreAsync(object request) =>
+        Plugins.SnapshotStoreFor("").Ask(request, Eventually.Patience);
+
+    public async ValueTask DisposeAsync()
+    {
+        await System.Terminate();
+        host.Dispose();
+    }
+}

@@ -1,0 +1,68 @@
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Persistence;
+using Akka.Remote.Hosting;
+using Paxi.Actors;
+using Paxi.Actors.Hosting;
+using Paxi.Persistence;
+using Xunit;
+
+namespace Paxi.Integrations.Tests.Persistence;
+
+[Collection(nameof(PluginFixture))]
+[Trait("Category", "processes")]
+public sealed class StartupTests(PluginFixture fixture)
+{
+    [Fact]
+    public async Task AConnectionStringIsEnough()
+    {
+        await using var app = await Application.StartAsync(
+            akka => akka.WithPaxiPersistence($"{fixture.Replica.Address},timeout=60s"));
+        await (await app.RecoverAsync("connected")).PersistAsync("a");
+        Assert.Equal("1:a highest:1", await fixture.App.ReplayAsync("connected"));
+    }
+
+    [Fact]
+    public async Task AnActorMayStartBeforeTheClientOfItsActorSystem()
+    {
+        Entity entity = null!;
+        await using var app = await Application.StartAsync(akka => akka
+            .WithRemoting("127.0.0.1", 0)
+            .WithPaxiPersistence(new PaxiPersistenceOptions { Prefix = "shop/" })
+            .StartActors((system, _) => { entity = new Entity(system, "early"); })
+            .WithPaxiClient(new PaxiClientOptions
+            {
+                Addresses = [new(new ReplicaId(1, 1), Address.Parse(fixture.Replica.Address))],
+                Settings = "client.timeout = 60s",
+            }));
+        await entity.ExpectAsync<RecoveryCompleted>();
+        await entity.PersistAsync("a");
+        Assert.NotNull(await fixture.Store.GetEntryAsync("shop/early/highest"));
+    }
+
+    [Fact]
+    public async Task AHostWithoutAConnectionDoesNotStart()
+    {
+        var fault = await Assert.ThrowsAsync<ConfigurationException>(
+            static () => Application.StartAsync(static akka => akka.WithPaxiPersistence()));
+        Assert.Contains("no connection to Paxi", fault.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AProtocolWithoutATotalOrderIsRefusedAtStartupOrAsSoonAsItAnswers()
+    {
+        await using var replica = await PluginFixture.StartReplicaAsync("wpaxos");
+        var line = new Line(replica.Client);
+        var options = new PaxiPersistenceOptions { Client = line, StartupTimeout = Eventually.Patience };
+        var fault = await Assert.ThrowsAsync<ConfigurationException>(
+            () => Application.StartAsync(akka => akka.WithPaxiPersistence(options)));
+        Assert.Contains("total order", fault.Message, StringComparison.Ordinal);
+
+        line.IsCut = true;
+        await using var app = await Application.StartAsync(akka => akka.WithPaxiPersistence(options));
+        Assert.Equal(PersistenceHealthStatus.Unhealthy, (await app.Plugins.CheckJournalHealthAsync("")).Status);
+        Assert.Equal(PersistenceHealthStatus.Healthy, (await fixture.App.Plugins.CheckJournalHealthAsync("")).Status);
+        line.IsCut = false;
+        Assert.Equal(fault.Message, (await new Entity(app.System, "a").ExpectAsync<Entity.Failed>()).Cause.Message);
+    }
+}
