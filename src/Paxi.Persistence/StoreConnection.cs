@@ -1,11 +1,14 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;
+using Akka.DependencyInjection;
 using Akka.Event;
 using Akka.Hosting;
 using Akka.Hosting.Logging;
+using Microsoft.Extensions.Configuration;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Store;
 using Paxi.Shared;
 
@@ -16,6 +19,7 @@ internal sealed class StoreConnection : IExtension
 {
     private readonly ActorSystem _system;
     private readonly PaxiPersistenceOptions _options;
+    private readonly PaxiConnectionOptions? _connection;
     private readonly Task<IPaxiClient> _client;
     private volatile bool _isChecked;
 
@@ -25,6 +29,7 @@ internal sealed class StoreConnection : IExtension
         _options = system.Settings.Setup.Get<Settings>() is { HasValue: true } settings
             ? settings.Value.Options
             : throw new ConfigurationException("Configure Paxi.Persistence with WithPaxiPersistence of Akka.Hosting.");
+        _connection = _options.Client is null ? _options.Connection ?? ConfiguredConnection(system) : null;
 
         // The caller may be an actor, whose thread must not create another actor system.
         _client = Task.Run(ConnectAsync);
@@ -41,10 +46,10 @@ internal sealed class StoreConnection : IExtension
     /// <summary>An unavailable cluster is no error, because the first embedded replica starts alone.</summary>
     public async Task CheckAtStartupAsync()
     {
-        if (_options is { Client: null, Connection: null } && !ActorRegistry.For(_system).TryGet<PaxiClient>(out _))
+        if (_options.Client is null && _connection is null && !ActorRegistry.For(_system).TryGet<PaxiClient>(out _))
         {
             throw new ConfigurationException("WithPaxiPersistence has no connection to Paxi. "
-                + "Pass a connection string, or also call WithPaxi or WithPaxiClient.");
+                + "Set ConnectionStrings:paxi, pass a connection string, or also call WithPaxi or WithPaxiClient.");
         }
 
         try
@@ -56,6 +61,12 @@ internal sealed class StoreConnection : IExtension
             Logging.GetLogger(_system, "Paxi.Persistence").Warning("{0}", fault.Message);
         }
     }
+
+    private static PaxiConnectionOptions? ConfiguredConnection(ActorSystem system) =>
+        DependencyResolver.For(system).Resolver.GetService<IConfiguration>()
+            ?.GetConnectionString(PaxiConnectionOptions.ConnectionStringName) is { Length: > 0 } text
+            ? new PaxiConnectionOptions { ConnectionString = text }
+            : null;
 
     /// <summary>A safe name has no slash, so the prefix of one ID is never the start of another's.</summary>
     private string PrefixOf(string persistenceId) => $"{_options.Prefix}{SafeName.Of(persistenceId)}/";
@@ -85,14 +96,14 @@ internal sealed class StoreConnection : IExtension
 
     private async Task<IPaxiClient> ConnectAsync()
     {
-        if (_options.Connection is not { } connection)
+        if (_connection is null)
         {
             return _options.Client
                 ?? new PaxiClient(await ActorRegistry.For(_system).GetAsync<PaxiClient>().ConfigureAwait(false));
         }
 
         var logging = _system.Settings.Setup.Get<LoggerFactorySetup>();
-        var client = connection.Connect(logging.HasValue ? logging.Value.LoggerFactory : null);
+        var client = _connection.Connect(logging.HasValue ? logging.Value.LoggerFactory : null);
         _system.RegisterOnTermination(client.Dispose);
         return client;
     }

@@ -14,10 +14,13 @@ internal sealed class Line(IPaxiClient store) : IPaxiClient
     /// <summary>The answer to a command; null to let it pass.</summary>
     public Func<Command, Task<Reply>?>? Intercept { get; set; }
 
+    public Action<Command, CancellationToken>? OnSend { get; set; }
+
     public ConcurrentQueue<Reply> Replies { get; } = new();
 
     public async Task<Reply> SendAsync(Command command, CancellationToken cancellation = default)
     {
+        OnSend?.Invoke(command, cancellation);
         var reply = await (Intercept?.Invoke(command) ?? (IsCut ? Task.FromResult(Lost) : store.SendAsync(command, cancellation)));
         Replies.Enqueue(reply);
         return reply;

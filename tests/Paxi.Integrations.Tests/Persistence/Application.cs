@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Query;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Paxi.Persistence;
@@ -17,9 +18,11 @@ internal sealed class Application(IHost host) : IAsyncDisposable
 
     public PaxiReadJournal Queries => System.ReadJournalFor<PaxiReadJournal>(PaxiReadJournal.Identifier);
 
-    public static Task<Application> StartAsync(Action<AkkaConfigurationBuilder> configure) => Task.Run(async () =>
+    public static Task<Application> StartAsync(
+        Action<AkkaConfigurationBuilder> configure, string? connectionString = null) => Task.Run(async () =>
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:paxi", connectionString)]);
         builder.Services.AddAkka("shop", akka => configure(akka.AddHocon("""
             akka { loglevel = OFF, stdout-loglevel = OFF }
             akka.persistence.journal-plugin-fallback.recovery-event-timeout = 2m

@@ -197,6 +197,19 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
     }
 
     [Fact]
+    public async Task ACancelledLiveQueryCancelsItsWatch()
+    {
+        var watching = new TaskCompletionSource<CancellationToken>(TaskCreationOptions.RunContinuationsAsynchronously);
+        fixture.Line.OnSend = (command, cancellation) => _ = command is Scan && watching.TrySetResult(cancellation);
+        var query = App.Queries.EventsByPersistenceId(_id, 0, long.MaxValue).Select(static one => one.Event)
+            .RunWith(Sink.First<object>(), App.System);
+        var token = await watching.Task.WaitAsync(Eventually.Patience);
+        await (await App.RecoverAsync(_id)).PersistAsync("a");
+        Assert.Equal("a", await query.WaitAsync(Eventually.Patience));
+        await Eventually.TrueAsync(() => token.IsCancellationRequested);
+    }
+
+    [Fact]
     public async Task ALiveQueryFollowsAdaptedEventsAcrossACompaction()
     {
         var entity = await App.RecoverAsync(_id);

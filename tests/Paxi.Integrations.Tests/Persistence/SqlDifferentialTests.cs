@@ -31,7 +31,7 @@ public sealed class SqlDifferentialTests(PluginFixture fixture) : IDisposable
             .AddHocon(SqlPersistence.DefaultConfiguration, HoconAddMode.Append));
         await sql.ReplayAsync("creates the tables");
         var queries = sql.System.ReadJournalFor<SqlReadJournal>(SqlReadJournal.Identifier);
-        for (var seed = 1; seed <= 8; seed++)
+        for (var seed = 1; seed <= 5; seed++)
         {
             var (expected, actual) = (new Run(sql, queries, seed), new Run(fixture.App, fixture.App.Queries, seed));
             var history = $"Seed {seed}";

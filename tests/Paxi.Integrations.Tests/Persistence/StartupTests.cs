@@ -16,10 +16,11 @@ public sealed class StartupTests(PluginFixture fixture)
     [Fact]
     public async Task AConnectionStringIsEnough()
     {
-        await using var app = await Application.StartAsync(
-            akka => akka.WithPaxiPersistence($"{fixture.Replica.Address},timeout=60s"));
+        var text = $"{fixture.Replica.Address.Split('@')[1]},timeout=60s";
+        await using var app = await Application.StartAsync(akka => akka.WithPaxiPersistence(text));
+        await using var configured = await Application.StartAsync(static akka => akka.WithPaxiPersistence(), text);
         await (await app.RecoverAsync("connected")).PersistAsync("a");
-        Assert.Equal("1:a highest:1", await fixture.App.ReplayAsync("connected"));
+        Assert.Equal("1:a highest:1", await configured.ReplayAsync("connected"));
     }
 
     [Fact]
