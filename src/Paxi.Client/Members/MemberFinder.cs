@@ -31,7 +31,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
 
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan ResolveInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>Longer than the time for which Akka.Remote drops messages to a lost peer.</summary>
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(400);
 
     private readonly ContactRoutes _routes = ContactRoutes.Of(Context.System);
     private readonly ImmutableArray<Address> _contacts;
@@ -109,6 +111,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
             case DisassociatedEvent closed:
                 OnDisconnected(closed.RemoteAddress);
                 break;
+            case VerifyDue:
+                _table.Unverified.ToList().ForEach(Verify);
+                break;
             case ResolveDue due:
                 Resolve(due.Contact);
                 break;
@@ -147,11 +152,12 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         if (_withoutIdInHandshake.Remove(address))
         {
             _table.SetVerified(address, false);
+            Timers.StartSingleTimer(nameof(VerifyDue), new VerifyDue(), ReconnectDelay);
         }
 
         foreach (var contact in _contacts.Where(one => _table.NameAt(one) == address && !Timers.IsTimerActive(one)))
         {
-            Timers.StartSingleTimer(contact, new ResolveDue(contact), ResolveInterval);
+            Timers.StartSingleTimer(contact, new ResolveDue(contact), ReconnectDelay);
         }
     }
 
@@ -262,6 +268,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     internal sealed record Refresh(Address? InUse) : INoSerializationVerificationNeeded;
 
     private sealed record StartupOver : INoSerializationVerificationNeeded;
+
+    private sealed record VerifyDue : INoSerializationVerificationNeeded;
 
     private sealed record ResolveDue(Address Contact) : INoSerializationVerificationNeeded;
 

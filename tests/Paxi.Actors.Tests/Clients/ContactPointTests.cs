@@ -95,7 +95,7 @@ public sealed class ContactPointTests
     }
 
     [Fact]
-    public async Task A_client_learns_the_replicas_of_an_application_on_Akkas_own_transport()
+    public async Task A_client_learns_embedded_replicas_on_Akkas_own_transport_through_a_load_balancer()
     {
         int[] ports = [.. FreePorts.Take(3)];
         string[] addresses = [.. ports.Select(static port => $"akka.tcp://Shop@127.0.0.1:{port}")];
@@ -114,7 +114,9 @@ public sealed class ContactPointTests
                     new PaxiOptions { Self = new(1, (ushort)(index + 1)), Protocol = ProtocolList.Find("paxos") });
             }
 
-            await using var client = Connect($"localhost:{ports[0]}");
+            var connections = 0;
+            using var balancer = new Relay { NextPort = () => ports[connections++ % ports.Length] };
+            await using var client = Connect($"localhost:{balancer.Port}");
             await client.SetAsync("k", "v");
             await UntilListedAsync(client, $"1.1={addresses[0]} 1.2={addresses[1]} 1.3={addresses[2]}");
         }
@@ -132,7 +134,8 @@ public sealed class ContactPointTests
     private static Task<RoleStatus> UntilListedAsync(PaxiClient client, string expected) => AnsweredAsync(async () =>
     {
         var status = await client.Actor.Ask<RoleStatus>(StatusQuery.Instance, SecureNode.Patience);
-        return status.Values.Contains(new("replicas", expected)) ? status : null;
+        var listed = status.Values.Single(static pair => pair.Key == "replicas").Value.Split(' ');
+        return listed.ToHashSet().SetEquals(expected.Split(' ')) ? status : null;
     });
 
     private static async Task<T> AnsweredAsync<T>(Func<Task<T?>> ask)

@@ -27,6 +27,9 @@ internal sealed class Relay : IDisposable
     /// <summary>Where the system listens; free when the relay was made.</summary>
     public int InnerPort { get; } = FreePorts.Take(1)[0];
 
+    /// <summary>Chooses another inner port for each connection, as a load balancer does.</summary>
+    public Func<int>? NextPort { get; init; }
+
     /// <summary>The delay after each 64 KiB or less, which limits the bandwidth.</summary>
     public TimeSpan Pace { get; init; }
 
@@ -77,7 +80,7 @@ internal sealed class Relay : IDisposable
             {
                 outside = await _listener.AcceptAsync();
                 outside.NoDelay = true;
-                await inside.ConnectAsync(IPAddress.Loopback, InnerPort);
+                await inside.ConnectAsync(IPAddress.Loopback, NextPort?.Invoke() ?? InnerPort);
             }
             catch (Exception fault) when (fault is SocketException or ObjectDisposedException)
             {
