@@ -30,7 +30,6 @@ public sealed class ContactPointTests
         {
             await using var node = new SecureNode(null, $"""
                 paxi.address."1.1" = "akka.tcp://paxi@127.0.0.1:{closed}"
-                paxi.journal = memory
                 akka.remote.dot-netty.tcp.public-port = {closed}
                 """, [relay.InnerPort]).WithReplica();
 

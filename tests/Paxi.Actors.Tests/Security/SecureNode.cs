@@ -36,6 +36,7 @@ internal sealed class SecureNode : IAsyncDisposable
         Settings = SettingsOf(Ports, tls, hocon);
         Id = Settings.Ids[index];
         var config = ConfigurationFactory.ParseString($$"""
+            paxi.journal = memory
             akka { stdout-loglevel = OFF, loggers = [] }
             akka.remote { dot-netty.tcp.port = {{Ports[index]}}, shutdown-timeout = 500ms }
             """)
