@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Node.Cli;
 using Paxi.Node.Configuration;
 using Paxi.Node.Export;
@@ -41,7 +42,7 @@ internal sealed class KeyList(ReplicaAddress replica) : IDisposable
             Advance(reader);
             if (key != last)
             {
-                yield return Encoding.UTF8.GetString(key.Span);
+                yield return KeyEncoding.GetString(key.Span);
             }
         }
 

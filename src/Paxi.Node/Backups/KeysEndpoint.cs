@@ -124,10 +124,11 @@ internal sealed class KeysEndpoint(ReplicaAccess access)
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 
-    private static async Task WritePageAsync(HttpContext context, KeysQuery page)
+    private async Task WritePageAsync(HttpContext context, KeysQuery page)
     {
-        page.Keys.RemoveAll(key =>
-            !page.IsOfPage(key) || key.Length is 0 or > KeyValueStore.MaxLargeKeyBytes || !Utf8.IsValid(key.Span));
+        var hasBinaryKeys = KnownProtocols.Named(access.Algorithm) is { Promises.OneLog: true };
+        page.Keys.RemoveAll(key => !page.IsOfPage(key) || key.Length is 0 or > KeyValueStore.MaxLargeKeyBytes
+            || !(hasBinaryKeys || Utf8.IsValid(key.Span)));
         page.Keys.Sort();
         var (body, last, unflushed) = (context.Response.BodyWriter, default(ObjectKey), 0);
         foreach (var key in page.Keys)

@@ -139,22 +139,29 @@ internal sealed class Watcher(
             }
 
             bytes += AddEvents(batch.Changes, response);
+            var memory = bytes + ((long)response.Events.Count * BytesOfChange);
 
             // After a break clients go on behind the last event's revision, so that is sent whole or not at all.
             // One whose events are filtered out keeps its place too: without room for a later page it would begin anew.
             if (unfinished > batch.Revision)
             {
-                if (bytes <= LargeResponses.MaxBytes)
+                if (bytes > LargeResponses.MaxBytes || memory > backend.MaxResponseBytes)
                 {
-                    continue;
+                    throw new RevisionTooLargeException(unfinished);
                 }
 
-                throw new RevisionTooLargeException(unfinished);
+                // The many small events of a bulk delete take far more memory than their keys.
+                if (memory > LargeResponses.MaxBytes)
+                {
+                    await _place!.GrowAsync(memory, cancellation);
+                }
+
+                continue;
             }
 
             if (response.Events.Count > 0)
             {
-                _place?.ShrinkTo(bytes + ((long)response.Events.Count * BytesOfChange));
+                _place?.ShrinkTo(memory);
                 (response.Header, response.WatchId) = (backend.Header(batch.Revision), id);
                 await stream.WriteAsync(request.Fragment && bytes > FragmentBytes ? Fragments(response) : [response]);
                 (response, bytes, _respondedAt) = (new WatchResponse(), 0, Stopwatch.GetTimestamp());

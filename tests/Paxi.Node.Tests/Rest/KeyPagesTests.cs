@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
-using System.Text;
 using Akka.Actor;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors.Epochs;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Rest;
 using Xunit;
@@ -33,6 +33,10 @@ public sealed class KeyPagesTests
     public async Task A_list_has_no_end_when_the_epoch_changes_between_its_pages() =>
         Assert.DoesNotContain("", await ListAsync(Keys, static page => page < 2 ? 1 : 2));
 
+    [Fact]
+    public async Task Binary_keys_are_listed() =>
+        Assert.Equal(["\udc80", "é", ""], await ListAsync(["é", "\udc80"], static _ => 1));
+
     /// <returns>With an empty one for the mark at the end.</returns>
     private async Task<List<string>> ListAsync(string[] keys, Func<int, long> epochOfPage)
     {
@@ -40,14 +44,14 @@ public sealed class KeyPagesTests
         var replica = system.ActorOf(Props.Create(() => new Holder(keys, epochOfPage, _pages)));
         using var body = new MemoryStream();
         var context = new DefaultHttpContext { Request = { Method = "GET" }, Response = { Body = body } };
-        var access = new ReplicaAccess(new(1, 1), "abd", true, [], false, replica, ActorRefs.Nobody);
+        var access = new ReplicaAccess(new(1, 1), "paxos", true, [], false, replica, ActorRefs.Nobody);
         await new KeysEndpoint(access) { PageBytes = PageBytes }.HandleAsync(context, new RestPath(KeysEndpoint.Path, ""));
 
         var listed = new List<string>();
         using var reader = new BinaryReader(new MemoryStream(body.ToArray()));
         while (reader.BaseStream.Position < body.Length)
         {
-            listed.Add(Encoding.UTF8.GetString(reader.ReadBytes(reader.ReadUInt16())));
+            listed.Add(KeyEncoding.GetString(reader.ReadBytes(reader.ReadUInt16())));
         }
 
         return listed;
@@ -59,7 +63,7 @@ public sealed class KeyPagesTests
         {
             var query = (KeysQuery)message;
             query.Epoch = new Epoch(epochOfPage(pages.Count), [new(1, 1)]);
-            query.Add(keys.Select(static key => new ObjectKey(key)));
+            query.Add(keys.Select(static key => new ObjectKey(KeyEncoding.GetBytes(key))));
             pages.Enqueue(query.Keys.Count);
             query.PassOn(Sender);
         }
