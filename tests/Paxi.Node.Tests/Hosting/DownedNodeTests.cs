@@ -1,7 +1,6 @@
 using Akka.Actor;
 using Akka.Cluster;
 using Paxi.Actors.Membership;
-using Paxi.Node.Hosting;
 using Xunit;
 
 namespace Paxi.Node.Tests.Hosting;

@@ -104,7 +104,7 @@ internal static class StoreSubcommands
         var value = Inputs.OptionalText("VALUE", "the value as text; - reads it from standard input");
         var file = Inputs.Word("--file", "F", "read the value from this file");
         var lease = StoreInputs.Lease("attach the key to this lease, so that it expires with the lease");
-        var timeToLive = StoreInputs.TimeToLive("make the key expire after this time, such as 20s or 5m, using a new lease");
+        var timeToLive = StoreInputs.TimeToLive("make the key expire after this time, such as 20s, using a new lease");
         var common = new CommonOptions();
         var verb = new Verb("put", VerbGroup.Store, "Write a key", "paxi put 42 hello") { Notes = [Outcomes] };
         verb.Aliases.Add("set");
