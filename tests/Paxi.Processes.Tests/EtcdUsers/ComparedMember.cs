@@ -91,8 +91,8 @@ internal sealed class ComparedMember(string url, CancellationToken timeout) : ID
                 await call();
                 return;
             }
-            catch (Exception fault) when (fault is IOException
-                or RpcException { StatusCode: StatusCode.Unavailable }
+            catch (Exception fault) when (fault is IOException or OperationCanceledException
+                or RpcException { StatusCode: StatusCode.Unavailable or StatusCode.Cancelled }
                 or RpcException { Status.DebugException: not null })
             {
                 await Task.Delay(RetryDelay, timeout);
