@@ -36,6 +36,7 @@ add_etcd_users_to_path() { # Debian keeps the server programs of PostgreSQL off 
 install_etcd() {
   local folder=$unpacked_folder/etcd-$etcd_version
   has_version "$etcd_version" etcd --version && has_version "$etcd_version" etcdctl version && return
+  uses_installed etcdctl "$etcd_version" && return
   unpack_debian "$folder" "$etcd_version" etcd-server etcd-client || return 1
   export PATH=$folder/usr/bin:$PATH
   has_version "$etcd_version" etcd --version
@@ -44,6 +45,7 @@ install_etcd() {
 install_patroni() {
   local folder=$unpacked_folder/patroni-$patroni_version
   has_version "$patroni_version" patroni --version && return
+  uses_installed patroni "$patroni_version" && return
   unpack_debian "$folder" "$patroni_version" patroni || return 1
   install -D /dev/stdin "$folder/bin/patroni" <<END || return 1
 #!/bin/sh
@@ -51,6 +53,11 @@ PYTHONPATH="$folder/usr/lib/python3/dist-packages" exec "$folder/usr/bin/patroni
 END
   export PATH=$folder/bin:$PATH
   has_version "$patroni_version" patroni --version
+}
+
+uses_installed() { # uses_installed PROGRAM VERSION: only Debian can fetch that version, so other systems keep theirs
+  ! grep -qsx ID=debian /etc/os-release && command -v "$1" >/dev/null &&
+    echo "Warning: using the installed $1, although the tests are written for version $2."
 }
 
 has_version() { "${@:2}" 2>/dev/null | grep -qwF "$1"; } # has_version VERSION COMMAND...
@@ -95,7 +102,7 @@ install_kubernetes() {
 install_debian_etcd_users() (
   local packages=() policy=/usr/sbin/policy-rc.d
   command -v pg_ctl >/dev/null || packages+=(postgresql)
-  if ! has_version "$patroni_version" patroni --version; then
+  if ! has_version "$patroni_version" patroni --version && ! uses_installed patroni "$patroni_version" >/dev/null; then
     for package in python3-{click,dateutil,dnspython,etcd,prettytable,psutil,psycopg2,urllib3,yaml}; do
       [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || packages+=("$package")
     done
