@@ -4,6 +4,7 @@ using Akka.Event;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Journal;
 using Paxi.Actors.Links;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Quorums;
@@ -17,6 +18,7 @@ internal sealed class EmbeddedMember : IReplicaObserver
     private readonly ActorSystem _system;
     private readonly PaxiSettings _settings;
     private readonly PaxiOptions _options;
+    private readonly IJournalStore _store;
     private readonly AddressBook _addresses;
     private readonly IActorRef _addressBookActor;
     private readonly ILoggingAdapter _log;
@@ -25,9 +27,11 @@ internal sealed class EmbeddedMember : IReplicaObserver
 
     /// <summary>Starts the actor of the address book. The journal must be open.</summary>
     public EmbeddedMember(
-        ActorSystem system, PaxiSettings settings, PaxiOptions options, EmbeddedActors actors, AkkaTransport transport)
+        ActorSystem system, PaxiSettings settings, PaxiOptions options, IJournalStore store,
+        EmbeddedActors actors, AkkaTransport transport)
     {
         (_system, _settings, _options, _log) = (system, settings, options, Logging.GetLogger(system, this));
+        _store = store;
 
         // A journal that the application opens has no known directory.
         var file = options.Store is null
@@ -64,14 +68,13 @@ internal sealed class EmbeddedMember : IReplicaObserver
         // Only a start asks for a vote, or an operator could not remove a running replica.
         if (previous is null && _options.Joins)
         {
-            // A joint epoch may be rolled back, so a voter that it adds must keep asking.
-            var hasVote = (epoch.IsJoint ? epoch.Before : epoch.Voters).Contains(Self);
+            var (hasVote, isReplacement) = (Settled(epoch).Voters.Contains(Self), HasLostJournal());
             _whyNotJoined = hasVote ? null : $"{Self} has no vote yet";
-            _ = hasVote ? Task.CompletedTask : Task.Run(() => JoinAsync(epoch));
+            _ = Task.Run(() => UntilTerminatedAsync(ended => JoinAsync(hasVote, isReplacement, ended)));
         }
         else if (!epoch.Members.Contains(Self) && previous?.Members.Contains(Self) != false && _whyNotJoined is null)
         {
-            _log.Warning("Replica {0} has no vote in {1}. A start with PaxiOptions.Joins asks for one.", Self, epoch);
+            _log.Warning("Replica {0} has no vote in {1}. It asks for one only at a start with Joins.", Self, epoch);
         }
     }
 
@@ -87,32 +90,60 @@ internal sealed class EmbeddedMember : IReplicaObserver
 
     public void Restored(ReplicaId replica, string log, long slot) { }
 
+    /// <summary>A joint epoch may be rolled back, so a voter that it adds must keep asking.</summary>
+    private static Epoch Settled(Epoch epoch) => epoch.IsJoint ? new Epoch(epoch.Number - 1, epoch.Before) : epoch;
+
+    private bool HasLostJournal()
+    {
+        try
+        {
+            return EpochJournal.FindPast(_store) is not null;
+        }
+        catch (JournalException)
+        {
+            // The replica reads the same record, and reports the damage.
+            return true;
+        }
+    }
+
     private bool HasClusterRoles() =>
         _system.HasExtension<Cluster>() && Cluster.Get(_system).SelfRoles.IsSupersetOf(NodeRoles.Of(Self));
 
-    private async Task JoinAsync(Epoch epoch)
+    private async Task JoinAsync(bool hadVote, bool isReplacement, CancellationToken cancellation)
     {
-        // A zone of one tolerates no failure, so a new zone joins as a whole. Elsewhere a replica does not wait for
-        // others, because it may be replacing a voter while the settings still list replicas that were removed.
-        var settled = epoch.IsJoint ? new Epoch(epoch.Number - 1, epoch.Before) : epoch;
-        ReplicaId[] newcomers = settled.Voters.Any(voter => voter.Zone == Self.Zone)
-            ? [Self]
-            : [.. VoteRequest.NewcomersOf(_settings, Self.Zone, settled)];
-        _whyNotJoined = $"{Self} has no vote yet: waiting for {string.Join(", ", newcomers)} to catch up";
-        _log.Info("Replica {0}", _whyNotJoined);
-
-        using var ended = new CancellationTokenSource();
-        var request = new VoteRequest(_system, _settings, Self, () => _epoch!)
-            .RunAsync(newcomers, () => _addresses.AddressesOf(_epoch!), OnRefused, ended.Token);
-        await Task.WhenAny(request, _system.WhenTerminated).ConfigureAwait(false);
-        await ended.CancelAsync().ConfigureAwait(false);
-        await request.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (request.IsCompletedSuccessfully)
+        var request = new VoteRequest(_system, _settings, Self, () => _epoch!);
+        if (hadVote && !await request.WasRemovedAsync(Voters, cancellation).ConfigureAwait(false))
         {
-            _whyNotJoined = null;
-            _log.Info("Replica {0} votes: {1}", Self, _epoch);
+            return;
         }
-        else if (request.Exception?.InnerException is { } fault)
+
+        _whyNotJoined = $"{Self} has no vote yet: waiting for {string.Join(", ", Newcomers())} to catch up";
+        _log.Info("Replica {0}", _whyNotJoined);
+        await request.RunAsync(Newcomers, Voters, OnRefused, cancellation).ConfigureAwait(false);
+        _whyNotJoined = null;
+        _log.Info("Replica {0} votes: {1}", Self, _epoch);
+
+        IEnumerable<Address> Voters() => _addresses.AddressesOf(_epoch!);
+
+        // A zone of one tolerates no failure, so a new zone joins as a whole. Otherwise a replica does not wait for
+        // others, because the settings may list replicas that were removed or are only planned.
+        ReplicaId[] Newcomers()
+        {
+            var epoch = Settled(_epoch!);
+            return isReplacement || epoch.Voters.Any(voter => voter.Zone == Self.Zone)
+                ? [Self]
+                : [.. VoteRequest.NewcomersOf(_settings, Self.Zone, epoch)];
+        }
+    }
+
+    private async Task UntilTerminatedAsync(Func<CancellationToken, Task> join)
+    {
+        using var ended = new CancellationTokenSource();
+        var joining = join(ended.Token);
+        await Task.WhenAny(joining, _system.WhenTerminated).ConfigureAwait(false);
+        await ended.CancelAsync().ConfigureAwait(false);
+        await joining.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (joining.Exception?.InnerException is { } fault && _whyNotJoined is not null)
         {
             OnRefused($"{fault.Message}; restart it to ask again");
         }

@@ -168,7 +168,7 @@ public sealed partial class PaxiExtension : IExtension
             Checked(settings, () => ConfiguredPlacement.ForBootstrap(options.Protocol, settings.Ids, settings.Section));
         }
 
-        _member = new EmbeddedMember(_system, settings, options, _actors, _transport.Value);
+        _member = new EmbeddedMember(_system, settings, options, store, _actors, _transport.Value);
         var replica = Start(new ReplicaStart
         {
             Self = options.Self,

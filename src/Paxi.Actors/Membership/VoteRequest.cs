@@ -34,19 +34,45 @@ internal sealed class VoteRequest(ActorSystem system, PaxiSettings settings, Rep
         }
     }
 
+    /// <summary>
+    /// Whether a replica whose journal gives it a vote was removed while it was stopped. Waits until a peer answers,
+    /// and until the replica has learned of its removal.
+    /// </summary>
+    public async Task<bool> WasRemovedAsync(Func<IEnumerable<Address>> voters, CancellationToken cancellation)
+    {
+        var stored = epoch().Number;
+        while (voters().Except([settings.Find(self).Remote]).ToArray() is [_, ..] peers)
+        {
+            var answers = await Task.WhenAll(peers.Select(peer => AskEpochAsync(system, peer, cancellation)))
+                .ConfigureAwait(false);
+            if (answers.OfType<EpochView>().MaxBy(static view => view.Number) is { } newest && newest.Number >= stored)
+            {
+                var isRemoved = !newest.ToEpoch().Members.Contains(self);
+                if (!isRemoved || epoch().Number >= newest.Number)
+                {
+                    return isRemoved;
+                }
+            }
+
+            await Task.Delay(s_pause, cancellation).ConfigureAwait(false);
+        }
+
+        return false;
+    }
+
     /// <summary>Asks one voter after the other until the replica votes.</summary>
     /// <param name="newcomers">The replicas that become voters together, including this one.</param>
-    /// <param name="voters">The addresses to ask. They are read again for each attempt.</param>
+    /// <param name="voters">The addresses to ask. Both lists are read again for each attempt.</param>
     /// <param name="refused">Called with the reason of a refusal, unless the last one had the same.</param>
     public async Task RunAsync(
-        ReplicaId[] newcomers, Func<IEnumerable<Address>> voters, Action<string> refused,
+        Func<ReplicaId[]> newcomers, Func<IEnumerable<Address>> voters, Action<string> refused,
         CancellationToken cancellation)
     {
         var lastError = "";
         for (var turn = 0; !HasVote(epoch(), self); turn++)
         {
             if (voters().ToArray() is [_, ..] known
-                && await AddAsync(known[turn % known.Length], newcomers, cancellation).ConfigureAwait(false)
+                && await AddAsync(known[turn % known.Length], newcomers(), cancellation).ConfigureAwait(false)
                     is { Error: { } error } answer
                 && error != lastError && !HasVote(epoch(), self) && !answer.Epoch.Voters.Contains(self))
             {

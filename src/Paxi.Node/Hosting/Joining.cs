@@ -62,7 +62,7 @@ internal static class Joining
         output.Line($"{self.Id} has no vote yet in {first}; asking for votes for {string.Join(", ", add)}");
         var addresses = arrival.Seeds.Union(settings.Replicas.Where(replica => first.Voters.Contains(replica.Id)).Select(replica => replica.Remote)).ToArray();
         await new VoteRequest(system, settings, self.Id, epoch)
-            .RunAsync(add, () => addresses, error => output.Line($"no vote yet: {error}"), cancellation);
+            .RunAsync(() => add, () => addresses, error => output.Line($"no vote yet: {error}"), cancellation);
         output.Highlight($"{self.Id} votes: {epoch()}");
     }
 

@@ -58,7 +58,7 @@ public sealed class JoinTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_voter_that_has_lost_its_journal_is_replaced_and_can_be_removed()
+    public async Task A_voter_that_has_lost_its_journal_or_was_removed_while_stopped_votes_again()
     {
         _provider = "remote";
         var all = Enumerable.Range(0, 3).Select(index => Start(index, listed: 3, joins: false)).ToList();
@@ -70,9 +70,15 @@ public sealed class JoinTests : IAsyncLifetime
         await Start(2, listed: 3).WhenReadyAsync().WaitAsync(s_timeout);
 
         await UntilAsync(async () => (await InfoAsync()).Epoch is { Voters.Length: 3 } now && now.Number > before);
+        await _systems[2].Terminate();
         await UntilAsync(async () =>
             (await all[0].Replica!.Replica.Ask<ChangeEnded>(new ChangeMembers([], [s_ids[2]]), s_timeout)).Epoch
                 is { Voters.Count: 2, Before.Count: 0 });
+        await UntilAsync(async () => (await InfoAsync()).Epoch!.Members.Length == 2);
+
+        Start(2, listed: 3);
+
+        await UntilAsync(async () => (await InfoAsync()).Epoch is { IsJoint: false, Voters.Length: 3 });
     }
 
     [Fact]
