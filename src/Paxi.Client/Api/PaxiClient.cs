@@ -274,6 +274,11 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             result = write.OnReply(await Send(write.Next, cancellation, span).ConfigureAwait(false));
         }
 
+        if (write.Cleanup is { } cleanup)
+        {
+            Actor.Tell(cleanup, ActorRefs.Nobody);
+        }
+
         return result;
     }
 

@@ -148,7 +148,7 @@ public sealed class ClientActor : UntypedActor, IWithTimers
             case StatusQuery:
                 Sender.Tell(Status());
                 break;
-            case not Reply when Sender is FutureActorRef<Reply>:
+            case not Reply when Sender is FutureActorRef<Reply> or FutureActorRef<object>:
                 Sender.Tell(Replies.Failed(
                     $"invalid: {message.GetType().Name} is not a command; ask with one such as new Get(key)"));
                 break;

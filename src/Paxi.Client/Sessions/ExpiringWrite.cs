@@ -25,6 +25,9 @@ internal sealed class ExpiringWrite
     /// <summary>The command to send now. Pass its reply to <see cref="OnReply"/>.</summary>
     public Command Next => _step.Command with { Timeout = _write.Timeout, HasPriority = _write.HasPriority };
 
+    /// <summary>A command to send after the last reply, or null. The caller does not wait for it.</summary>
+    public Command? Cleanup { get; private set; }
+
     /// <summary>Null if the command has no valid time to live. The encoder refuses an invalid one.</summary>
     public static ExpiringWrite? Of(Command command, Random random)
     {
@@ -58,12 +61,10 @@ internal sealed class ExpiringWrite
                 return reply with { Outcome = Outcome.Failed };
             case (Writing { Granted: { } unused },
                 { Outcome: Outcome.Failed } or { Store: ConditionalResult { Succeeded: false } }):
-                _step = new Revoking(new RevokeLease(unused), reply);
-                return null;
+                Cleanup = new RevokeLease(unused);
+                return reply;
             case (Writing writing, { Store: PutResult result }):
                 return reply with { Store = result with { GrantedLease = writing.Granted ?? _keyLease } };
-            case (Revoking revoking, _):
-                return revoking.Result;
             default:
                 return reply;
         }
@@ -87,6 +88,4 @@ internal sealed class ExpiringWrite
     private sealed record Granting(StoreCommand Command) : Step(Command);
 
     private sealed record Writing(StoreCommand Command, long? Granted) : Step(Command);
-
-    private sealed record Revoking(StoreCommand Command, Reply Result) : Step(Command);
 }

@@ -25,6 +25,11 @@ internal sealed class ExpiringWriteActor(ExpiringWrite write, IActorRef asker) :
         }
         else
         {
+            if (write.Cleanup is { } cleanup)
+            {
+                Context.Parent.Tell(cleanup, ActorRefs.Nobody);
+            }
+
             Context.Stop(Self);
         }
     }

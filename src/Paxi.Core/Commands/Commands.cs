@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using System.Text;
+using System.Text.Json.Serialization;
 using Akka.Actor;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Store;
@@ -29,6 +30,7 @@ public sealed record Get(string Key) : KeyCommand(Key);
 
 /// <summary>Writes a value. The reply contains the previous value.</summary>
 /// <remarks>To write a key that expires, use <see cref="Put"/> with <see cref="Put.TimeToLive"/>.</remarks>
+[method: JsonConstructor]
 public sealed record Set(string Key, ReadOnlyMemory<byte> Value) : KeyCommand(Key)
 {
     /// <summary>Writes text as UTF-8.</summary>
@@ -47,6 +49,7 @@ public sealed record Delete(string Key) : KeyCommand(Key);
 /// and says whether the write happened.
 /// </summary>
 /// <param name="Expected">The expected value, or null if the key must be absent.</param>
+[method: JsonConstructor]
 public sealed record CompareAndSet(string Key, ReadOnlyMemory<byte>? Expected, ReadOnlyMemory<byte> Value)
     : KeyCommand(Key)
 {

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json.Serialization;
 using Paxi.Actors.Clients;
 using Paxi.Core.Commands;
 
@@ -61,6 +62,7 @@ public sealed record Scan(KeyRange Range) : StoreOperation
 }
 
 /// <summary>Writes a value. The result is a <see cref="PutResult"/>.</summary>
+[method: JsonConstructor]
 public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperation
 {
     /// <summary>Writes text as UTF-8.</summary>
@@ -75,7 +77,7 @@ public sealed record Put(string Key, ReadOnlyMemory<byte> Value) : StoreOperatio
     /// </summary>
     /// <remarks>
     /// The client first grants a lease that nobody renews, so await the reply before you send a command that must
-    /// follow the write. The timeout applies to each step. In a <see cref="Conditional"/>, only the puts of the
+    /// follow the write. The timeout applies to both steps. In a <see cref="Conditional"/>, only the puts of the
     /// outermost <see cref="Conditional.Then"/> may have a time to live, and it must be the same for all of them.
     /// </remarks>
     public TimeSpan? TimeToLive { get; init; }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Store;
@@ -25,6 +26,14 @@ public sealed class ConvenienceTests
         Assert.NotNull(new CompareAndSet("k", [], null).Expected);
         Assert.NotNull(new CompareAndSet("k", ReadOnlyMemory<byte>.Empty, null).Expected);
     }
+
+    [Fact]
+    public void A_command_with_several_constructors_can_be_read_from_JSON() =>
+        Assert.All<Command>([new Set("k", "v"), new CompareAndSet("k", "u", "v"), s_expiring], static command =>
+        {
+            var json = JsonSerializer.Serialize<object>(command);
+            Assert.Equal(json, JsonSerializer.Serialize(JsonSerializer.Deserialize(json, command.GetType())));
+        });
 
     [Fact]
     public async Task A_null_array_means_absent()
@@ -76,7 +85,9 @@ public sealed class ConvenienceTests
             Assert.Equal(Outcome.Failed, (await AskAsync(replica, request)).Outcome);
         }
 
+        Assert.IsType<Reply>(await ((PaxiClient)replica.Client).Actor.Ask("get k", TimeSpan.FromSeconds(90)));
         Assert.False((await replica.Client.TransactIfAsync([Condition.Present("k")], [s_expiring])).Succeeded);
+        await AskAsync(replica, new Delete("a write that follows the revocations"));
         Assert.True((await AskAsync(replica, new GetStoreStatus())).Store is StoreStatus { Keys: 0, Leases: 0 });
     }
 
