@@ -35,6 +35,7 @@ public sealed class LineLengthTests
     [InlineData("Paxi.Node", "Cli/Cluster/")]
     [InlineData("Paxi.Node", "Cli/Processes/")]
     [InlineData("Paxi.Node", "Cli/Screens/")]
+    [InlineData("Paxi.Node", "Diagnosis/")]
     [InlineData("Paxi.Node", "Cli/Store/")]
     [InlineData("Paxi.Node", "Common/")]
     [InlineData("Paxi.Node", "Discovery/")]

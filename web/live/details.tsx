@@ -122,7 +122,7 @@ export function Details({ view, selected, select, refused }: Props) {
         </>}
         {replica && <>
             {replica.report?.reason && <p class={toneOf(replica)}>{replica.report.reason}</p>}
-            {replica.state === "no answer" &&
+            {replica.state === "unreachable" &&
                 <p class="wrong">No response for {duration(view.state.replicas.find(({ id }) => id === selected)!.silent_ms)}.</p>}
             {replica.catchUp && <p class="fault">Catching up: {replica.catchUp}</p>}
             {replica.report && !replica.report.links &&

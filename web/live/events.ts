@@ -1,5 +1,5 @@
 // What happened, from the differences between one view and the next.
-import { count, plural, some } from "./text";
+import { count, plural, some, tones } from "./text";
 import { sum, type Replica, type View } from "./view";
 
 export interface Event {
@@ -57,7 +57,7 @@ export class Events {
             const earlier = before.replicas.find(({ id }) => id === replica.id);
             if (!earlier) {
                 this.tell("plain", `${replica.id} was added`);
-            } else if (earlier.state !== "asking" || replica.state !== "running") {
+            } else if (earlier.state !== "connecting" || replica.state !== "running") {
                 this.compareState(earlier, replica);
                 this.compareProgress(earlier, replica);
             }
@@ -69,13 +69,15 @@ export class Events {
         }
 
         // Until all have had their say, a leader that is found is no news.
-        if (!before.replicas.some(replica => replica.state === "asking")) this.compareLeaders(before, view);
+        if (!before.replicas.some(replica => replica.state === "connecting")) this.compareLeaders(before, view);
         if (view.epoch && before.epoch && view.epoch.number > before.epoch.number) {
             const { number, isJoint, voters, takePart } = view.epoch;
             const who = takePart ? `in-sync replicas: ${some(takePart, 9)}` : `voters: ${some(voters, 9)}`;
-            this.tell("plain", `Epoch ${number}${isJoint ? " (joint)" : ""} has begun; ${who}`);
+            this.tell("plain", `Membership epoch ${number}${isJoint ? " (joint)" : ""} has begun; ${who}`);
         }
 
+        const [verdict, earlier] = [view.state.verdict, before.state.verdict];
+        if (verdict && earlier && verdict.title !== earlier.title) this.tell(tones[verdict.severity], verdict.title);
         this.tallyObjects(view);
     }
 
@@ -94,9 +96,9 @@ export class Events {
     }
 
     private compareState(before: Replica, { id, state, report }: Replica): void {
-        if (state === before.state || state === "asking") return;
-        if (state === "running") this.tell("good", `${id} ${before.state === "no answer" ? "is responding" : "is running"} again`);
-        else if (state === "no answer") this.tell("wrong", `${id} is not responding`);
+        if (state === before.state || state === "connecting") return;
+        if (state === "running") this.tell("good", `${id} ${before.state === "unreachable" ? "is responding" : "is running"} again`);
+        else if (state === "unreachable") this.tell("wrong", `${id} is not responding`);
         else if (state === "crashed") this.tell("wrong", `${id} has crashed`);
         else this.tell(state === "failed" ? "wrong" : "fault", `${id} is ${state}${report?.reason ? `: ${report.reason}` : ""}`);
     }
@@ -133,7 +135,7 @@ export class Events {
             this.tell(view.above.id ? "good" : "fault", `${view.above.id ?? "No replica"} is the ${view.above.name}`);
         }
 
-        for (const { id, role } of view.replicas.filter(replica => /^(tail|left out)$/.test(replica.role ?? ""))) {
+        for (const { id, role } of view.replicas.filter(replica => /^(tail|out of sync)$/.test(replica.role ?? ""))) {
             if (role !== before.replicas.find(replica => replica.id === id)?.role) this.tell("plain", `${id} is ${role === "tail" ? "the tail" : role}`);
         }
     }
@@ -158,7 +160,7 @@ export class Events {
             // They need not be the same objects: an owner that was away learns of its losses when it is back.
             const losses = lost.size > 0 ? `. Meanwhile ${ranked(lost)} gave up ${count(total(lost))}` : "";
             const least = replicas.some(replica => replica.countsSteals) ? "" : "At least ";
-            event.text = `${least}${plural(total(took), "object")} moved to ${ranked(took)}${losses}`;
+            event.text = `${least}${plural(total(took), "key")} moved to ${ranked(took)}${losses}`;
         }
 
         if (replicas.some(replica => replica.fetched > 0)) {
@@ -166,7 +168,7 @@ export class Events {
             this.fetches!.grewAt = this.now;
             const { event, fetched } = this.fetches!;
             add(fetched, replicas, "fetched");
-            event.text = `${ranked(fetched)} caught up on ${plural(total(fetched), "object")}`;
+            event.text = `${ranked(fetched)} caught up on ${plural(total(fetched), "key")}`;
         }
     }
 }

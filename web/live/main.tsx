@@ -10,7 +10,7 @@ import { Keys } from "./keys";
 import { Lost, TokenForm } from "./notices";
 import { Replicas } from "./replicas";
 import { Ring } from "./ring";
-import { Summary } from "./summary";
+import { Summary, Verdict } from "./summary";
 import { clock, count, duration, zoneColour } from "./text";
 import type { View } from "./view";
 import { Watch, type Sample } from "./watch";
@@ -21,7 +21,7 @@ function EventList({ events }: { events: Event[] }) {
     const news = events.filter(event => event.tone !== "move");
     return <section class="events" aria-labelledby="events">
         <h2 id="events">Events</h2>
-        {events.length === 0 && <p class="soft">Elections, faults, object moves and catch-ups appear here as they happen.</p>}
+        {events.length === 0 && <p class="soft">Elections, faults, key moves and catch-ups appear here as they happen.</p>}
         <ol tabIndex={events.length > 0 ? 0 : undefined} aria-labelledby="events">{events.map(event =>
             <li key={event.number} data-tone={event.tone}><time>{clock(event.at)}</time><span>{event.text}</span></li>)}
         </ol>
@@ -32,14 +32,15 @@ function EventList({ events }: { events: Event[] }) {
 function Charts({ view, samples }: { view: View; samples: Sample[] }) {
     return <div class="charts">
         <Chart title="Operations per second" samples={samples} format={count} lines={[
-            { name: "answered", colour: "accent", of: sample => sample.commands },
-            ...samples.some(sample => sample.refused) ? [{ name: "requests refused", colour: "wrong", of: (sample: Sample) => sample.refused }] : [],
+            { name: "succeeded", colour: "accent", of: sample => sample.commands },
+            { name: "failed", colour: "wrong", of: sample => sample.failedPerSecond },
+            ...samples.some(sample => sample.refused) ? [{ name: "rejected", colour: "series-3", of: (sample: Sample) => sample.refused }] : [],
         ]} />
         <Chart title="Latency" samples={samples} format={duration} lines={[
             { name: "median", colour: "accent", of: sample => sample.medianMs },
-            { name: "95 %", colour: "series-3", of: sample => sample.slowMs },
+            { name: "p95", colour: "series-3", of: sample => sample.slowMs },
         ]} />
-        {view.order === "owners" && <Chart title="Objects owned" samples={samples} format={count}
+        {view.order === "owners" && <Chart title="Owned keys" samples={samples} format={count}
             lines={view.zones.map(zone => ({ name: `zone ${zone}`, colour: zoneColour(zone), of: sample => sample.owned?.get(zone) }))} />}
     </div>;
 }
@@ -53,16 +54,17 @@ function Deployment({ watch, view }: { watch: Watch; view: View }) {
         {view.deployments > 1 && <p class="notice lost" role="alert">
             Cluster ID mismatch: these replicas belong to {view.deployments} clusters, which share no data.
         </p>}
-        <Summary view={view} />
+        {!watch.isLost && <Verdict view={view} />}
+        <Summary view={view} samples={watch.samples} />
         <section class="map" aria-labelledby="map">
             <h2 id="map">Cluster</h2>
             <Ring view={view} selected={selected} select={select} />
             <p class="soft">Select a replica or a link. A thicker link carries more messages.</p>
         </section>
-        <Details view={view} selected={selected} select={select} refused={refused} />
-        <EventList events={watch.events.list} />
-        <Charts view={view} samples={watch.samples} />
         <Replicas view={view} />
+        <Details view={view} selected={selected} select={select} refused={refused} />
+        <Charts view={view} samples={watch.samples} />
+        <EventList events={watch.events.list} />
         <Keys hasOwners={view.order === "owners" || view.order === "groups"} refused={refused} />
     </div>;
 }

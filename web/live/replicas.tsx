@@ -20,16 +20,17 @@ export function Replicas({ view }: { view: View }) {
         { title: "State", cell: replica => <span class={toneOf(replica)}>{replica.state}</span> },
         { title: "Role", cell: ({ role, leads }) => role && <span class={leads ? "good" : ""}>{role}</span> },
         { title: "Ballot", cell: replica => replica.ballot },
-        figure("Executed", replica => replica.executed),
+        figure("Applied", replica => replica.executed),
         figure("Lag", replica => replica.lag),
         {
-            title: "Owns", cell: ({ owns, zone }) => owns === undefined ? undefined : <span class="share">
-                <i style={{ width: `${7 * owns / most}em`, background: `var(--${zoneColour(zone)})` }} />{count(owns)}
+            title: "Owned keys", cell: ({ owns, zone }) => owns === undefined ? undefined : <span class="share">
+                <i style={{ width: `${3 * owns / most}em`, background: `var(--${zoneColour(zone)})` }} />{count(owns)}
             </span>,
         },
-        figure("Steals/min", replica => replica.stealsPerMinute),
+        figure("Moves/min", replica => replica.stealsPerMinute),
         figure("Stored", replica => replica.holds),
-        figure("Operations/s", replica => replica.commandsPerSecond),
+        figure("Ops/s", replica => replica.commandsPerSecond),
+        figure("Failed/s", replica => replica.failedPerSecond),
     ];
     const shown = columns.filter(column => view.replicas.some(replica => column.cell(replica) !== undefined));
     return <section class="replicas" aria-labelledby="replicas">

@@ -33,8 +33,8 @@ function bow(from: Point, to: Point): { path: string; along(share: number): Poin
 }
 
 export function toneOf({ state, isBehind, role }: Replica): string {
-    return ["no answer", "crashed", "failed"].includes(state) ? "wrong"
-        : state !== "running" || isBehind || role === "ex-leader" || role === "left out" ? "fault" : "";
+    return ["unreachable", "crashed", "failed"].includes(state) ? "wrong"
+        : state !== "running" || isBehind || role === "ex-leader" || role === "out of sync" ? "fault" : "";
 }
 
 export function roundTripOf(link: Link): string {
@@ -55,7 +55,7 @@ function Node({ replica, view, selected, select, angle }: Props & { replica: Rep
     const { id, state, role, owns, gained, isBehind, lag } = replica;
     const { x, y } = point(angle);
     const word = state !== "running" ? state : isBehind ? `lag ${short(lag!)}` : owns !== undefined ? `owns ${short(owns)}` : role;
-    const told = [`Replica ${id}`, state, role, owns !== undefined && `owns ${plural(owns, "object")}`, id === view.state.self && "serves this page"];
+    const told = [`Replica ${id}`, state, role, owns !== undefined && `owns ${plural(owns, "key")}`, id === view.state.self && "serves this page"];
     return <button class={`node ${toneOf(replica)} ${replica.leads ? "leads" : ""}`} aria-pressed={id === selected}
         aria-label={told.filter(Boolean).join(", ")} onClick={() => select(id)}
         style={{ left: `${x}%`, top: `${y}%`, "--zone": `var(--${zoneColour(replica.zone)})` }}>

@@ -7,6 +7,10 @@ export interface State {
     faults: boolean;
     /** The region of each zone from zone 1 on, with `paxi up --regions`. Missing from release 0.2.0. */
     regions?: string[];
+    /** Missing until every replica has had time to report. */
+    verdict?: { severity: "healthy" | "warning" | "critical"; title: string; cause: string; advice: string };
+    /** Of the fullest replica. */
+    quota?: { share: number; usage: string };
     replicas: { id: string; http_address: string | null; silent_ms: number; report: Report | null }[];
 }
 
@@ -18,7 +22,7 @@ export interface Report {
     /** Missing from a replica that tells its status alone. */
     links?: Record<string, LinkReport | undefined>;
     /** Missing there too, and while the roles are down. */
-    clients?: { since_ms: number; answered: number; refused: number; timed: number; latencies_us: number[] };
+    clients?: { since_ms: number; answered: number; failed?: number; refused: number; timed: number; latencies_us: number[] };
 }
 
 export interface LinkReport {

@@ -1,36 +1,50 @@
 // The few figures at the top.
-import { count, duration, none, plural } from "./text";
+import { count, duration, none, percent, plural, tones } from "./text";
 import { sum, type View } from "./view";
+import type { Sample } from "./watch";
 
 type Tile = [title: string, value: string, note: string, tone?: string];
 
 function orderOf({ order, leader, groups, replicas, above }: View): Tile {
     switch (order) {
         case "leader":
-            return leader ? ["Leader", leader.id, `ballot ${leader.ballot}`] : ["Leader", "none", "writes wait for a leader", "wrong"];
+            return leader ? ["Leader", leader.id, `ballot ${leader.ballot}`] : ["Leader", "none", "writes need a leader", "wrong"];
         case "groups": {
             const led = groups.filter(Boolean).length;
             return ["Groups", `${led} of ${groups.length}`, "have a leader", led < groups.length ? "wrong" : ""];
         }
         case "owners": {
-            const steals = `${plural(sum(replicas.map(replica => replica.stealsPerMinute)) ?? 0, "steal")} per minute`;
-            return ["Objects owned", count(sum(replicas.map(replica => replica.owns))), above ? `${steals}; ${above.name} ${above.id ?? "none"}` : steals];
+            const steals = `${plural(sum(replicas.map(replica => replica.stealsPerMinute)) ?? 0, "move")} per minute`;
+            return ["Owned keys", count(sum(replicas.map(replica => replica.owns))), above ? `${steals}; ${above.name} ${above.id ?? "none"}` : steals];
         }
         case "equal":
             return ["Leader", "not needed", "any replica accepts requests"];
     }
 }
 
-export function Summary({ view }: { view: View }) {
-    const { replicas, zones, epoch } = view;
+export function Verdict({ view: { state: { verdict } } }: { view: View }) {
+    return <p class="verdict" role="status" data-tone={verdict && tones[verdict.severity]}>
+        {verdict ? <>
+            <b class={tones[verdict.severity]}>{verdict.title}:</b> {verdict.cause}.{" "}
+            <strong>{verdict.advice.split("`").map((part, index) => index % 2 ? <code>{part}</code> : part)}</strong>
+        </> : "Checking the replicas…"}
+    </p>;
+}
+
+export function Summary({ view, samples }: { view: View; samples: Sample[] }) {
+    const { replicas, zones, epoch, state: { quota } } = view;
+    const failed = sum(samples.filter(({ at }) => at > samples.at(-1)!.at - 60).map(sample => sample.failed));
     const running = replicas.filter(replica => replica.state === "running").length;
     const untold = replicas.filter(({ report }) => report && !report.links).length;
     const tiles: Tile[] = [
         ["Running", `${running} of ${replicas.length}`, `in ${plural(zones.length, "zone")}`, running < replicas.length ? "fault" : ""],
         orderOf(view),
         ["Operations", count(view.commandsPerSecond), untold > 0 ? `per second, excluding ${plural(untold, "replica")}` : "per second"],
-        ["Latency", duration(view.medianMs), view.slowMs === undefined ? "median" : `median; 95 % in ${duration(view.slowMs)}`],
-        ["Epoch", epoch ? `${epoch.number}` : none, epoch ? `${plural(epoch.voters.length, "voter")}${epoch.isJoint ? ", joint" : ""}` : "unknown"],
+        ["Failed requests", count(failed), "in the last minute", failed ? "wrong" : ""],
+        ["Latency", duration(view.medianMs), view.slowMs === undefined ? "median" : `median; p95 ${duration(view.slowMs)}`],
+        quota ? ["Storage quota", percent(quota.share), quota.usage, quota.share > 0.95 ? "wrong" : quota.share > 0.8 ? "fault" : ""]
+            : ["Storage quota", none, "unknown"],
+        ["Voters", count(epoch?.voters.length), !epoch ? "unknown" : epoch.isJoint ? "membership is changing" : `membership epoch ${epoch.number}`],
     ];
     return <dl class="tiles">{tiles.map(([title, value, note, tone]) =>
         <div key={title}><dt>{title}</dt><dd class={tone}>{value}</dd><dd class="soft">{note}</dd></div>)}

@@ -3,6 +3,9 @@ import { seriesCount } from "../shared/colours";
 
 export const none = "–";
 
+/** The color of each severity. */
+export const tones = { healthy: "good", warning: "fault", critical: "wrong" } as const;
+
 const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 const brief = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 const twoDigits = new Intl.NumberFormat("en", { maximumSignificantDigits: 2 });

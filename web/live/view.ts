@@ -10,7 +10,7 @@ export interface Replica {
     address: string | null;
     /** Null while it is silent. */
     report: Report | null;
-    /** "running", "crashed", "no answer", "asking" before its first answer, or what else it says. */
+    /** "running", "crashed", "unreachable", "connecting" before its first answer, or what else it says. */
     state: string;
     role?: string;
     leads: boolean;
@@ -31,7 +31,10 @@ export interface Replica {
     lost: number;
     fetched: number;
     commandsPerSecond?: number;
+    failedPerSecond?: number;
     refusedPerSecond?: number;
+    /** Commands that failed since the previous answer. */
+    failed?: number;
     latenciesMs: number[];
 }
 
@@ -67,7 +70,10 @@ export interface View {
     epoch?: { number: number; voters: string[]; takePart?: string[]; isJoint: boolean };
     deployments: number;
     commandsPerSecond?: number;
+    failedPerSecond?: number;
     refusedPerSecond?: number;
+    /** Commands that failed since the previous answer. */
+    failed?: number;
     medianMs?: number;
     slowMs?: number;
 }
@@ -105,7 +111,7 @@ function groupLeaders(replicas: Replica[], role: string): (string | null)[] {
 
 function readReplica(entry: State["replicas"][number], before?: Replica): Replica {
     const report = entry.silent_ms > silenceMs ? null : entry.report;
-    const state = !report ? (entry.silent_ms > silenceMs ? "no answer" : "asking")
+    const state = !report ? (entry.silent_ms > silenceMs ? "unreachable" : "connecting")
         : report.reason.startsWith("crashed") ? "crashed" : report.state;
     const grown = (role: string, name: string) => growth(numberOf(report?.roles[role]?.[name]), numberOf(before?.report?.roles[role]?.[name]));
     const [ballot, catchUp, owns] = [report?.roles.gateway?.ballot, fact(report, "catch_up"), numberOf(fact(report, "owned"))];
@@ -126,13 +132,18 @@ function readReplica(entry: State["replicas"][number], before?: Replica): Replic
     };
 }
 
-function readClients(report: Report | null, before?: Replica): Pick<Replica, "commandsPerSecond" | "refusedPerSecond" | "latenciesMs"> {
+function readClients(report: Report | null, before?: Replica):
+    Pick<Replica, "commandsPerSecond" | "failed" | "failedPerSecond" | "refusedPerSecond" | "latenciesMs"> {
     const [now, then] = [report?.clients, before?.report?.clients];
     if (!report || !before || !now || !then || now.since_ms !== then.since_ms) return { latenciesMs: [] };
     const seconds = (report.at_ms - before.report!.at_ms) / 1000;
-    if (seconds <= 0) return { commandsPerSecond: before.commandsPerSecond, refusedPerSecond: before.refusedPerSecond, latenciesMs: before.latenciesMs };
+    const { commandsPerSecond, failedPerSecond, refusedPerSecond, latenciesMs } = before;
+    if (seconds <= 0) return { commandsPerSecond, failedPerSecond, refusedPerSecond, latenciesMs };
+    const failed = growth(now.failed, then.failed);
     return {
-        commandsPerSecond: (now.answered - then.answered) / seconds,
+        commandsPerSecond: (now.answered - then.answered - failed) / seconds,
+        failed,
+        failedPerSecond: failed / seconds,
         refusedPerSecond: (now.refused - then.refused) / seconds,
         latenciesMs: now.latencies_us.slice(Math.max(0, now.latencies_us.length - (now.timed - then.timed))).map(us => us / 1000),
     };
@@ -170,9 +181,9 @@ function readLink(a: Replica, b: Replica, before?: View): Link {
 function roleOf(replica: Replica, view: View): string | undefined {
     const { report, id } = replica;
     if (replica.state !== "running") return undefined;
-    if (view.epoch && !view.epoch.voters.includes(id)) return "no vote";
+    if (view.epoch && !view.epoch.voters.includes(id)) return "non-voter";
     const led = view.groups.flatMap((leader, group) => leader === id ? [group] : []);
-    return fact(report, "place") ?? {
+    return fact(report, "place")?.replace("left out", "out of sync") ?? {
         leader: view.leader?.id === id ? "leader" : report!.roles.gateway?.leader === id ? "ex-leader" : "follower",
         groups: led.length > 0 ? `leads ${led.join(" ")}` : "follower",
         owners: view.above?.id === id ? view.above.name : undefined,
@@ -213,6 +224,8 @@ export function look(state: State, before?: View): View {
         epoch: newestEpoch(replicas),
         deployments: new Set(replicas.map(({ report }) => report?.roles.epochs?.deployment).filter(id => id && id !== "none")).size,
         commandsPerSecond: sum(replicas.map(replica => replica.commandsPerSecond)),
+        failed: sum(replicas.map(replica => replica.failed)),
+        failedPerSecond: sum(replicas.map(replica => replica.failedPerSecond)),
         refusedPerSecond: sum(replicas.map(replica => replica.refusedPerSecond)),
         medianMs: quantile(replicas, 0.5),
         slowMs: quantile(replicas, 0.95),

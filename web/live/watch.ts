@@ -14,6 +14,8 @@ export interface Sample {
     /** In seconds since 1970. */
     at: number;
     commands?: number;
+    failed?: number;
+    failedPerSecond?: number;
     refused?: number;
     medianMs?: number;
     slowMs?: number;
@@ -86,8 +88,8 @@ export class Watch {
         const kept = this.samples.filter(sample => sample.at > now / 1000 - historySeconds && sample.at < now / 1000);
         const gap = kept.length > 0 && now - this.seenAt > pauseMs ? [{ at: (now + this.seenAt) / 2000 }] : [];
         const owned = new Map(view.zones.map(zone => [zone, sum(view.replicas.map(replica => replica.zone === zone ? replica.owns : undefined))]));
-        const { commandsPerSecond: commands, refusedPerSecond: refused, medianMs, slowMs } = view;
-        this.samples = [...kept, ...gap, { at: now / 1000, commands, refused, medianMs, slowMs, owned }];
+        const { commandsPerSecond: commands, refusedPerSecond: refused, failed, failedPerSecond, medianMs, slowMs } = view;
+        this.samples = [...kept, ...gap, { at: now / 1000, commands, refused, failed, failedPerSecond, medianMs, slowMs, owned }];
         [this.view, this.seenAt, this.failures] = [view, now, 0];
     }
 }

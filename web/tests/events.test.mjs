@@ -10,7 +10,7 @@ const { Events } = await import(`data:text/javascript,${encodeURIComponent(text)
 /** The events, oldest first, of seconds in which replicas differ so from running ones that do nothing. */
 function told(...seconds) {
     const views = [{}, ...seconds].map(second => ({
-        links: [], groups: [],
+        state: {}, links: [], groups: [],
         replicas: ["1.1", "2.1"].map(id => ({ id, state: "running", took: 0, lost: 0, fetched: 0, countsSteals: true, ...second[id] })),
     }));
     const events = new Events();
@@ -20,11 +20,11 @@ function told(...seconds) {
 
 test("a catch-up after a crash is not added to one before it", () => assert.deepEqual(
     told({ "1.1": { fetched: 2 } }, { "1.1": { fetched: 3 } }, { "2.1": { state: "crashed" } }, { "2.1": { fetched: 7 } }),
-    ["1 1.1 caught up on 5 objects", "3 2.1 has crashed", "4 2.1 is running again", "4 2.1 caught up on 7 objects"]));
+    ["1 1.1 caught up on 5 keys", "3 2.1 has crashed", "4 2.1 is running again", "4 2.1 caught up on 7 keys"]));
 
 test("moves and catch-ups side by side are one event each, until one of them pauses", () => {
     const both = { "1.1": { took: 1 }, "2.1": { fetched: 2 } };
 
     assert.deepEqual(told(both, both, {}, { "1.1": { took: 3 } }),
-        ["1 2 objects moved to 1.1", "1 2.1 caught up on 4 objects", "4 3 objects moved to 1.1"]);
+        ["1 2 keys moved to 1.1", "1 2.1 caught up on 4 keys", "4 3 keys moved to 1.1"]);
 });

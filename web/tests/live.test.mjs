@@ -3,7 +3,8 @@ import { after, before, describe, test } from "node:test";
 import { launch, open } from "./browser.mjs";
 import { configure } from "./live-cluster.mjs";
 
-const options = { timeout: 90_000 };
+const options = { timeout: 300_000 };
+const laptop = { viewport: { width: 1366, height: 768 } };
 let browser;
 before(async () => browser = await launch());
 after(() => browser.close());
@@ -11,6 +12,11 @@ after(() => browser.close());
 const button = (page, name) => page.getByRole("button", { name, exact: true });
 const replica = (page, id, says = "") => page.getByRole("button", { name: new RegExp(`^Replica ${id}, ${says}`) });
 const event = (page, text) => page.locator(".events li", { hasText: text }).first().waitFor();
+const verdict = (page, text) => page.locator(".verdict", { hasText: text }).waitFor();
+const tile = (page, title, value) => page.locator(".tiles > div", { hasText: title }).locator("dt + dd", { hasText: value });
+
+/** Saves a screenshot if PAXI_PAGES names a directory. */
+const picture = (page, name) => process.env.PAXI_PAGES && page.screenshot({ path: `${process.env.PAXI_PAGES}/${name}.png`, fullPage: true });
 
 describe("three processes of paxos", options, () => {
     const ids = ["1.1", "1.2", "1.3"];
@@ -18,12 +24,12 @@ describe("three processes of paxos", options, () => {
     let cluster, processes, page, errors, leader, own, other;
 
     before(async () => {
-        cluster = await configure(ids, "algorithm = paxos, admin = on");
+        cluster = await configure(ids, "algorithm = paxos, admin = on, store.quota = 1m");
         processes = Object.fromEntries(await Promise.all(ids.map(async id => [id, await cluster.start(["server", "--id", id])])));
         await fetch(`${cluster.http["1.1"]}/first`, { method: "PUT", body: "write" });
         ({ leader } = await (await fetch(`${cluster.http["1.1"]}/status`)).json());
         [own, other] = ids.filter(id => id !== leader);
-        ({ page, errors } = await open(browser, cluster.http[own]));
+        ({ page, errors } = await open(browser, cluster.http[own], laptop));
         page.on("request", request => request.url().startsWith(cluster.http[own]) || foreign.push(request.url()));
     }, options);
     after(() => cluster.stop());
@@ -40,6 +46,25 @@ describe("three processes of paxos", options, () => {
         assert.equal(await page.locator(".keys pre").textContent(), markup);
         assert.equal(await page.locator(".keys img, .keys script").count(), 0);
         assert.equal(await (await fetch(`${cluster.http[other]}/${encodeURIComponent(markup)}`)).text(), markup);
+    });
+
+    test("a full store shows in the verdict, the quota and the failed requests until a key is deleted", async () => {
+        const write = async key => (await fetch(`${cluster.http[own]}/${key}`, { method: "PUT", body: "x".repeat(900_000) })).text();
+        await verdict(page, "Healthy: 3 of 3 voters");
+        await write("large");
+        await tile(page, "Storage quota", /^[89]\d %$/).waitFor();
+
+        // The page counts only between two polls that are close together, so one failure may be missed.
+        for (let left = 30; ; left--) {
+            assert.match(await write("excess"), /the store is full/);
+            if (await tile(page, "Failed requests", /^[1-9]/).waitFor({ timeout: 2000 }).then(() => true, () => false)) break;
+            assert.ok(left > 0, "the page counts no failed request");
+        }
+
+        await verdict(page, /Store full: .* of 1 MiB.* paxi quota SIZE/);
+        await picture(page, "full");
+        await fetch(`${cluster.http[own]}/large`, { method: "DELETE" });
+        await verdict(page, "Healthy");
     });
 
     test("a click slows a link, and its round trip shows it", async () => {
@@ -67,22 +92,33 @@ describe("three processes of paxos", options, () => {
         await replica(page, leader, "running, leader").waitFor();
         await cluster.kill(processes[leader]);
 
-        await replica(page, leader, "no answer").waitFor();
+        await replica(page, leader, "unreachable").waitFor();
         await replica(page, `(${own}|${other})`, "running, leader").waitFor();
         await event(page, new RegExp(`(${own}|${other}) leads with ballot`));
+        await verdict(page, new RegExp(`No fault tolerance left: 2 of 3 .* missing: ${leader}`));
+        await picture(page, "no-tolerance");
         assert.deepEqual({ errors, foreign }, { errors: [], foreign: [] });
+    });
+
+    test("with two replicas down there is no quorum", async () => {
+        await cluster.kill(processes[other]);
+
+        await verdict(page, /No quorum: 1 of 3 .* Restart/);
+        await picture(page, "no-quorum");
     });
 
     test("nothing is wider than a phone", async () => {
         await page.setViewportSize({ width: 390, height: 800 });
 
         await page.waitForFunction(() => document.documentElement.scrollWidth <= 390);
+        await picture(page, "phone");
     });
 
     test("a page whose own replica dies says so", async () => {
         await cluster.kill(processes[own]);
 
         await page.getByRole("alert").getByText(`Replica ${own}, which serves this page, is not responding`).waitFor();
+        assert.equal(await page.locator(".verdict").count(), 0);
     });
 });
 

@@ -19,6 +19,11 @@ namespace Paxi.Actors.Quotas;
 /// </summary>
 internal sealed class QuotaAdmission : AdmissionFilter
 {
+    /// <summary>In the status while a recently refused write still would not fit. It names the limit.</summary>
+    public const string RefusedBy = "writes_refused_by";
+
+    public const string MaximumSize = "maximum size";
+
     /// <summary>What a command may add beyond its own bytes: the rows of a new key.</summary>
     private const int CommandOverheadBytes = 256;
 
@@ -40,6 +45,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
     private readonly bool _hasTotalOrder;
     private TimeSpan _nextWarning;
     private bool _isRefusing;
+    private (int Cost, TimeSpan At)? _lastRefused;
 
     /// <param name="actor">The gateway's actor context.</param>
     public QuotaAdmission(
@@ -57,7 +63,11 @@ internal sealed class QuotaAdmission : AdmissionFilter
 
     public ClusterQuota Cluster { get; }
 
-    public override IEnumerable<KeyValuePair<string, string>> Status => Cluster.Status;
+    public override IEnumerable<KeyValuePair<string, string>> Status =>
+        _lastRefused is var (cost, at) && Time.MonotonicClock - at < WarningInterval
+        && cost > Math.Min(Cluster.Fullest.FreeBytes, Cluster.RoomBelowLimit)
+            ? Cluster.Status.Append(new(RefusedBy, cost > Cluster.RoomBelowLimit ? MaximumSize : "quota"))
+            : Cluster.Status;
 
     public override void Start() =>
         _gateway.Timers.StartPeriodicTimer(QuotaDue.Instance, QuotaDue.Instance, TimeSpan.Zero, ClusterQuota.Interval);
@@ -143,6 +153,7 @@ internal sealed class QuotaAdmission : AdmissionFilter
                 return new(Route.Pass, body);
             }
 
+            _lastRefused = (cost, Time.MonotonicClock);
             if (growth != Growth.Data)
             {
                 return new(Route.Refuse, lockRefusal ??= StoreRefusals.Body(

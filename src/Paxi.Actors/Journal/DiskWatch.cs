@@ -6,6 +6,9 @@ namespace Paxi.Actors.Journal;
 /// <param name="electionTimeout">A cluster that is configured for slow disks gets a higher limit.</param>
 internal sealed class DiskWatch(ReplicaId self, TimeSpan electionTimeout, ILoggingAdapter log)
 {
+    /// <summary>The start of the description of a stall.</summary>
+    public const string Stalled = "disk stalled";
+
     /// <summary>How often a replica syncs its journal to find out whether the disk still responds.</summary>
     public static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(5);
 
@@ -31,7 +34,7 @@ internal sealed class DiskWatch(ReplicaId self, TimeSpan electionTimeout, ILoggi
         }
 
         var stall = age < _limit ? null
-            : $"disk stalled: a sync of the journal has been running for {(long)age.TotalSeconds} s. Check the disk";
+            : $"{Stalled}: a sync of the journal has been running for {(long)age.TotalSeconds} s. Check the disk";
         var wasStalled = Interlocked.Exchange(ref _wasStalled, stall is not null);
         if (stall is not null && !wasStalled)
         {

@@ -1,6 +1,9 @@
+using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
+using Paxi.Actors.Revisions;
+using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Telemetry;
 
@@ -23,6 +26,7 @@ internal sealed class ClientSampler(ITimeProvider time)
     private TimeSpan _askedAt;
     private TimeSpan _nextAt;
     private long _answered;
+    private long _failed;
     private long _refused;
     private long _timed;
 
@@ -30,7 +34,7 @@ internal sealed class ClientSampler(ITimeProvider time)
     {
         _askedAt = time.HighResMonotonicClock;
         _open.RemoveAll(open => _askedAt - open.Since > s_patience);
-        return new ClientTraffic(_since, _answered, _refused, _timed, [.. _latencies]);
+        return new ClientTraffic(_since, _answered, _refused, _timed, [.. _latencies]) { Failed = _failed };
     }
 
     /// <summary>A client's well-formed block has come.</summary>
@@ -75,11 +79,13 @@ internal sealed class ClientSampler(ITimeProvider time)
 
         try
         {
-            for (var reader = new ResultReader(replies); lowest <= highest && reader.Next();)
+            for (var reader = new ResultReader(replies); reader.Next();)
             {
+                var hasFailed = IsFailure(reader.Status, reader.Body.Span);
+                _failed += hasFailed ? 1 : 0;
                 if (reader.Sequence >= lowest && reader.Sequence <= highest)
                 {
-                    End(replies.Session, reader.Sequence);
+                    End(replies.Session, reader.Sequence, hasFailed);
                 }
             }
         }
@@ -89,12 +95,20 @@ internal sealed class ClientSampler(ITimeProvider time)
         }
     }
 
+    /// <summary>Clients detect a per-object protocol by <see cref="StoreFault.NoOrder"/>, and then continue.</summary>
+    private static bool IsFailure(CommandStatus status, ReadOnlySpan<byte> body) =>
+        status is CommandStatus.Refused or CommandStatus.Disputed
+        || (status == CommandStatus.Invalid
+            && StoreRefusals.Read(Encoding.UTF8.GetString(body), out _)?.Fault != StoreFault.NoOrder);
+
     /// <summary>Of a command that came twice, the first time counts.</summary>
-    private void End(ulong session, long sequence)
+    private void End(ulong session, long sequence, bool hasFailed)
     {
         var first = _open.FindIndex(IsIt);
-        if (first < 0)
+        if (first < 0 || hasFailed)
         {
+            // Failures are fast, so timing them would make an outage look like an improvement.
+            _open.RemoveAll(IsIt);
             return;
         }
 

@@ -32,7 +32,11 @@ public sealed record LinkTraffic(ReplicaId Peer, long Sent, long Dropped, TimeSp
 /// <param name="Refused">Requests, of one command or many.</param>
 /// <param name="Timed">How many of the commands were timed: at most one in 10 ms.</param>
 /// <param name="Latencies">Of the last 128 of those, from arrival to answer; the oldest first.</param>
-public sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, long Timed, ImmutableArray<TimeSpan> Latencies);
+public sealed record ClientTraffic(TimeSpan Since, long Answered, long Refused, long Timed, ImmutableArray<TimeSpan> Latencies)
+{
+    /// <summary>The commands among <see cref="Answered"/> that got an error. They are not timed.</summary>
+    internal long Failed { get; init; }
+}
 
 /// <summary>
 /// To a replica's links, from its own process: a message that is no role's is lost or delayed as an envelope for that peer would

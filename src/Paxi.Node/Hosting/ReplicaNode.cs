@@ -395,7 +395,8 @@ internal sealed class ReplicaNode : IAsyncDisposable
         var frozen = new FrozenStore(system, local, () => _usage.Stores);
         _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
         _rest.Page = Live.PageEndpoint.Start(
-            system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? []);
+            system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? [],
+            settings.Section);
         _etcd = _self.Etcd is null ? null : new Backend(
             client, local, access, _deployment, () => _roster.Now, _position)
         {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
+using Akka.Configuration;
 using Microsoft.AspNetCore.Http;
 using Paxi.Actors;
 using Paxi.Actors.Replicas;
@@ -36,11 +37,12 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
     /// <param name="regions">The name of each zone's region, from zone 1 on; empty for none.</param>
     public static PageEndpoint Start(
         ActorSystem system, ReplicaHandle replica, ReplicaAccess access, Func<ClusterInfo> roster, SendCommand local,
-        IReadOnlyList<string> regions)
+        IReadOnlyList<string> regions, Config settings)
     {
         var paths = new ReplicaPaths(system);
         system.ActorOf(ReporterActor.Props(replica, roster, paths, access.Admin), ReporterActor.Name);
-        var survey = system.ActorOf(SurveyActor.Props(access, roster, paths, regions), SurveyActor.Name);
+        var health = new HealthSummary(access, settings);
+        var survey = system.ActorOf(SurveyActor.Props(access, roster, paths, regions, health), SurveyActor.Name);
         return new PageEndpoint(survey, FaultsOfAsync);
 
         async Task<AdminEndpoint?> FaultsOfAsync(ReplicaId id)

@@ -87,6 +87,7 @@ internal static class Report
         json.WriteStartObject("clients");
         json.WriteNumber("since_ms", (long)clients.Since.TotalMilliseconds);
         json.WriteNumber("answered", clients.Answered);
+        json.WriteNumber("failed", clients.Failed);
         json.WriteNumber("refused", clients.Refused);
         json.WriteNumber("timed", clients.Timed);
         json.WriteStartArray("latencies_us");

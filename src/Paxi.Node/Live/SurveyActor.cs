@@ -15,8 +15,8 @@ namespace Paxi.Node.Live;
 /// briefly, and not for those that are silent; what comes late is in the next answer, with its age.
 /// </summary>
 internal sealed class SurveyActor(
-    ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions)
-    : UntypedActor, IWithTimers
+    ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions,
+    HealthSummary health) : UntypedActor, IWithTimers
 {
     /// <summary>Its name under <c>/user</c>.</summary>
     public const string Name = "survey";
@@ -29,6 +29,9 @@ internal sealed class SurveyActor(
     /// <summary>Who has not reported for so long may be of 0.1.0, or a guest of an application, and is asked for its status too.</summary>
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(1.5);
 
+    /// <summary>After this silence, a replica counts as down. <c>web/live/view.ts</c> has the same limit.</summary>
+    private static readonly TimeSpan DownAfter = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<ReplicaId, Heard> _heard = [];
     private readonly HashSet<ReplicaId> _awaited = [];
     private IActorRef? _viewer;
@@ -39,8 +42,9 @@ internal sealed class SurveyActor(
     private static TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
     public static Props Props(
-        ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions) =>
-        Akka.Actor.Props.Create(() => new SurveyActor(access, roster, paths, regions));
+        ReplicaAccess access, Func<ClusterInfo> roster, ReplicaPaths paths, IReadOnlyList<string> regions,
+        HealthSummary health) =>
+        Akka.Actor.Props.Create(() => new SurveyActor(access, roster, paths, regions, health));
 
     protected override void OnReceive(object message)
     {
@@ -111,6 +115,7 @@ internal sealed class SurveyActor(
     {
         Timers.Cancel(Due.Instance);
         _awaited.Clear();
+        var now = Now;
         var bytes = new ArrayBufferWriter<byte>(1024 + _heard.Values.Sum(static heard => 256 + (heard.Report?.Length ?? 0)));
         using (var json = new Utf8JsonWriter(bytes))
         {
@@ -119,6 +124,7 @@ internal sealed class SurveyActor(
             json.WriteString("algorithm", access.Algorithm);
             json.WriteBoolean("leaderless", ClusterOrder.IsLeaderless(access.Algorithm));
             json.WriteBoolean("faults", access.Admin);
+            WriteHealth(json, now);
             json.WriteStartArray("regions");
             foreach (var region in regions)
             {
@@ -132,7 +138,7 @@ internal sealed class SurveyActor(
                 json.WriteStartObject();
                 json.WriteString("id", id.ToString());
                 json.WriteString("http_address", heard.Place!.Rest?.GetLeftPart(UriPartial.Authority));
-                json.WriteNumber("silent_ms", (long)(Now - heard.At).TotalMilliseconds);
+                json.WriteNumber("silent_ms", (long)(now - heard.At).TotalMilliseconds);
                 json.WritePropertyName("report");
                 json.WriteRawValue(heard.Report ?? "null", skipInputValidation: true);
                 json.WriteEndObject();
@@ -144,6 +150,18 @@ internal sealed class SurveyActor(
 
         _viewer?.Tell(new Seen(bytes.WrittenMemory));
         _viewer = null;
+    }
+
+    /// <summary>There is no verdict until every replica has had time for its first report.</summary>
+    private void WriteHealth(Utf8JsonWriter json, TimeSpan now)
+    {
+        if (_heard.Values.All(heard => heard.Report is not null || IsDown(heard)))
+        {
+            health.Write(json, [.. _heard.Values.OrderBy(static heard => heard.Place!.Id)
+                .Select(heard => (heard.Place!, IsDown(heard) ? null : heard.Report))]);
+        }
+
+        bool IsDown(Heard heard) => now - heard.At > DownAfter;
     }
 
     /// <summary>One peer's nonsense must not spoil the answer for all.</summary>

@@ -43,6 +43,32 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task The_verdict_names_the_most_serious_problem()
+    {
+        var (stalled, full) = (new Recorded { Reason = "disk stalled: 6 s" }, new Recorded { IsFull = true });
+        var (chain, dynamo) = (new Recorded { Algorithm = "chain", InSync = "1.1 1.2" },
+            new Recorded { Algorithm = "dynamo", Voters = $"{Three} 1.4" });
+        (Recorded?[] Replicas, string Verdict)[] cases =
+        [
+            ([new(), new(), null], "No fault tolerance left: .* A failure of 1.1 or 1.2 .* Restart"),
+            ([chain, chain, null], "No fault tolerance left: "),
+            ([dynamo, dynamo, dynamo], "Degraded: .* missing: 1.4. Restart"),
+            ([new(), new(), new() { IsDiverged = true }], "left: .* Run `paxi status --id 1.3`"),
+            ([new(), new(), stalled], "Disk stalled: .* Check the stalled disk of 1.3"),
+            ([full, new(), null], "Store full: 1.1 uses 99 bytes of 100 bytes"),
+            ([full, null, stalled], "No quorum: .* Check the stalled disk of 1.3"),
+            ([new() { Ballot = "" }, new() { Ballot = "" }, null], "No leader: "),
+        ];
+        foreach (var (replicas, verdict) in cases)
+        {
+            Answer(replicas);
+            var words = (await RunAsync("status --check")).Out
+                .Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+            Assert.Matches(verdict, string.Join(' ', words));
+        }
+    }
+
+    [Fact]
     public async Task Only_the_check_fails_without_a_quorum()
     {
         Answer(new(), null, null);
@@ -166,6 +192,10 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string? InSync { get; init; }
 
+        public string Ballot { get; init; } = "1.1.1";
+
+        public bool IsFull { get; init; }
+
         public bool IsJoint { get; init; }
 
         public bool IsDiverged { get; init; }
@@ -173,8 +203,9 @@ public sealed class QuorumCheckTests : CommandLineSpec
         public string ToJson(string id) => $$"""
             {
               "id": "{{id}}", "algorithm": "{{Algorithm}}", "state": "{{State}}", "reason": "{{Reason}}",
-              "members": [],
+              "members": [], "leader": "1.1", "ballot": "{{Ballot}}",
               "roles": {
+                "gateway": { {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99" },
                 "links": { {{(IsDiverged ? "\"diverged\": \"yes\"" : "")}} },
                 "epochs": {
                   {{(InSync is null ? "" : $"\"take_part\": \"{InSync}\",")}}

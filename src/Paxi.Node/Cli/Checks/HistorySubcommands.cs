@@ -5,6 +5,7 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Node.Common;
+using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
 

@@ -1,4 +1,5 @@
 using Paxi.Actors.Quotas;
+using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
@@ -37,7 +38,7 @@ internal static class QuotaSubcommand
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var wanted = ReadSize(parsed.GetValue(size), parsed.GetValue(unit));
-            var status = await ClusterStatus.ReadAsync(cluster, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
             return wanted is { } bytes
                 ? await ChangeAsync(context, cluster, status, bytes, parsed.GetValue(json), cancellation)
                 : Print(context, status, parsed.GetValue(json));
@@ -81,7 +82,7 @@ internal static class QuotaSubcommand
             for (var poll = 0; poll < MaxPolls; poll++)
             {
                 await Task.Delay(PollInterval, cancellation);
-                status = await ClusterStatus.ReadAsync(cluster, cancellation);
+                status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
                 if (HoldsForMajority(status, replica => replica.Version >= version && replica.Set == bytes))
                 {
                     WarnAboveDefault(context, status);

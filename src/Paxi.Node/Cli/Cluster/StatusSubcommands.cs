@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
+using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
@@ -41,7 +42,7 @@ internal static class StatusSubcommands
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var only = parsed.GetValue(id);
-            var all = await ClusterStatus.ReadAsync(cluster, cancellation);
+            var all = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
             var quorum = parsed.GetValue(check) ? QuorumCheck.Of(all, cluster.Settings.Section) : null;
             var status = all;
             if (only is { } one)
@@ -72,6 +73,11 @@ internal static class StatusSubcommands
                 return status.Answering > 0 ? ExitStatus.Good : ExitStatus.Failed;
             }
 
+            if (!parsed.GetValue(json) && ClusterVerdict.Of(all, quorum) is { Severity: not Severity.Healthy } verdict)
+            {
+                context.Out.WriteLine($"\n{Styled.Wrap(context, verdict.Line)}");
+            }
+
             if (quorum.HasQuorum != true)
             {
                 context.Error.WriteLine($"{context.NameOf(verb.Name)}: {quorum.Summary}");
@@ -87,7 +93,12 @@ internal static class StatusSubcommands
                 return ExitStatus.Failed;
             }
 
-            return quorum.Status;
+            return quorum.HasQuorum switch
+            {
+                true => ExitStatus.Good,
+                false => ExitStatus.Failed,
+                null => ExitStatus.Undecided,
+            };
         });
         return verb;
     }
@@ -112,7 +123,7 @@ internal static class StatusSubcommands
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var name = parsed.GetRequiredValue(key);
-            var status = await ClusterStatus.ReadAsync(cluster, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
             var (owner, ballot) = (status.Leader, status.Ballot?.ToString());
             if (owner is null && status.Answering > 0)
             {

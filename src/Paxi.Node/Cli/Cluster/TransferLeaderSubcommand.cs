@@ -1,4 +1,5 @@
 using Paxi.Actors;
+using Paxi.Node.Diagnosis;
 using Paxi.Node.Rest;
 
 namespace Paxi.Node.Cli;
@@ -30,7 +31,7 @@ internal static class TransferLeaderSubcommand
         verb.RunsOnCluster(context, config, async (parsed, cluster, cancellation) =>
         {
             var target = parsed.GetRequiredValue(id);
-            var status = await ClusterStatus.ReadAsync(cluster, cancellation);
+            var status = await ClusterStatus.ReadAsync(cluster.Settings, cluster.Rest, cancellation);
             if (status.Answering == 0)
             {
                 return Fail(context, ExitStatus.Failed, "no replica answers");

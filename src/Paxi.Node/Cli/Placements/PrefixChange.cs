@@ -1,4 +1,5 @@
 using Paxi.Actors.Epochs;
+using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli.Placements;
 

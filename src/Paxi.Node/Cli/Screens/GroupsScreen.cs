@@ -1,21 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
-using Paxi.Node.Rest;
+using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
 
 /// <summary>The output of <c>status</c> if keys are in groups that each have their own leader.</summary>
 internal static class GroupsScreen
 {
-    private const string Role = "groups";
-
-    /// <summary>For example <c>leads 0 3</c> or <c>follower</c>; null if there are no groups.</summary>
-    public static string? RoleOf(NodeStatus status) =>
-        status.Roles.GetValueOrDefault(Role)?.GetValueOrDefault("leads") is { } led
-            ? led.Length == 0 ? "follower" : $"leads {ValueText.Escape(led)}"
-            : null;
-
     /// <summary>How many groups there are and which lack a leader; null where there are none.</summary>
     public static string? Headline(CliContext context, ClusterStatus status)
     {
@@ -48,7 +40,7 @@ internal static class GroupsScreen
     /// <summary>
     /// The leader of each group, by the highest ballot that any replica reports; null if none reports one.
     /// </summary>
-    public static IReadOnlyList<string?> Leaders(ClusterStatus status, string role = Role)
+    public static IReadOnlyList<string?> Leaders(ClusterStatus status, string role = ReplicaLine.GroupsRole)
     {
         var best = new SortedDictionary<int, (string? Leader, Ballot Ballot)>();
         foreach (var replica in status.Replicas)

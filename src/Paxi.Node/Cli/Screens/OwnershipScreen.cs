@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Paxi.Node.Diagnosis;
 
 namespace Paxi.Node.Cli;
 

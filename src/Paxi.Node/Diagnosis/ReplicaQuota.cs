@@ -4,7 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Diagnosis;
 
 /// <summary>What a replica reports about its quota. Sizes are in bytes.</summary>
 /// <param name="Default">The quota that its memory or its configuration gives.</param>
@@ -19,8 +19,9 @@ internal sealed record ReplicaQuota(ReplicaId Id, long Used, long Quota, long De
 
     public string Percent => string.Create(CultureInfo.InvariantCulture, $"{100 * Used / Quota} %");
 
-    public string Summary =>
-        $"store: {StoreQuota.Format(Used)} of {StoreQuota.Format(Quota)} used ({Percent}) on {Id}, the fullest replica";
+    public string Usage => $"{StoreQuota.Format(Used)} of {StoreQuota.Format(Quota)}";
+
+    public string Summary => $"store: {Usage} used ({Percent}) on {Id}, the fullest replica";
 
     /// <summary>Null if the replica does not answer, does not run, or is of a release without a quota.</summary>
     public static ReplicaQuota? Of(ReplicaLine replica)

@@ -4,9 +4,10 @@ using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Cli;
 using Paxi.Node.Rest;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Diagnosis;
 
 /// <summary>A replica as <c>status</c> shows it.</summary>
 /// <param name="Status">The status that it reports; null if it does not answer.</param>
@@ -20,6 +21,8 @@ namespace Paxi.Node.Cli;
 internal sealed record ReplicaLine(
     ReplicaAddress Replica, NodeStatus? Status, string? Problem, long? Executed, long? Lag, string Cluster)
 {
+    public const string GroupsRole = "groups";
+
     public ReplicaId Id => Replica.Id;
 
     /// <summary>
@@ -31,7 +34,7 @@ internal sealed record ReplicaLine(
         null => null,
         _ when !HasVote => Of("synced") == "yes" ? "caught up" : "joining",
         _ when Place is { } place => ValueText.Escape(place),
-        { Leader: null } => GroupsScreen.RoleOf(Status),
+        { Leader: null } => RoleInGroups,
         { Leader: var leader } when leader == Status.Id => "leader",
         _ => "follower",
     };
@@ -42,6 +45,11 @@ internal sealed record ReplicaLine(
     private string? Place =>
         Status?.Roles.Values.Select(static role => role.GetValueOrDefault("place"))
             .FirstOrDefault(static place => place is not null);
+
+    /// <summary>For example <c>leads 0 3</c> or <c>follower</c>; null if there are no groups.</summary>
+    private string? RoleInGroups => Status?.Roles.GetValueOrDefault(GroupsRole)?.GetValueOrDefault("leads") is { } led
+        ? led.Length == 0 ? "follower" : $"leads {ValueText.Escape(led)}"
+        : null;
 
     /// <summary>The newest epoch that it knows; null if it reports none.</summary>
     public long? Epoch =>
@@ -91,6 +99,9 @@ internal sealed record ClusterStatus(
     private static readonly JsonSerializerOptions Json =
         new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
+    /// <summary>Whether the replicas without a REST address were asked too.</summary>
+    public bool AskedAll { get; init; }
+
     /// <summary>The replica that knows the newest epoch; null if none reports an epoch.</summary>
     public ReplicaLine? NewestEpoch =>
         Replicas.Where(replica => replica.Epoch is not null).MaxBy(replica => replica.Epoch);
@@ -113,10 +124,10 @@ internal sealed record ClusterStatus(
         && (replica.Deployment is null || replica.Deployment == newest.Deployment)
         && !newest.Voters.Contains(replica.Id.ToString());
 
-    public static async Task<ClusterStatus> ReadAsync(IClusterAccess cluster, CancellationToken cancellation)
+    public static async Task<ClusterStatus> ReadAsync(
+        PaxiSettings settings, ReplicaApi rest, CancellationToken cancellation)
     {
-        var settings = cluster.Settings;
-        var answers = await cluster.Rest.GetAllAsync(settings.Replicas, static _ => "/status", cancellation);
+        var answers = await rest.GetAllAsync(settings.Replicas, static _ => "/status", cancellation);
         return Combine(settings.Algorithm, settings.Replicas, answers);
     }
 
@@ -128,9 +139,13 @@ internal sealed record ClusterStatus(
     /// <param name="replicas">The replicas of the configuration.</param>
     /// <param name="answers">Their answers to <c>/status</c>, in the same order.</param>
     public static ClusterStatus Combine(
-        string algorithm, ImmutableArray<ReplicaAddress> replicas, ImmutableArray<RestAnswer> answers)
+        string algorithm, ImmutableArray<ReplicaAddress> replicas, ImmutableArray<RestAnswer> answers) =>
+        Of(algorithm, replicas, [.. answers.Select(Read)]);
+
+    public static ClusterStatus Of(
+        string algorithm, ImmutableArray<ReplicaAddress> replicas,
+        ImmutableArray<(NodeStatus? Status, string? Problem)> statuses)
     {
-        var statuses = answers.Select(Read).ToImmutableArray();
         var (leader, ballot) = FindLeader(statuses.Select(read => read.Status));
         var witness = statuses.FirstOrDefault(read => read.Status?.Id == leader).Status
             ?? statuses.FirstOrDefault(read => read.Status is not null).Status;

@@ -3,23 +3,26 @@ using Akka.Configuration;
 using Paxi.Actors;
 using Paxi.Actors.Quorums;
 using Paxi.Actors.Replicas;
+using Paxi.Node.Cli;
 
-namespace Paxi.Node.Cli;
+namespace Paxi.Node.Diagnosis;
 
 /// <summary>The result of <c>status --check</c>.</summary>
 /// <param name="HasQuorum">Null if the answers of the replicas do not determine it.</param>
-/// <param name="Summary">One line for the user.</param>
-internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
+internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
 {
     /// <summary>The prefixes of the rules that lack a quorum. That of the default rule is empty.</summary>
     public IReadOnlyList<string> Prefixes { get; init; } = [];
 
-    public int Status => HasQuorum switch
-    {
-        true => ExitStatus.Good,
-        false => ExitStatus.Failed,
-        null => ExitStatus.Undecided,
-    };
+    /// <summary>If there is a quorum, the voters that do not count towards it.</summary>
+    public IReadOnlyList<ReplicaId> Missing { get; init; } = [];
+
+    /// <summary>If there is a quorum, the voters of which it cannot lose any.</summary>
+    public IReadOnlyList<ReplicaId> Critical { get; init; } = [];
+
+    /// <summary>One line for the user.</summary>
+    public string Summary =>
+        $"{HasQuorum switch { true => "quorum", false => "no quorum", null => "quorum unknown" }}: {Reason}";
 
     /// <summary>How messages refer to the keys of a rule.</summary>
     public static string NameOf(string prefix) =>
@@ -30,7 +33,7 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
     {
         if (status.NewestEpoch is not { } newest)
         {
-            return new(false, "no quorum: no running replica answers");
+            return new(false, "no running replica answers");
         }
 
         if (status.Replicas.Select(static replica => replica.Deployment).OfType<string>().Distinct().Count() > 1)
@@ -74,15 +77,25 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
         if (quorum is not null)
         {
             // The status of a replica lists only the new voters of a joint epoch.
-            return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, $"quorum: {count}");
+            return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
+            {
+                Missing = [.. voters.Except(quorum)],
+                Critical = [.. voters.Where(voter => quorum.Contains(voter) && !SurvivesLossOf(voter))],
+            };
         }
 
-        var asked = status.Replicas.Where(static line => line.Replica.Rest is not null).Select(static line => line.Id);
+        var asked = status.Replicas.Where(line => status.AskedAll || line.Replica.Rest is not null)
+            .Select(static line => line.Id);
         var unasked = voters.Except(asked).ToArray();
         return unasked.Length > 0 && IsEnough([.. available, .. unasked])
             ? Unknown($"the configuration has no http-address for {string.Join(", ", unasked)}")
             : rules.Length > 1 ? Lacking(rules, views, count)
-            : new(false, $"no quorum: {count}");
+            : new(false, count);
+
+        // A majority removes a failed replica from the in-sync replica set.
+        bool SurvivesLossOf(ReplicaId voter) => inSync.IsEmpty
+            ? IsEnough([.. available.Where(other => other != voter)])
+            : 2 * (available.Count - 1) > voters.Length && inSync.Any(other => other != voter);
 
         // A majority of all voters maintains the in-sync replica set, and the protocol runs on that set.
         bool IsEnough(HashSet<ReplicaId> replicas) =>
@@ -100,13 +113,13 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Summary)
         var affected = prefixes.Length == 0
             ? "every prefix has a quorum, but not on the same side of the partition"
             : $"affected: {string.Join(", ", prefixes.Select(NameOf))}";
-        return new(false, $"no quorum: {count}; {affected}") { Prefixes = prefixes };
+        return new(false, $"{count}; {affected}") { Prefixes = prefixes };
     }
 
     private static bool Hears(ReplicaLine replica, ReplicaLine peer) =>
         replica.Heard.IsEmpty || Ids(replica.Heard).Contains(peer.Id);
 
-    private static QuorumCheck Unknown(string reason) => new(null, $"quorum unknown: {reason}");
+    private static QuorumCheck Unknown(string reason) => new(null, reason);
 
     private static ImmutableArray<ReplicaId> Ids(ImmutableArray<string> words) =>
         [.. words.SelectMany(static word => ReplicaId.TryParse(word, out var id) ? new[] { id } : [])];

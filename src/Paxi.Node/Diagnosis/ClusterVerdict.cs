@@ -1,0 +1,77 @@
+using Paxi.Actors.Journal;
+using Paxi.Actors.Quotas;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Cli;
+
+namespace Paxi.Node.Diagnosis;
+
+internal enum Severity
+{
+    Healthy,
+
+    /// <summary>The cluster needs attention, but is not known to refuse requests.</summary>
+    Warning,
+
+    /// <summary>Requests fail.</summary>
+    Critical,
+}
+
+/// <summary>The most serious problem of a cluster, for <c>status --check</c> and the live page.</summary>
+/// <param name="Advice">The next step; empty if there is nothing to do.</param>
+internal sealed record ClusterVerdict(Severity Severity, string Title, string Cause, string Advice)
+{
+    private const string Restart = "Restart or reconnect the missing voters.";
+
+    public string Line => $"{Title}: {Cause}. {Advice}".TrimEnd();
+
+    public static ClusterVerdict Of(ClusterStatus status, QuorumCheck quorum)
+    {
+        var stalled = string.Join(", ", status.Replicas
+            .Where(static line => line.Status?.Reason?.StartsWith(DiskWatch.Stalled, StringComparison.Ordinal) == true)
+            .Select(static line => line.Id));
+        var repair = stalled.Length > 0 ? $"Check the stalled disk of {stalled}." : RepairOf(status);
+        if (quorum.HasQuorum == false)
+        {
+            return new(Severity.Critical, "No quorum", quorum.Reason, repair);
+        }
+
+        var cause = quorum.Critical.Count == 0 ? quorum.Reason
+            : $"{quorum.Reason}. A failure of {ValueText.OneOf([.. quorum.Critical.Select(static id => $"{id}")])} "
+                + "would lose the quorum";
+        return OfFullStore(status) ?? quorum switch
+        {
+            _ when stalled.Length > 0 => new(Severity.Warning, "Disk stalled", cause, repair),
+            { HasQuorum: null } => new(Severity.Warning, "Quorum unknown", cause, "Check the state of each replica."),
+            _ when status.Leader is null && KnownProtocols.Named(status.Algorithm) is { NeedsLeader: true } =>
+                new(Severity.Warning, "No leader", cause, "If the election does not end, check the replicas' logs."),
+            { Missing.Count: 0 } => new(Severity.Healthy, "Healthy", cause, ""),
+            { Critical.Count: 0 } => new(Severity.Warning, "Degraded", cause, repair),
+            _ => new(Severity.Warning, "No fault tolerance left", cause, repair),
+        };
+    }
+
+    /// <summary>A restart does not help a replica that has diverged or lost its journal.</summary>
+    private static string RepairOf(ClusterStatus status) =>
+        status.Replicas.FirstOrDefault(line => line is { Status: not null, IsIntact: false } && !status.LacksVote(line))
+            is { } faulty ? $"Run `paxi status --id {faulty.Id}` for the reason." : Restart;
+
+    private static ClusterVerdict? OfFullStore(ClusterStatus status)
+    {
+        if (Reported(QuotaAdmission.RefusedBy).Contains(QuotaAdmission.MaximumSize))
+        {
+            return new(Severity.Critical, "Store full",
+                "writes fail because the store has reached its maximum size", "Delete keys.");
+        }
+
+        return (Reported("quota_full").Any() || Reported(QuotaAdmission.RefusedBy).Any())
+            && ReplicaQuota.Fullest(status) is { } fullest
+            ? new(Severity.Critical, "Store full",
+                $"{fullest.Id} uses {fullest.Usage}, and writes that do not fit fail",
+                "Delete keys, or raise the quota with `paxi quota SIZE`.")
+            : null;
+
+        IEnumerable<string> Reported(string name) => status.Replicas
+            .Select(line => line.Status?.Roles.GetValueOrDefault(KernelRoles.Gateway)?.GetValueOrDefault(name))
+            .OfType<string>();
+    }
+}

@@ -1,0 +1,64 @@
+using System.Text.Json;
+using Akka.Configuration;
+using Paxi.Actors.Configuration;
+using Paxi.Actors.Replicas;
+using Paxi.Node.Diagnosis;
+using Paxi.Node.Rest;
+
+namespace Paxi.Node.Live;
+
+/// <summary>Writes the verdict and the quota usage of <c>/_paxi/state</c>.</summary>
+/// <param name="settings">The section <c>paxi</c>.</param>
+internal sealed class HealthSummary(ReplicaAccess access, Config settings)
+{
+    /// <param name="reports">The <see cref="Report"/> of each replica; null if it does not respond.</param>
+    public void Write(Utf8JsonWriter json, IReadOnlyList<(ReplicaAddress Replica, string? Report)> reports)
+    {
+        var status = ClusterStatus.Of(
+            access.Algorithm,
+            [.. reports.Select(static one => one.Replica)],
+            [.. reports.Select(one => (Read(one.Replica, one.Report), (string?)null))]);
+        var verdict = ClusterVerdict.Of(status, QuorumCheck.Of(status with { AskedAll = true }, settings));
+        json.WriteStartObject("verdict");
+        json.WriteString("severity", verdict.Severity.ToString().ToLowerInvariant());
+        json.WriteString("title", verdict.Title);
+        json.WriteString("cause", verdict.Cause);
+        json.WriteString("advice", verdict.Advice);
+        json.WriteEndObject();
+        if (ReplicaQuota.Fullest(status) is { } fullest)
+        {
+            json.WriteStartObject("quota");
+            json.WriteNumber("share", (double)fullest.Used / fullest.Quota);
+            json.WriteString("usage", fullest.Usage);
+            json.WriteEndObject();
+        }
+    }
+
+    private NodeStatus? Read(ReplicaAddress replica, string? report)
+    {
+        try
+        {
+            if (JsonSerializer.Deserialize<NodeStatus>(report ?? "null", JsonSerializerOptions.Web)
+                is not { Roles: { } roles } status || roles.Values.Any(static role => role is null))
+            {
+                return null;
+            }
+
+            // A report has only the state, the reason and the roles.
+            var gateway = roles.GetValueOrDefault(KernelRoles.Gateway);
+            return status with
+            {
+                Id = replica.Id.ToString(),
+                Algorithm = access.Algorithm,
+                Leader = gateway?.GetValueOrDefault("leader") is { } leader and not "none" ? leader : null,
+                Ballot = gateway?.GetValueOrDefault("ballot"),
+                Members = [],
+                Placement = access.Epoch()?.Placement is { } placement ? PlacementDocument.Of(placement) : null,
+            };
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
+    }
+}
