@@ -1,5 +1,4 @@
 using Paxi.Actors.Replicas;
-using Paxi.Actors.Revisions;
 using Paxi.Actors.Store;
 using Paxi.Core.Commands;
 

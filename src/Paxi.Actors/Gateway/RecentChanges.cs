@@ -1,4 +1,3 @@
-using Paxi.Actors.Revisions;
 using Paxi.Core.Commands;
 
 namespace Paxi.Actors.StoreGates;

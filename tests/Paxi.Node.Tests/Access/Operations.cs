@@ -100,6 +100,8 @@ internal static class Operations
         (Route.Key, "GET /a0", "read:every"),
         (Route.Key, "PUT /a/k v", "write:a"),
         (Route.Key, "PUT /a/k?ttl=3600 v", "write:a"),
+        (Route.Key, "PUT /b/k if-absent", B),
+        (Route.Key, "PUT /b/k?ttl=3600 if-absent", B),
         (Route.Key, "POST /b/k v", "write:b"),
         (Route.Key, "DELETE /a/k", "write:a"),
         (Route.Json, """POST / {"Key":"a/k"}""", "read:a"),

@@ -27,6 +27,7 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
         .SelectMany(static service => service.Methods).ToDictionary(static method => method.Name);
 
     [Fact]
+    [Trait("Category", "quick")]
     public void The_tables_have_every_command_route_and_method()
     {
         Assert.Empty(typeof(Command).Assembly.GetTypes()
@@ -95,6 +96,7 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
 
     [Theory]
     [InlineData("tenant", "PUT /a/k v", "secret")]
+    [InlineData("sender", "PUT /b/k?ttl=3600 v", "")]
     [InlineData("feeder", "PUT /a/k v", "")]
     [InlineData("sender", "DELETE /a/k", "secret")]
     [InlineData("sender", "DELETE /b/k", "")]
@@ -176,6 +178,11 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
     {
         using var request = new HttpRequestMessage(new HttpMethod(method), address);
         request.Content = body is null ? null : new StringContent(body);
+        if (body == "if-absent")
+        {
+            request.Headers.Add("If-None-Match", "*");
+        }
+
         request.Headers.Authorization = user.Length == 0 ? null : new("Bearer", user);
         return await store.Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
