@@ -239,7 +239,8 @@ public sealed class PaxiCache : IDistributedCache
     }
 
     private async Task<long> GrantAsync(TimeSpan timeToLive, CancellationToken token) =>
-        (await SendAsync<LeaseResult>(new GrantLease(timeToLive), token).ConfigureAwait(false)).Id;
+        (await SendAsync<LeaseResult>(new GrantLease(timeToLive) { Id = LeaseRenewer.NewId() }, token)
+            .ConfigureAwait(false)).Id;
 
     /// <summary>
     /// Of a lease without keys, whatever comes of it: it ends by itself too. It is sent also for a caller that no longer waits,

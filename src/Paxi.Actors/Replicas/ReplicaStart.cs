@@ -160,7 +160,8 @@ public sealed record ReplicaHandle(IActorRef Replica, IActorRef Links)
     /// <summary>With actors that <paramref name="actorOf"/> starts, by their names.</summary>
     internal static ReplicaHandle Start(ActorSystem system, ReplicaStart start, Func<Props, string, IActorRef> actorOf)
     {
-        Security.RemoteAccess.Attach(system, start.StateMachine, start.Protocol.Promises.OneLog);
+        Security.RemoteAccess.Attach(
+            system, start.StateMachine, start.Protocol.Promises.OneLog, !start.Protocol.Promises.TakesCopies);
         WireExtension.Attach(system, start.Registry);
         var random = new SeededRandom(start.Seed);
         var links = actorOf(

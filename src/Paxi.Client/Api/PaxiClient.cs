@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting.Logging;
@@ -10,6 +9,7 @@ using Paxi.Actors.Configuration;
 using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.StateMachines;
+using Paxi.Client.Api;
 using Paxi.Client.Members;
 using Paxi.Client.Sessions;
 using ConfigurationException = Paxi.Actors.Configuration.ConfigurationException;
@@ -225,7 +225,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
             return Task.FromResult(Replies.Failed(Replies.CancelledUnsent));
         }
 
-        if (ExpiringWrite.Of(command, Random.Shared) is { } write)
+        if (ExpiringWrite.Of(command, SecureRandom.Instance) is { } write)
         {
             return SendStepsAsync(write, span, cancellation);
         }
@@ -260,11 +260,8 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
         ActorSystem system, ClientSettings settings, IClientTransport transport, string name) =>
         system.ActorOf(ActorProps(settings, transport), name);
 
-    private static Props ActorProps(ClientSettings settings, IClientTransport transport)
-    {
-        var random = new SeededRandom(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));
-        return ClientActor.Props(settings, transport, random).WithDispatcher(Dispatchers.Client);
-    }
+    private static Props ActorProps(ClientSettings settings, IClientTransport transport) =>
+        ClientActor.Props(settings, transport, SecureRandom.Instance).WithDispatcher(Dispatchers.Client);
 
     private async Task<Reply> SendStepsAsync(ExpiringWrite write, Activity? span, CancellationToken cancellation)
     {

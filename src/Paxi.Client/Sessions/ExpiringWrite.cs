@@ -19,7 +19,7 @@ internal sealed class ExpiringWrite
     private ExpiringWrite(StoreOperation write, TimeSpan timeToLive, long random)
     {
         (_write, _timeToLive, _keyLease) = (write, timeToLive, KeyLeases.NewId(timeToLive, random));
-        _step = new Granting(new GrantLease(timeToLive));
+        _step = new Granting(new GrantLease(timeToLive) { Id = random });
     }
 
     /// <summary>The command to send now. Pass its reply to <see cref="OnReply"/>.</summary>

@@ -111,7 +111,7 @@ internal sealed class LeaseRenewer(StoreClient store)
 
     /// <summary>
     /// The client chooses lease IDs, because a store that was restored from a backup would reuse its own, and two
-    /// holders would then renew one lease.
+    /// holders would then renew one lease. Another user could also predict the store's IDs.
     /// </summary>
     public static long NewId() =>
         Math.Max(1, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);

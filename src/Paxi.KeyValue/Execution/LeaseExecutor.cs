@@ -195,8 +195,7 @@ internal sealed class LeaseExecutor(MvccStore store, WorkBudget budget)
         var isInScope = true;
         if (_scope is not null && !_inScope.TryGetValue(number, out isInScope))
         {
-            _inScope[number] = isInScope =
-                Array.TrueForAll(_leases.KeysOf(number), key => _scope.Contains(store.Keys.KeyOf(key)));
+            _inScope[number] = isInScope = _leases.AllKeys(number, key => _scope.Contains(store.Keys.KeyOf(key)));
         }
 
         return isInScope;

@@ -114,6 +114,18 @@ internal sealed class LeaseTable(Segments<KeySlot> slots)
         return keys;
     }
 
+    /// <summary>Whether the condition holds for the number of each of its keys.</summary>
+    public bool AllKeys(int number, Func<int, bool> holds)
+    {
+        var link = _keys.Read(number).First;
+        while (link != 0 && holds(link - 1))
+        {
+            link = slots[link - 1].Next;
+        }
+
+        return link == 0;
+    }
+
     /// <summary>Moves the key with that number from one lease to another, where 0 means no lease.</summary>
     public void Move(int key, long from, long to)
     {

@@ -26,7 +26,9 @@ internal sealed class LeaseService(Backend backend) : Lease.LeaseBase
     public override async Task<LeaseTimeResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         var seconds = request.Seconds > MostSeconds ? throw Errors.LeaseTooLong : Math.Max(LeastSeconds, request.Seconds);
-        var lease = await backend.WriteAsync<LeaseResult>(new GrantLease(TimeSpan.FromSeconds(seconds)) { Id = request.Id }, context);
+        var id = request.Id != 0 ? request.Id : LeaseRenewer.NewId();
+        var grant = new GrantLease(TimeSpan.FromSeconds(seconds)) { Id = id };
+        var lease = await backend.WriteAsync<LeaseResult>(grant, context);
         return new LeaseTimeResponse { Header = backend.Header(lease.Revision), Id = lease.Id, Seconds = Seconds(lease.TimeToLive) };
     }
 

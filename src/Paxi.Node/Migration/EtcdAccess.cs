@@ -52,7 +52,9 @@ internal sealed class EtcdAccess
         "paxi.access.users {",
         "  # Add a user for the replicas, with may = [replicate].",
         "  # etcd stores only hashes of passwords. Put each user's password into its token-file.",
+        "  # For a user that also logs in with a certificate, add: certificate = NAME",
         "  # Unlike in etcd, a certificate also matches by its DNS names, and case is ignored.",
+        "  # Only root can compact here. For another user that compacts, such as Kubernetes, add: may = [compact]",
         .. _users.Take(AccessSection.MaxUsers - 1).SelectMany(LinesOf).Select(static line => $"  {line}"),
         .. _users.Skip(AccessSection.MaxUsers - 1).Select(static user =>
             $"  # Left out: the user {Quote(user.Name)}, because the limit is {AccessSection.MaxUsers} users."),

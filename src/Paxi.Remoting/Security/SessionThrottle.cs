@@ -16,6 +16,14 @@ internal sealed class SessionThrottle
     private double _credit = Burst;
     private TimeSpan _creditedAt;
 
+    /// <summary>
+    /// The highest session ID for such a user. Evicting a session raises the floor of all later IDs for good, so a
+    /// very high one would leave none. The ceiling is above every ID that a clock gives, and it rises by the spread of
+    /// new IDs in nine minutes, so a floor that was pushed to it only delays other such users.
+    /// </summary>
+    public static ulong Ceiling(DateTimeOffset now) =>
+        (1UL << 63) + ((ulong)Math.Clamp(now.ToUnixTimeSeconds(), 0, 4_000_000_000) << 31);
+
     /// <summary>Whether the user may use this session now.</summary>
     /// <param name="now">The monotonic clock.</param>
     public bool Admits(ulong session, TimeSpan now)

@@ -191,7 +191,7 @@ internal sealed partial class ClientFilter(
 
         if (caller is not null && !access.AdmitsSession(caller, requests.Session))
         {
-            access.Refused.Report(peer, $"{caller.Name} opens sessions too fast; reuse its clients", "limit");
+            access.Refused.Report(peer, $"{caller.Name} opens sessions too fast, or with too high an ID", "limit");
             return (null, Write(new ClientRefusal(requests.Session, requests.Request, RefusalReason.Overloaded, null)));
         }
 

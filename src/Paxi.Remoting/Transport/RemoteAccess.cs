@@ -22,6 +22,7 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     private volatile IStateMachine? _machine;
     private volatile string? _connectionError;
     private volatile Failure? _unreached;
+    private bool _assignsSessions;
 
     public Refused Refused { get; } = new(
         Port, line => Logging.GetLogger(system, nameof(Refused)).Warning("{0}", line));
@@ -65,18 +66,20 @@ internal sealed class RemoteAccess(ActorSystem system) : IExtension
     /// Creates a state machine that only classifies commands as reads or writes. Call it before the replica's roles
     /// create theirs.
     /// </summary>
-    public static void Attach(ActorSystem system, Func<IStateMachine> machine, bool hasTotalOrder)
+    /// <param name="assignsSessions">Whether the replica assigns session IDs, and so has no floor for them.</param>
+    public static void Attach(ActorSystem system, Func<IStateMachine> machine, bool hasTotalOrder, bool assignsSessions)
     {
         if (Find(system) is { HasRules: true } access)
         {
-            access.HasTotalOrder = hasTotalOrder;
+            (access.HasTotalOrder, access._assignsSessions) = (hasTotalOrder, assignsSessions);
             access._machine = machine();
         }
     }
 
     /// <inheritdoc cref="SessionThrottle.Admits"/>
     public bool AdmitsSession(Caller caller, ulong session) => !caller.HasKeyGrants
-        || _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Scheduler.MonotonicClock);
+        || ((_assignsSessions || session <= SessionThrottle.Ceiling(system.Scheduler.Now))
+            && _sessions.GetOrAdd(caller.Name, static _ => new()).Admits(session, system.Scheduler.MonotonicClock));
 
     /// <param name="fault">Null when there is a connection.</param>
     public void NoteDialled(Address peer, string? fault) => _unreached = fault is not null

@@ -7,6 +7,7 @@ using Grpc.Core;
 using Grpc.Net.Client;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Security;
+using Paxi.Actors.StateMachines;
 using Paxi.Actors.Store;
 using Paxi.Node.Etcd;
 using Paxi.Node.Rest;
@@ -123,6 +124,15 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
 
         reply = await tenant.SendAsync(new RenewLeases([SharedStore.LeaseOfB, SharedStore.LeaseOfA]));
         Assert.Equal([TimeSpan.Zero, TimeSpan.FromHours(1)], Assert.IsType<RenewResult>(reply.Store).TimesToLive);
+    }
+
+    [Fact]
+    public void A_user_with_a_prefix_cannot_use_up_the_session_ids()
+    {
+        var access = RemoteAccess.Of(store.Cluster[1].System);
+        var tenant = store.Cluster.Settings.Access.Identify("tenant", null)!;
+        Assert.False(access.AdmitsSession(tenant, ulong.MaxValue - (1UL << 50)));
+        Assert.True(access.AdmitsSession(tenant, SessionIds.Choose(DateTimeOffset.MaxValue, new Random(1))));
     }
 
     private static void AssertNone(List<string> differences) =>

@@ -97,7 +97,7 @@ internal static class LeaseSubcommand
 
     private static async Task<int> GrantAsync(StoreCall call, TimeSpan time)
     {
-        var lease = await call.DoAsync<LeaseResult>(new GrantLease(time));
+        var lease = await call.DoAsync<LeaseResult>(new GrantLease(time) { Id = LeaseRenewer.NewId() });
         return call.Done(LeaseText.Show(lease.Id), json => WriteLease(json, lease.Id, lease.TimeToLive));
     }
 
