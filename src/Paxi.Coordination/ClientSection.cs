@@ -18,6 +18,12 @@ internal static class ClientSection
                 "connection-string" => options.ConnectionString = Text(key, value),
                 "file" => options.File = Text(key, value),
                 "first" => options.First = Text(key, value),
+                "learn-members" => (object?)(options.LearnMembers = Text(key, value) switch
+                {
+                    "on" or "true" => true,
+                    "off" or "false" => false,
+                    _ => throw Wrong($"{key} must be on or off"),
+                }),
                 "host" => options.Host = Text(key, value),
                 "token" => options.Token = Text(key, value),
                 "token-file" => options.TokenFile = Text(key, value),
@@ -25,7 +31,7 @@ internal static class ClientSection
                 "replicas" or "tls" => throw Wrong($"{key} must be a section"),
                 _ => throw Wrong(
                     $"{key} is not a known setting; the known settings are connection-string, replicas, file, "
-                    + "first, host, token, token-file, tls"),
+                    + "first, learn-members, host, token, token-file, tls"),
             };
         }
 

@@ -242,7 +242,7 @@ public sealed partial class PaxiExtension : IExtension
         var settings = _settings.Value;
         var own = PaxiClient.SettingsOf(settings, _self ?? settings.Ids[0]);
         var transport = _self is null
-            ? MemberTransport.Around(_transport.Value, own.Replicas, new MemberOptions())
+            ? MemberTransport.Around(_transport.Value, own.Replicas, MemberOptions.Of(settings))
             : _transport.Value;
         return PaxiClient.Start(own, transport, props => _actors.Start(props, "client", "paxi-client"));
     }

@@ -124,7 +124,7 @@ public sealed partial class PaxiClient : IPaxiClient, IAsyncDisposable, IDisposa
     /// </summary>
     /// <inheritdoc cref="Connect(PaxiSettings, ReplicaId?, string?)"/>
     public static PaxiClient Connect(PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers) =>
-        Connect(settings, first, host, loggers, new MemberOptions());
+        Connect(settings, first, host, loggers, MemberOptions.Of(settings));
 
     internal static PaxiClient Connect(
         PaxiSettings settings, ReplicaId? first, string? host, ILoggerFactory? loggers, MemberOptions members)

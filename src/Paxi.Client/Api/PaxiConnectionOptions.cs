@@ -37,7 +37,7 @@ public sealed class PaxiConnectionOptions
     /// </summary>
     public int? Zone { get; set; }
 
-    /// <summary>False restricts the client to the given addresses. By default it also uses the other voters.</summary>
+    /// <summary>False restricts the client to the given addresses. Null uses <c>client.learn-members</c>.</summary>
     public bool? LearnMembers { get; set; }
 
     /// <summary>The path of the replicas' configuration file, such as <c>cluster.hocon</c>.</summary>
@@ -99,7 +99,7 @@ public sealed class PaxiConnectionOptions
         return PaxiClient.Connect(settings, first, host, loggers, new MemberOptions
         {
             HasContactPoints = File is null,
-            LearnsMembers = options.LearnMembers ?? true,
+            LearnsMembers = options.LearnMembers ?? MemberOptions.Of(settings).LearnsMembers,
             Zone = options.Zone,
         });
     }

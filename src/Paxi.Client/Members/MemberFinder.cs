@@ -46,8 +46,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>The requests in flight. Each runs at most once for an address.</summary>
     private readonly HashSet<(Step Step, Address Address)> _running = [];
 
-    /// <summary>Verified replicas whose cluster ID the transport cannot check on a new connection.</summary>
-    private readonly HashSet<Address> _withoutIdInHandshake = [];
+    /// <summary>Verified replicas whose cluster ID the transport does not check on a new connection.</summary>
+    private readonly HashSet<Address> _unguarded = [];
 
     /// <summary>The replicas that are still to be asked in this refresh.</summary>
     private Queue<Address> _sources = new();
@@ -55,6 +55,11 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     /// <summary>The client's list. It is empty while the first commands wait for it.</summary>
     private ImmutableArray<Member> _listed;
     private int _failures;
+
+    /// <summary>
+    /// Whether a replica has answered at its announced address. Behind a tunnel, those addresses are other machines.
+    /// </summary>
+    private bool _isOnClusterNetwork;
 
     /// <param name="configured">The addresses that the client was given.</param>
     /// <param name="options">How they are used.</param>
@@ -65,7 +70,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     {
         (_options, _pin, _startupLimit) = (options, pin, startupLimit);
         _contacts = options.HasContactPoints ? [.. configured.Select(static one => one.Address)] : [];
-        _listed = options.HasContactPoints ? [] : configured;
+        _listed = configured[0].HasId ? configured : [];
+        _isOnClusterNetwork = !options.HasContactPoints;
         _table = new MemberTable(configured, options);
         _probes = new MemberProbes(Context.System, pin);
     }
@@ -81,6 +87,8 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private bool IsDescribing => _running.Any(static request => request.Step == Step.Describe);
+
+    private IEnumerable<Address> Candidates => _isOnClusterNetwork ? _table.Unverified : [];
 
     protected override void PreStart()
     {
@@ -112,7 +120,7 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
                 OnDisconnected(closed.RemoteAddress);
                 break;
             case VerifyDue:
-                _table.Unverified.ToList().ForEach(Verify);
+                Candidates.ToList().ForEach(Verify);
                 break;
             case ResolveDue due:
                 Resolve(due.Contact);
@@ -144,12 +152,13 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         // The replica in use has a connection already, and is not cut off while it serves the client.
         List<Address> listed = [.. _table.List().Select(static member => member.Address)];
         _sources = new Queue<Address>(listed.OrderBy(address => address != inUse).Union(_table.ConfiguredNames));
-        _contacts.Where(contact => !listed.Contains(_table.NameAt(contact))).ToList().ForEach(Resolve);
+        var isOutside = _options.LearnsMembers && !_isOnClusterNetwork;
+        _contacts.Where(contact => isOutside || !listed.Contains(_table.NameAt(contact))).ToList().ForEach(Resolve);
     }
 
     private void OnDisconnected(Address address)
     {
-        if (_withoutIdInHandshake.Remove(address))
+        if (_unguarded.Remove(address))
         {
             _table.SetVerified(address, false);
             Timers.StartSingleTimer(nameof(VerifyDue), new VerifyDue(), ReconnectDelay);
@@ -161,8 +170,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
     }
 
-    private void Resolve(Address contact) =>
-        Run(Step.Resolve, contact, () => _probes.HandshakeAsync(contact), answer => OnResolved(contact, answer));
+    private void Resolve(Address contact) => Run(
+        Step.Resolve, contact, () => _probes.HandshakeAsync(contact, sendsToken: true),
+        answer => OnResolved(contact, answer));
 
     private void OnResolved(Address contact, HandshakeAnswer? answer)
     {
@@ -175,9 +185,14 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         _probes.Expect(name);
         _table.SetName(contact, name);
         _table.AddRoundTrip(name, answer.RoundTrip);
-        if (_options.LearnsMembers && (name.Host, name.Port) != (contact.Host, contact.Port))
+        if ((name.Host, name.Port) == (contact.Host, contact.Port))
         {
-            Run(Step.Bypass, name, () => _probes.HandshakeAsync(name), direct => OnBypassed(name, answer, direct));
+            OnAnnouncedAddressReached();
+        }
+        else if (_options.LearnsMembers && !answer.IsDenied)
+        {
+            Run(Step.Bypass, name, () => _probes.HandshakeAsync(name, sendsToken: false),
+                direct => OnBypassed(name, answer, direct));
         }
 
         if (_table.Info is null && !answer.IsDenied && !_sources.Contains(name))
@@ -191,10 +206,20 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         if (direct?.Uid == atContact.Uid)
         {
             Accept(name, direct);
+            OnAnnouncedAddressReached();
         }
         else
         {
             _table.SetVerified(name, false);
+        }
+    }
+
+    private void OnAnnouncedAddressReached()
+    {
+        if (!_isOnClusterNetwork)
+        {
+            _isOnClusterNetwork = true;
+            Candidates.ToList().ForEach(Verify);
         }
     }
 
@@ -208,9 +233,10 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
         }
 
         _sources.Clear();
+        _pin.Fallback = isCurrent ? [] : [.. _table.ConfiguredNames.Distinct()];
         _failures = isCurrent ? 0 : Math.Min(_failures + 1, MaxQuickRetries);
         RefreshAfter(_failures is 0 or MaxQuickRetries ? RefreshInterval : RetryInterval);
-        _table.Unverified.Union(_table.Unmeasured(MaxSamples)).ToList().ForEach(Verify);
+        Candidates.Union(_table.Unmeasured(MaxSamples)).ToList().ForEach(Verify);
     }
 
     private void Verify(Address address)
@@ -240,9 +266,9 @@ internal sealed class MemberFinder : UntypedActor, IWithTimers
     private void Accept(Address address, HandshakeAnswer answer)
     {
         _table.SetVerified(address, true);
-        if (answer.Ids.Cluster is 0)
+        if (answer.Ids.Cluster is 0 || _pin is { IsOpen: false, Id: 0 })
         {
-            _withoutIdInHandshake.Add(address);
+            _unguarded.Add(address);
         }
     }
 

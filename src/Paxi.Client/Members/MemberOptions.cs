@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Akka.Actor;
 using Paxi.Actors;
+using Paxi.Actors.Configuration;
 
 namespace Paxi.Client.Members;
 
@@ -18,6 +19,9 @@ internal sealed record MemberOptions
 
     /// <summary>The client's zone. Null for that of the first address if it has an ID, or else the nearest.</summary>
     public int? Zone { get; init; }
+
+    public static MemberOptions Of(PaxiSettings settings) =>
+        new() { LearnsMembers = settings.Section.GetBoolean("client.learn-members", true) };
 }
 
 /// <summary>A replica and the address of its actor system.</summary>

@@ -8,7 +8,7 @@ using Paxi.Remoting.Transport;
 namespace Paxi.Client.Members;
 
 /// <summary>
-/// The requests of <see cref="MemberFinder"/>. Each uses the client's TLS settings and token, needs only one permission
+/// The requests of <see cref="MemberFinder"/>. Each uses the client's TLS settings, needs at most one permission
 /// of any kind, and returns null instead of throwing. Thread-safe.
 /// </summary>
 internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
@@ -25,16 +25,23 @@ internal sealed class MemberProbes(ActorSystem system, ClusterPin pin)
     /// <summary>From now on, every connection to the address is checked against the client's cluster ID.</summary>
     public void Expect(Address address) => _clusters.Expect(address, pin);
 
-    public async Task<HandshakeAnswer?> HandshakeAsync(Address address)
+    public async Task<HandshakeAnswer?> HandshakeAsync(Address address, bool sendsToken)
     {
         using var timeout = new CancellationTokenSource(Timeout);
-        return await _routes.ProbeAsync(address, timeout.Token).ConfigureAwait(false);
+        return await _routes.ProbeAsync(address, sendsToken, timeout.Token).ConfigureAwait(false);
     }
 
     /// <summary>Returns null unless the replica with that address answers, and belongs to the cluster.</summary>
     public async Task<HandshakeAnswer?> VerifyAsync(Address address, ulong cluster)
     {
-        var answer = await HandshakeAsync(_routes.To(address)).ConfigureAwait(false);
+        // On the client's network, the address may belong to another program, which must not get the token.
+        var route = _routes.To(address);
+        var answer = await HandshakeAsync(route, sendsToken: false).ConfigureAwait(false);
+        if (answer is { IsDenied: true } && answer.IsFrom(address))
+        {
+            answer = await HandshakeAsync(route, sendsToken: true).ConfigureAwait(false);
+        }
+
         if (answer is null || !answer.IsFrom(address))
         {
             return null;

@@ -14,7 +14,7 @@ internal sealed class MemberTransport : IClientTransport
     private readonly ImmutableArray<Member> _configured;
     private readonly MemberOptions _options;
 
-    /// <summary>Empty until the contact points are resolved.</summary>
+    /// <summary>With a connection string, it is empty until the contact points are resolved.</summary>
     private ImmutableArray<Member> _members = [];
 
     private MemberTransport(AkkaTransport remote, ImmutableArray<ReplicaId> replicas, MemberOptions options)
@@ -38,7 +38,7 @@ internal sealed class MemberTransport : IClientTransport
     /// <param name="timeout">The default timeout of a command.</param>
     public void Start(IActorContext parent, TimeSpan timeout)
     {
-        Use(_options.HasContactPoints ? [] : _configured);
+        Use(_configured[0].HasId ? _configured : []);
         var limit = timeout / 4 < MaxStartupDelay ? timeout / 4 : MaxStartupDelay;
         parent.ActorOf(Props.Create<MemberFinder>(_configured, _options, Remote.Pin, limit));
     }

@@ -36,14 +36,19 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
     /// <summary>The addresses that the client uses now.</summary>
     public ImmutableArray<Address> Replicas { get; set; } = replicas;
 
+    /// <summary>
+    /// The configured addresses while no replica of the client's cluster answers, and otherwise empty. After a restore,
+    /// most of the learned addresses may be gone for good.
+    /// </summary>
+    public ImmutableArray<Address> Fallback { get; set; } = [];
+
     /// <summary>Completes when the first ID seen is pinned.</summary>
     public Task Chosen => _pinned.Task;
 
     /// <summary>
     /// Whether a majority of the addresses last reported another cluster, as they do after a restore.
     /// </summary>
-    public bool IsReplaced =>
-        2 * Replicas.Count(replica => _isForeign.GetValueOrDefault(PeerInfo.NameOf(replica))) > Replicas.Length;
+    public bool IsReplaced => AreMostForeign(Replicas) || AreMostForeign(Fallback);
 
     /// <summary>0 while none is pinned.</summary>
     public ulong Id => IsConfigured ? configured!.Value : _pinned.Task.IsCompleted ? _pinned.Task.Result!.Value : 0;
@@ -88,6 +93,9 @@ internal sealed class ClusterPin(ImmutableArray<Address> replicas, ulong? config
                 + $"({string.Join(", ", leading.Select(DeploymentIdentity.Show))}), so this client uses none of them. "
                 + "Set paxi.client.cluster-id to the right ID, or remove the wrong addresses";
     }
+
+    private bool AreMostForeign(ImmutableArray<Address> addresses) =>
+        2 * addresses.Count(address => _isForeign.GetValueOrDefault(PeerInfo.NameOf(address))) > addresses.Length;
 
     private bool HasMajority(List<ulong> answers) =>
         answers.CountBy(static id => id).Any(votes => 2 * votes.Value > Replicas.Length);

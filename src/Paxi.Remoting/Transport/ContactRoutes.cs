@@ -14,10 +14,8 @@ internal sealed class ContactRoutes : IExtension
     private volatile ImmutableHashSet<string> _contacts = [];
     private volatile ImmutableDictionary<string, Address> _routes = ImmutableDictionary<string, Address>.Empty;
 
-    /// <summary>
-    /// Exchanges one handshake at exactly that address. It returns null for no answer, and never throws.
-    /// </summary>
-    public Func<Address, CancellationToken, Task<HandshakeAnswer?>> ProbeAsync { get; set; } = null!;
+    /// <summary>The transport sets it when it is created.</summary>
+    public HandshakeExchange ProbeAsync { get; set; } = null!;
 
     public static ContactRoutes Of(ActorSystem system) => system.WithExtension<ContactRoutes, Provider>();
 
@@ -38,6 +36,10 @@ internal sealed class ContactRoutes : IExtension
         public override ContactRoutes CreateExtension(ExtendedActorSystem system) => new();
     }
 }
+
+/// <summary>Exchanges one handshake at exactly that address. It returns null for no answer, and never throws.</summary>
+internal delegate Task<HandshakeAnswer?> HandshakeExchange(
+    Address address, bool sendsToken, CancellationToken cancellation);
 
 /// <summary>What a process says about itself in its handshake.</summary>
 /// <param name="Name">The address that it announces, with the transport's scheme.</param>

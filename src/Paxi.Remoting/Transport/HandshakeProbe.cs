@@ -8,7 +8,8 @@ namespace Paxi.Actors.Remoting;
 
 /// <summary>Exchanges one handshake with a replica to learn its name and cluster ID, and disconnects.</summary>
 /// <param name="origin">The address that this end gives as its own.</param>
-internal sealed class HandshakeProbe(Address origin) : IHandleEventListener
+/// <param name="sendsToken">Without the token a replica may deny the caller, but still gives its name and UID.</param>
+internal sealed class HandshakeProbe(Address origin, bool sendsToken) : IHandleEventListener
 {
     private readonly TaskCompletionSource<ByteString?> _answer =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -17,7 +18,8 @@ internal sealed class HandshakeProbe(Address origin) : IHandleEventListener
 
     /// <param name="connection">To the replica, with nothing sent yet.</param>
     /// <param name="token">What the replica is shown; null for none.</param>
-    public void Use(SocketConnection connection, string? token) => (_connection, _token) = (connection, token);
+    public void Use(SocketConnection connection, string? token) =>
+        (_connection, _token) = (connection, sendsToken ? token : null);
 
     public void Notify(IHandleEvent ev) => _answer.TrySetResult((ev as InboundPayload)?.Payload);
 

@@ -119,13 +119,14 @@ public sealed partial class SocketTransport
 
     /// <inheritdoc cref="ClusterProbe"/>
     private async Task<ProbeAnswer> ProbeAsync(Address replica, CancellationToken cancellation) =>
-        await HandshakeAsync(_routes.To(replica), cancellation).ConfigureAwait(false) is { } answer
+        await HandshakeAsync(_routes.To(replica), sendsToken: true, cancellation).ConfigureAwait(false) is { } answer
         && (answer.IsFrom(replica) || _routes.IsContact(replica))
             ? answer.Ids
             : default;
 
     /// <summary>A connection for one handshake, of which Akka hears nothing on this side.</summary>
-    private async Task<HandshakeAnswer?> HandshakeAsync(Address replica, CancellationToken cancellation)
+    private async Task<HandshakeAnswer?> HandshakeAsync(
+        Address replica, bool sendsToken, CancellationToken cancellation)
     {
         try
         {
@@ -134,7 +135,7 @@ public sealed partial class SocketTransport
             using var socket = await ConnectAsync(place, other, cancellation).ConfigureAwait(false);
             // An older replica hands the connection to Akka, which must not take it for this system's real one.
             var origin = _address!.WithPort(((IPEndPoint)socket.LocalEndPoint!).Port);
-            var probe = new HandshakeProbe(origin);
+            var probe = new HandshakeProbe(origin, sendsToken);
             await AuthenticateOutboundAsync(socket, replica, replica, probe, null, null, cancellation)
                 .ConfigureAwait(false);
             return await probe.AskAsync(cancellation).ConfigureAwait(false);

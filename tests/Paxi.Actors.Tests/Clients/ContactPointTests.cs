@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Akka.Actor;
 using Microsoft.Extensions.Logging.Abstractions;
 using Paxi.Actors.Clients;
@@ -37,6 +39,30 @@ public sealed class ContactPointTests
             await client.SetAsync("k", "v");
             relay.Break(isReset: true);
             Assert.Equal("v", await client.GetStringAsync("k"));
+        }
+    }
+
+    [Fact]
+    public async Task Another_program_at_an_announced_address_does_not_get_the_token()
+    {
+        using var other = new TcpListener(IPAddress.Loopback, 0);
+        other.Start();
+        var announced = ((IPEndPoint)other.LocalEndpoint).Port;
+        await using var node = new SecureNode(null, $"akka.remote.dot-netty.tcp.public-port = {announced}");
+        await using var client = Connect($"127.0.0.1:{node.Ports[0]},token=secret");
+
+        _ = client.SendAsync(new Get("k"));
+        await AssertNoTokenAsync();
+        await using var idle = Connect($"127.0.0.1:{node.Ports[0]},token=secret");
+        var verified = new MemberProbes(SystemOf(idle), new ClusterPin([], 7)).VerifyAsync(node.Address, 7);
+        await AssertNoTokenAsync();
+        Assert.Null(await verified);
+
+        async Task AssertNoTokenAsync()
+        {
+            using var accepted = await other.AcceptTcpClientAsync().WaitAsync(SecureNode.Patience);
+            using var peer = new RawPeer(accepted.GetStream());
+            Assert.Equal("", AkkaHandshake.Find(await peer.ReadAsync())?.Cookie);
         }
     }
 

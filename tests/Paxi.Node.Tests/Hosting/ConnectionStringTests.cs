@@ -69,6 +69,29 @@ public sealed class ConnectionStringTests
             (await client.SendAsync(new Set($"k{keys++}", new byte[1]))).Leader.Zone == 2);
     }
 
+    [Fact]
+    public async Task A_new_cluster_at_the_contact_point_is_reported_although_the_learned_addresses_are_silent()
+    {
+        await using var old = new TestCluster(2, "journal = memory");
+        await old.StartAsync(1, 2);
+        var port = old.Settings.Replicas[0].Remote.Port;
+        await using var client = Connect(new() { ConnectionString = $"127.0.0.1:{port}" });
+        await client.SetAsync("k", "v");
+        await UntilListedAsync(old, client, [.. old.Settings.Replicas]);
+        await old.AbortAsync(1);
+        await old.AbortAsync(2);
+
+        await using var restored = new TestCluster(1, "journal = memory", lastPort: port);
+        await restored.StartAsync(1);
+
+        var read = new Get("k") { Timeout = TimeSpan.FromSeconds(1) };
+        using var limit = new CancellationTokenSource(Timeout);
+        while ((await client.SendAsync(read)).Error?.Contains("to another cluster", StringComparison.Ordinal) != true)
+        {
+            await Task.Delay(50, limit.Token);
+        }
+    }
+
     private static PaxiClient Connect(PaxiConnectionOptions options)
     {
         options.Timeout = Timeout;
