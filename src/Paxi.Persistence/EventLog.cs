@@ -55,12 +55,10 @@ internal sealed class EventLog(IPaxiClient client, string prefix, string persist
                 && bytes + writes[next].Record.Length <= MaxRecordBytes);
 
             puts.Add(new Put(_highest, Encoding.UTF8.GetBytes(Sortable(writes[next - 1].Last))));
-
-            // Every comparison with an absent value is false, so a new journal may start at any number.
-            var conflict = Condition.Holds(_highest, Sortable(first - 1)) with { Relation = Relation.NotEqual };
-            var result = await client.TransactIfAsync([conflict], [new Scan(conflict.Range)], puts, cancellation)
+            var follows = first == 1 ? Condition.Absent(_highest) : Condition.Holds(_highest, Sortable(first - 1));
+            var result = await client.TransactIfAsync([follows], puts, [new Scan(follows.Range)], cancellation)
                 .ConfigureAwait(false);
-            if (result.Succeeded)
+            if (!result.Succeeded)
             {
                 throw Conflict(first, HighestIn((ScanResult)result.Results[0]));
             }
@@ -164,7 +162,8 @@ internal sealed class EventLog(IPaxiClient client, string prefix, string persist
         $"Event {first} of '{persistenceId}' was not stored, because its journal ends at {highest}. "
         + (highest >= first
             ? "Another writer has used this persistence ID since the actor recovered. Run one actor for each ID."
-            : "If the journal was restored from a backup, restart the actor without its later snapshots."));
+            : "The journal was deleted or restored, or the actor has a snapshot from another store. "
+                + $"To continue from such a snapshot, set the key '{_highest}' to {Sortable(first - 1)}."));
 
     /// <param name="Record">
     /// An encoded <see cref="EventRecord"/>, or empty for a rejected write. That still takes its sequence numbers,

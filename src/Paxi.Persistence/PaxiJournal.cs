@@ -33,8 +33,15 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
     {
         var log = await _store.EventsAsync(persistenceId, CancellationToken.None).ConfigureAwait(false);
         var records = log.ReadAsync(fromSequenceNr, toSequenceNr, failIfOvertaken: true, CancellationToken.None);
+        var isFirst = true;
         await foreach (var record in records.ConfigureAwait(false))
         {
+            if (isFirst && record.First > fromSequenceNr)
+            {
+                await CheckMissingEventsAsync(persistenceId, fromSequenceNr).ConfigureAwait(false);
+            }
+
+            isFirst = false;
             for (var index = 0; index < record.Events.Length && max > 0; index++, max--)
             {
                 recoveryCallback(record.Deserialize(index, persistenceId, _system));
@@ -44,6 +51,11 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
             {
                 return;
             }
+        }
+
+        if (isFirst)
+        {
+            await CheckMissingEventsAsync(persistenceId, fromSequenceNr).ConfigureAwait(false);
         }
     }
 
@@ -119,6 +131,21 @@ internal sealed class PaxiJournal(Config config) : AsyncWriteJournal
             var log = await _store.EventsAsync(persistenceId, cancellationToken).ConfigureAwait(false);
             await log.DeleteAsync(toSequenceNr, cancellationToken).ConfigureAwait(false);
         }).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Events may be missing because they were rejected or deliberately deleted. But if another incarnation has
+    /// replaced them with a snapshot since this one's load, this one would continue without their effect.
+    /// </summary>
+    private async Task CheckMissingEventsAsync(string persistenceId, long from)
+    {
+        var snapshots = await _store.SnapshotsAsync(persistenceId, CancellationToken.None).ConfigureAwait(false);
+        var criteria = _store.Recoveries.Of(persistenceId);
+        if (await snapshots.FindLatestAsync(criteria, CancellationToken.None).ConfigureAwait(false) >= from)
+        {
+            throw new InvalidOperationException($"Event {from} of '{persistenceId}' was replaced by a snapshot that "
+                + "this recovery has not loaded. Start the actor again.");
+        }
     }
 
     private ReadOnlyMemory<byte> Encode(AtomicWrite write)

@@ -29,9 +29,9 @@ public static class PaxiPersistenceHostingExtensions
     }
 
     /// <summary>
-    /// Adds the journal, the snapshot store and the queries. Without options, they use <c>ConnectionStrings:paxi</c>
-    /// if it is set, and otherwise the replica that <c>WithPaxi</c> embeds. The host fails to start if there is no
-    /// connection, or if the protocol has no total order.
+    /// Adds the journal, the snapshot store and the queries. Without options, they use the replica that <c>WithPaxi</c>
+    /// embeds, or else <c>ConnectionStrings:paxi</c>. The host fails to start if there is no connection, or if the
+    /// protocol has no total order.
     /// </summary>
     /// <exception cref="ArgumentException">An option is invalid. The message names it.</exception>
     /// <exception cref="InvalidOperationException">The builder already has these plugins.</exception>

@@ -6,8 +6,8 @@ namespace Paxi.Persistence;
 
 /// <summary>
 /// The options of the journal and the snapshot store. Without <see cref="Connection"/> and <see cref="Client"/>, they
-/// use <c>ConnectionStrings:paxi</c> if it is set, and otherwise the client that <c>WithPaxi</c> or
-/// <c>WithPaxiClient</c> starts in the same actor system.
+/// use the client that <c>WithPaxi</c> or <c>WithPaxiClient</c> starts in the same actor system, or else
+/// <c>ConnectionStrings:paxi</c>.
 /// </summary>
 public sealed class PaxiPersistenceOptions
 {

@@ -15,6 +15,17 @@ internal sealed class PaxiSnapshotStore(Config config) : SnapshotStore
     private readonly OperationOrder _changes = new();
     private readonly ConditionalWeakTable<SnapshotMetadata, object?> _failedSaves = [];
 
+    /// <summary>Akka answers some loads without calling <see cref="LoadAsync"/>.</summary>
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        if (message is LoadSnapshot { PersistenceId: not null } load)
+        {
+            _store.Recoveries.Record(load);
+        }
+
+        return base.AroundReceive(receive, message);
+    }
+
     protected override bool ReceivePluginInternal(object message)
     {
         if (message is SaveSnapshotFailure failure)

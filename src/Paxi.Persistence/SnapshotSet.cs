@@ -103,6 +103,12 @@ internal sealed class SnapshotSet(IPaxiClient client, string prefix, string pers
         }
     }
 
+    /// <returns>The sequence number of the snapshot that a load would return, or null.</returns>
+    public async Task<long?> FindLatestAsync(SnapshotSelectionCriteria criteria, CancellationToken cancellation) =>
+        await FindAsync(criteria, cancellation).FirstOrDefaultAsync(cancellation).ConfigureAwait(false) is { } key
+            ? MetadataOf(key).SequenceNr
+            : null;
+
     public async Task DeleteAsync(SnapshotSelectionCriteria criteria, CancellationToken cancellation)
     {
         await AbortUploadsAsync(cancellation).ConfigureAwait(false);
@@ -182,7 +188,7 @@ internal sealed class SnapshotSet(IPaxiClient client, string prefix, string pers
         }
     }
 
-    /// <summary>The operations of an actor run in order, so any upload is that of an earlier incarnation.</summary>
+    /// <summary>An upload is abandoned, or belongs to a writer on another node, whose save then fails.</summary>
     private async Task AbortUploadsAsync(CancellationToken cancellation)
     {
         await foreach (var upload in client.ScanAsync(_uploads, cancellation: cancellation).ConfigureAwait(false))

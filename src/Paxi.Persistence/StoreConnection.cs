@@ -35,6 +35,8 @@ internal sealed class StoreConnection : IExtension
         _client = Task.Run(ConnectAsync);
     }
 
+    public RecoveryCriteria Recoveries { get; } = new();
+
     public static StoreConnection Of(ActorSystem system) => system.WithExtension<StoreConnection, Provider>();
 
     public async ValueTask<EventLog> EventsAsync(string persistenceId, CancellationToken cancellation) =>
@@ -62,8 +64,13 @@ internal sealed class StoreConnection : IExtension
         }
     }
 
+    /// <summary>
+    /// Null with <c>WithPaxi</c> or <c>WithPaxiClient</c>, which add Paxi's default settings. A connection string that
+    /// is later set for another integration must not move the journal.
+    /// </summary>
     private static PaxiConnectionOptions? ConfiguredConnection(ActorSystem system) =>
-        DependencyResolver.For(system).Resolver.GetService<IConfiguration>()
+        !system.Settings.Config.HasPath("paxi.client.dispatcher")
+        && DependencyResolver.For(system).Resolver.GetService<IConfiguration>()
             ?.GetConnectionString(PaxiConnectionOptions.ConnectionStringName) is { Length: > 0 } text
             ? new PaxiConnectionOptions { ConnectionString = text }
             : null;

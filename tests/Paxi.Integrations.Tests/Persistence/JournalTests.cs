@@ -196,6 +196,35 @@ public sealed class JournalTests(PluginFixture fixture) : IDisposable
         Assert.Contains("deleted during its recovery", failed.Cause.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task ARecoveryThatMissesTheSnapshotOfDeletedEventsFails(long deleted)
+    {
+        var old = await App.RecoverAsync(_id);
+        await old.PersistAsync("a", "b");
+        fixture.Before(static command => command is Conditional, async () =>
+        {
+            await old.Do(actor => actor.SaveSnapshot("ab")).ExpectAsync<SaveSnapshotSuccess>();
+            await old.DeleteAsync(deleted);
+        });
+        var failed = await new Entity(App.System, _id).ExpectAsync<Entity.Failed>();
+        Assert.Contains("replaced by a snapshot", failed.Cause.Message, StringComparison.Ordinal);
+        Assert.Equal("snapshot:2:ab highest:2", await App.ReplayAsync(_id));
+        await App.RecoverAsync(_id, new Recovery(SnapshotSelectionCriteria.None));
+        await App.RecoverAsync(_id, new Recovery(SnapshotSelectionCriteria.Latest, 1));
+    }
+
+    [Fact]
+    public async Task AnActorWhoseJournalWasRemovedIsStopped()
+    {
+        var entity = await App.RecoverAsync(_id);
+        await entity.PersistAsync("a");
+        await fixture.Store.DeleteRangeAsync(KeyRange.Prefix($"akka/persistence/{_id}/"));
+        await entity.Persist("b").ExpectAsync<Entity.Failed>();
+        Assert.Equal("highest:0", await App.ReplayAsync(_id));
+    }
+
     [Fact]
     public async Task ACancelledLiveQueryCancelsItsWatch()
     {

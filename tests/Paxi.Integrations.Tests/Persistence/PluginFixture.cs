@@ -83,4 +83,4 @@ public sealed class PluginFixture : IAsyncLifetime
 }
 
 [CollectionDefinition(nameof(PluginFixture))]
-public sealed class PluginCollection : ICollectionFixture<PluginFixture>;
+public sealed class PluginTests : ICollectionFixture<PluginFixture>;

@@ -35,7 +35,7 @@ public sealed class StartupTests(PluginFixture fixture)
             {
                 Addresses = [new(new ReplicaId(1, 1), Address.Parse(fixture.Replica.Address))],
                 Settings = "client.timeout = 60s",
-            }));
+            }), connectionString: "the embedded client takes precedence");
         await entity.ExpectAsync<RecoveryCompleted>();
         await entity.PersistAsync("a");
         Assert.NotNull(await fixture.Store.GetEntryAsync("shop/early/highest"));
