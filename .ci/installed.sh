@@ -158,13 +158,13 @@ run_sharding() { # run_sharding FOLDER [NODE]: kills that node of samples/Shardi
   survives_kill "$1"
   count "sharded persistent actors lose no acknowledged event when a process is killed" $?
   for group in "${started[@]}"; do end "$group"; done
-  show_if_failed "$before" "$1"/shop[123].log
+  show_if_failed "$before" "$1"/shop{1,2,3}.log
 }
 
 survives_kill() { # survives_kill FOLDER: the steps of run_sharding
   local node cart
   for node in 1 2 3; do
-    wait_for 180 grep -q "moving node .*:${ports[node]}. to .Up" "$1"/shop[123].log || return 1
+    wait_for 180 grep -q "moving node .*:${ports[node]}. to .Up" "$1"/shop{1,2,3}.log || return 1
   done
   wait_for 120 curl_ -f -X PUT "$web/banner/open" && wait_for 120 fills_carts first || return 1
   start "$acknowledged" bash -c 'for item in {1..5000}; do
@@ -173,7 +173,7 @@ survives_kill() { # survives_kill FOLDER: the steps of run_sharding
   # By then, each cart has a snapshot and has deleted events.
   wait_for 120 grep -q '/f/item14$' "$acknowledged" || return 1
   end "${started[victim]}"
-  wait_for 180 grep -q 'SBR acquired lease' "$1"/shop[123].log && wait_for 180 fills_carts last || return 1
+  wait_for 180 grep -q 'SBR acquired lease' "$1"/shop{1,2,3}.log && wait_for 180 fills_carts last || return 1
   end "${started[0]}"
   for cart in {a..f}; do
     wait_for 60 curl_ -f -o "$1/cart" "$web/carts/$cart" || return 1

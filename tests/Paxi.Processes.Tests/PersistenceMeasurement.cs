@@ -142,7 +142,9 @@ public sealed class PersistenceMeasurement(ITestOutputHelper output)
                 case int count:
                     for (; count > 0; count--)
                     {
+#pragma warning disable AK1006 // PersistAll would store one value, which Paxi recovers faster.
                         Persist(Event, _ => _events++);
+#pragma warning restore AK1006
                     }
 
                     Self.Forward("written");

@@ -25,7 +25,8 @@ public sealed class FormatTests(PluginFixture fixture)
         await SetAsync($"snapshots/{snapshot}", "01 09 01000000 00 03 22");
         await SetAsync($"chunks/{snapshot}/0000000000000000007", "73 22");
         await SetAsync("events/0000000000000000002-0000000000000000002", "01 02 00 0177 01 00 01000000 00 03226222");
-        await SetAsync("events/0000000000000000004", "01 03 00 0177 02 00 01000000 00 03226322 00 01000000 00 03226422");
+        await SetAsync(
+            "events/0000000000000000004", "01 03 00 0177 02 00 01000000 00 03226322 00 01000000 00 03226422");
         Assert.Equal("snapshot:1:s 2:b 3:c 4:d highest:4", await fixture.App.ReplayAsync("format/1"));
 
         await SetAsync("events/0000000000000000004", "02");
