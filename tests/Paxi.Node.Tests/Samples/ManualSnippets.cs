@@ -1,13 +1,19 @@
+using Akka.Actor;
+using Akka.Cluster.Hosting;
+using Akka.Hosting;
 using Microsoft.AspNetCore.Builder;
+using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Commands;
 using Paxi.Actors.Hosting;
+using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Simple;
 using Paxi.Actors.Store;
 using Paxi.Protocols.Raft;
 using Paxi.TestKit.Simulation;
 using Xunit;
+using ClusterOptions = Akka.Cluster.Hosting.ClusterOptions;
 
 namespace Paxi.Node.Tests.Samples;
 
@@ -20,6 +26,17 @@ internal static class ManualSnippets
     public static void Register(WebApplicationBuilder builder)
     {
         builder.Services.AddPaxiClient("localhost:4111");
+    }
+
+    public static void Join(
+        AkkaConfigurationBuilder akka,
+        string[] seeds,
+        ReplicaId self,
+        KeyValuePair<ReplicaId, Address>[] addresses,
+        IProtocol protocol)
+    {
+        akka.WithClustering(new ClusterOptions { SeedNodes = seeds, Roles = [.. NodeRoles.Of(self)] })
+            .WithPaxi(new PaxiOptions { Self = self, Joins = true, Addresses = addresses, Protocol = protocol });
     }
 
     public static async Task UsePerObjectStoreAsync(IPaxiClient paxi)
