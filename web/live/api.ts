@@ -1,5 +1,5 @@
 // Requests to the replica that served the page. Addresses are relative, so a proxy may put the page below a path.
-import type { State } from "./state";
+import type { KeyPage, State } from "./state";
 
 /** The replica has answered with an error; the message is its line. */
 export class Refusal extends Error {
@@ -42,6 +42,12 @@ async function ask(address: string, patienceMs: number, init: RequestInit = {}):
 
 export async function readState(): Promise<State> {
     return (await ask("_paxi/state", 3500)).json();
+}
+
+/** @param after The `next` of the previous page, which is already percent-encoded. */
+export async function readKeys(prefix: string, onlyLocks: boolean, after?: string): Promise<KeyPage> {
+    const query = `prefix=${encodeURIComponent(prefix)}${after ? `&after=${after}` : ""}${onlyLocks ? "&only=locks" : ""}`;
+    return (await ask(`_paxi/browse?${query}`, 30_000)).json();
 }
 
 export interface Fault {

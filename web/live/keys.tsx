@@ -63,7 +63,7 @@ export function Keys({ hasOwners, refused }: { hasOwners: boolean; refused(error
 
     const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false } as const;
     return <section class="keys" aria-labelledby="keys">
-        <h2 id="keys">Keys {waiting > 0 && <span class="tag">waiting…</span>}</h2>
+        <h2 id="keys">Read or write a key {waiting > 0 && <span class="tag">waiting…</span>}</h2>
         <form onSubmit={submit}>
             <label for="key">Key</label>
             <input id="key" required {...plain} value={key} onInput={event => setKey(event.currentTarget.value)} />

@@ -3,6 +3,7 @@ import { render } from "preact";
 import { useState } from "preact/hooks";
 import "../shared/colours.css";
 import { hasToken, setToken } from "./api";
+import { KeyBrowser } from "./browser";
 import { Chart } from "./chart";
 import { Details } from "./details";
 import type { Event } from "./events";
@@ -33,7 +34,7 @@ function Charts({ view, samples }: { view: View; samples: Sample[] }) {
     return <div class="charts">
         <Chart title="Operations per second" samples={samples} format={count} lines={[
             { name: "succeeded", colour: "accent", of: sample => sample.commands },
-            { name: "failed", colour: "wrong", of: sample => sample.failedPerSecond },
+            ...samples.some(sample => sample.failedPerSecond) ? [{ name: "failed", colour: "wrong", of: (sample: Sample) => sample.failedPerSecond }] : [],
             ...samples.some(sample => sample.refused) ? [{ name: "rejected", colour: "series-3", of: (sample: Sample) => sample.refused }] : [],
         ]} />
         <Chart title="Latency" samples={samples} format={duration} lines={[
@@ -59,12 +60,13 @@ function Deployment({ watch, view }: { watch: Watch; view: View }) {
         <section class="map" aria-labelledby="map">
             <h2 id="map">Cluster</h2>
             <Ring view={view} selected={selected} select={select} />
-            <p class="soft">Select a replica or a link. A thicker link carries more messages.</p>
+            <p class="soft">Select a replica or a link. Thicker links are busier.</p>
         </section>
         <Replicas view={view} />
         <Details view={view} selected={selected} select={select} refused={refused} />
         <Charts view={view} samples={watch.samples} />
         <EventList events={watch.events.list} />
+        <KeyBrowser key={watch.tokens} regions={view.state.regions} />
         <Keys hasOwners={view.order === "owners" || view.order === "groups"} refused={refused} />
     </div>;
 }
@@ -86,6 +88,7 @@ function Page({ watch }: { watch: Watch }) {
             {watch.denial !== undefined && <TokenForm watch={watch} />}
             {watch.isLost && <Lost watch={watch} />}
             {view ? <Deployment watch={watch} view={view} /> : !watch.isLockedOut && !watch.isLost && <p class="soft">Contacting the replicas…</p>}
+            {watch.isLockedOut && hasToken() && <KeyBrowser />}
         </main>
     </>;
 }

@@ -1,12 +1,12 @@
 // What stands between the reader and the deployment: a token that is missing, a replica that is gone.
-import { useEffect, useRef } from "preact/hooks";
-import { setToken } from "./api";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { hasToken, setToken } from "./api";
 import { clock } from "./text";
 import type { Watch } from "./watch";
 
 export function TokenForm({ watch }: { watch: Watch }) {
     const input = useRef<HTMLInputElement>(null);
-    useEffect(() => input.current!.focus(), []);
+    useLayoutEffect(() => input.current!.focus(), []);
     function submit(event: SubmitEvent) {
         event.preventDefault();
         setToken(input.current!.value.trim());
@@ -14,7 +14,8 @@ export function TokenForm({ watch }: { watch: Watch }) {
     }
 
     return <form class="notice token" onSubmit={submit}>
-        <p id="denial"><b>A token is required.</b> The replica responded: {watch.denial}</p>
+        <p id="denial"><b>{hasToken() && watch.isLockedOut ? "This token cannot read the cluster status." : "A token is required."}</b>
+            {" "}The replica responded: {watch.denial}</p>
         <label>Token <input ref={input} type="password" required pattern="[ -~]+" autocomplete="off" aria-describedby="denial" /></label>
         <button>Use in this tab</button>
         {!watch.isLockedOut && <button type="button" onClick={() => watch.tokenChanged()}>Not now</button>}

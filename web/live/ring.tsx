@@ -54,7 +54,7 @@ function Zone({ zone, region, from, to, size }: { zone: number; region?: string;
 function Node({ replica, view, selected, select, angle }: Props & { replica: Replica; angle: number }) {
     const { id, state, role, owns, gained, isBehind, lag } = replica;
     const { x, y } = point(angle);
-    const word = state !== "running" ? state : isBehind ? `lag ${short(lag!)}` : owns !== undefined ? `owns ${short(owns)}` : role;
+    const word = state === "unreachable" ? "no reply" : state !== "running" ? state : isBehind ? `lag ${short(lag!)}` : owns !== undefined ? `owns ${short(owns)}` : role;
     const told = [`Replica ${id}`, state, role, owns !== undefined && `owns ${plural(owns, "key")}`, id === view.state.self && "serves this page"];
     return <button class={`node ${toneOf(replica)} ${replica.leads ? "leads" : ""}`} aria-pressed={id === selected}
         aria-label={told.filter(Boolean).join(", ")} onClick={() => select(id)}

@@ -1,4 +1,4 @@
-// The answer to GET /_paxi/state, as src/Paxi.Node/Live writes it.
+// The answers to GET /_paxi/state and /_paxi/browse, as src/Paxi.Node/Live writes them.
 
 export interface State {
     self: string;
@@ -12,6 +12,22 @@ export interface State {
     /** Of the fullest replica. */
     quota?: { share: number; usage: string };
     replicas: { id: string; http_address: string | null; silent_ms: number; report: Report | null }[];
+}
+
+export interface KeyPage {
+    keys: KeyRow[];
+    next: string | null;
+}
+
+export interface KeyRow {
+    key: string;
+    value: string;
+    owner: string | null;
+    zone: number | null;
+    rule: string | null;
+    /** In seconds. */
+    ttl: { granted: number | null; remaining: number | null } | null;
+    lock: { state: "held" | "waiting" | "released" | "unknown"; holder: string } | null;
 }
 
 export interface Report {

@@ -33,14 +33,15 @@ export function Verdict({ view: { state: { verdict } } }: { view: View }) {
 
 export function Summary({ view, samples }: { view: View; samples: Sample[] }) {
     const { replicas, zones, epoch, state: { quota } } = view;
-    const failed = sum(samples.filter(({ at }) => at > samples.at(-1)!.at - 60).map(sample => sample.failed));
+    const minute = samples.filter(({ at }) => at > samples.at(-1)!.at - 60);
+    const [failed, rejected] = [sum(minute.map(sample => sample.failed)), sum(minute.map(sample => sample.rejected))];
     const running = replicas.filter(replica => replica.state === "running").length;
     const untold = replicas.filter(({ report }) => report && !report.links).length;
     const tiles: Tile[] = [
         ["Running", `${running} of ${replicas.length}`, `in ${plural(zones.length, "zone")}`, running < replicas.length ? "fault" : ""],
         orderOf(view),
         ["Operations", count(view.commandsPerSecond), untold > 0 ? `per second, excluding ${plural(untold, "replica")}` : "per second"],
-        ["Failed requests", count(failed), "in the last minute", failed ? "wrong" : ""],
+        ["Failed requests", count(failed), rejected ? `last minute; ${count(rejected)} rejected` : "in the last minute", failed ? "wrong" : ""],
         ["Latency", duration(view.medianMs), view.slowMs === undefined ? "median" : `median; p95 ${duration(view.slowMs)}`],
         quota ? ["Storage quota", percent(quota.share), quota.usage, quota.share > 0.95 ? "wrong" : quota.share > 0.8 ? "fault" : ""]
             : ["Storage quota", none, "unknown"],

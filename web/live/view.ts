@@ -33,8 +33,9 @@ export interface Replica {
     commandsPerSecond?: number;
     failedPerSecond?: number;
     refusedPerSecond?: number;
-    /** Commands that failed since the previous answer. */
+    /** Commands that failed and requests that were rejected since the previous answer. */
     failed?: number;
+    rejected?: number;
     latenciesMs: number[];
 }
 
@@ -72,8 +73,9 @@ export interface View {
     commandsPerSecond?: number;
     failedPerSecond?: number;
     refusedPerSecond?: number;
-    /** Commands that failed since the previous answer. */
+    /** Commands that failed and requests that were rejected since the previous answer. */
     failed?: number;
+    rejected?: number;
     medianMs?: number;
     slowMs?: number;
 }
@@ -112,7 +114,7 @@ function groupLeaders(replicas: Replica[], role: string): (string | null)[] {
 function readReplica(entry: State["replicas"][number], before?: Replica): Replica {
     const report = entry.silent_ms > silenceMs ? null : entry.report;
     const state = !report ? (entry.silent_ms > silenceMs ? "unreachable" : "connecting")
-        : report.reason.startsWith("crashed") ? "crashed" : report.state;
+        : report.reason.startsWith("crashed") ? "crashed" : report.reason.startsWith("disk stalled") ? "stalled" : report.state;
     const grown = (role: string, name: string) => growth(numberOf(report?.roles[role]?.[name]), numberOf(before?.report?.roles[role]?.[name]));
     const [ballot, catchUp, owns] = [report?.roles.gateway?.ballot, fact(report, "catch_up"), numberOf(fact(report, "owned"))];
     const countsSteals = fact(report, "steals") !== undefined;
@@ -133,7 +135,7 @@ function readReplica(entry: State["replicas"][number], before?: Replica): Replic
 }
 
 function readClients(report: Report | null, before?: Replica):
-    Pick<Replica, "commandsPerSecond" | "failed" | "failedPerSecond" | "refusedPerSecond" | "latenciesMs"> {
+    Pick<Replica, "commandsPerSecond" | "failed" | "rejected" | "failedPerSecond" | "refusedPerSecond" | "latenciesMs"> {
     const [now, then] = [report?.clients, before?.report?.clients];
     if (!report || !before || !now || !then || now.since_ms !== then.since_ms) return { latenciesMs: [] };
     const seconds = (report.at_ms - before.report!.at_ms) / 1000;
@@ -143,6 +145,7 @@ function readClients(report: Report | null, before?: Replica):
     return {
         commandsPerSecond: (now.answered - then.answered - failed) / seconds,
         failed,
+        rejected: now.refused - then.refused,
         failedPerSecond: failed / seconds,
         refusedPerSecond: (now.refused - then.refused) / seconds,
         latenciesMs: now.latencies_us.slice(Math.max(0, now.latencies_us.length - (now.timed - then.timed))).map(us => us / 1000),
@@ -225,6 +228,7 @@ export function look(state: State, before?: View): View {
         deployments: new Set(replicas.map(({ report }) => report?.roles.epochs?.deployment).filter(id => id && id !== "none")).size,
         commandsPerSecond: sum(replicas.map(replica => replica.commandsPerSecond)),
         failed: sum(replicas.map(replica => replica.failed)),
+        rejected: sum(replicas.map(replica => replica.rejected)),
         failedPerSecond: sum(replicas.map(replica => replica.failedPerSecond)),
         refusedPerSecond: sum(replicas.map(replica => replica.refusedPerSecond)),
         medianMs: quantile(replicas, 0.5),

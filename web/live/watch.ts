@@ -15,6 +15,7 @@ export interface Sample {
     at: number;
     commands?: number;
     failed?: number;
+    rejected?: number;
     failedPerSecond?: number;
     refused?: number;
     medianMs?: number;
@@ -33,6 +34,8 @@ export class Watch {
     denial?: string;
     /** Nothing is asked until there is another token. */
     isLockedOut = false;
+    /** Counts the changes of the token, so that keys listed with an earlier one are dropped. */
+    tokens = 0;
     private failures = 0;
     private timer?: number;
     private isAsking = false;
@@ -55,6 +58,7 @@ export class Watch {
     }
 
     tokenChanged(): void {
+        this.tokens++;
         [this.denial, this.isLockedOut] = [undefined, false];
         this.changed();
         void this.ask();
@@ -88,8 +92,8 @@ export class Watch {
         const kept = this.samples.filter(sample => sample.at > now / 1000 - historySeconds && sample.at < now / 1000);
         const gap = kept.length > 0 && now - this.seenAt > pauseMs ? [{ at: (now + this.seenAt) / 2000 }] : [];
         const owned = new Map(view.zones.map(zone => [zone, sum(view.replicas.map(replica => replica.zone === zone ? replica.owns : undefined))]));
-        const { commandsPerSecond: commands, refusedPerSecond: refused, failed, failedPerSecond, medianMs, slowMs } = view;
-        this.samples = [...kept, ...gap, { at: now / 1000, commands, refused, failed, failedPerSecond, medianMs, slowMs, owned }];
+        const { commandsPerSecond: commands, refusedPerSecond: refused, failed, rejected, failedPerSecond, medianMs, slowMs } = view;
+        this.samples = [...kept, ...gap, { at: now / 1000, commands, refused, failed, rejected, failedPerSecond, medianMs, slowMs, owned }];
         [this.view, this.seenAt, this.failures] = [view, now, 0];
     }
 }

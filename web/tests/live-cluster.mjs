@@ -35,15 +35,16 @@ export async function configure(ids, settings) {
     writeFileSync(join(folder, "cluster.hocon"), `paxi {\n${lines.join("\n")}\n}\n`);
     const kill = child => running.has(child) && child.kill("SIGKILL") && once(child, "exit");
     return {
+        folder,
         http,
         kill,
-        /** Starts paxi with these arguments; resolves to its process once that says it is ready. */
-        start(words, dll = paxiDll) {
-            const child = spawn("dotnet", [dll, ...words], { cwd: folder, stdio: ["ignore", "pipe", "pipe"] });
+        /** Starts paxi with these arguments; resolves to its process once its output matches `ready`. */
+        start(words, { ready = /\bready\b/, env } = {}) {
+            const child = spawn("dotnet", [paxiDll, ...words], { cwd: folder, env: { ...process.env, ...env }, stdio: ["ignore", "pipe", "pipe"] });
             running.add(child);
             let said = "";
             return new Promise((resolve, reject) => {
-                for (const stream of [child.stdout, child.stderr]) stream.on("data", text => /\bready\b/.test(said += text) && resolve(child));
+                for (const stream of [child.stdout, child.stderr]) stream.on("data", text => ready.test(said += text) && resolve(child));
                 child.on("exit", () => {
                     running.delete(child);
                     reject(new Error(`paxi ${words.join(" ")} has ended:\n${said}`));

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { launch, open } from "./browser.mjs";
 import { configure } from "./live-cluster.mjs";
+import { canHangDisks, hangingDisks } from "./live-disk.mjs";
 
 const options = { timeout: 300_000 };
 const laptop = { viewport: { width: 1366, height: 768 } };
@@ -14,6 +16,31 @@ const replica = (page, id, says = "") => page.getByRole("button", { name: new Re
 const event = (page, text) => page.locator(".events li", { hasText: text }).first().waitFor();
 const verdict = (page, text) => page.locator(".verdict", { hasText: text }).waitFor();
 const tile = (page, title, value) => page.locator(".tiles > div", { hasText: title }).locator("dt + dd", { hasText: value });
+const row = (page, text) => page.locator(".browser tbody tr", { hasText: text });
+
+async function list(page, prefix, what = "keys") {
+    await page.getByLabel("Prefix").fill(prefix);
+    await button(page, `List ${what}`).click();
+}
+
+/** Repeats a step that a slow machine can make too early or too late. */
+async function eventually(step) {
+    for (const deadline = Date.now() + 90_000; ; await setTimeout(200)) {
+        try {
+            return await step();
+        } catch (error) {
+            if (Date.now() > deadline) throw error;
+        }
+    }
+}
+
+const put = (address, body, headers) => eventually(async () => {
+    const answer = await fetch(address, { method: "PUT", body, headers });
+    assert.ok(answer.ok, await answer.text());
+});
+
+const lock = (cluster, name, holder) =>
+    cluster.start(["lock", name, "--value", holder, "--ttl", "600s", "--timeout", "600s"], { ready: /./ });
 
 /** Saves a screenshot if PAXI_PAGES names a directory. */
 const picture = (page, name) => process.env.PAXI_PAGES && page.screenshot({ path: `${process.env.PAXI_PAGES}/${name}.png`, fullPage: true });
@@ -21,15 +48,18 @@ const picture = (page, name) => process.env.PAXI_PAGES && page.screenshot({ path
 describe("three processes of paxos", options, () => {
     const ids = ["1.1", "1.2", "1.3"];
     const foreign = [];
-    let cluster, processes, page, errors, leader, own, other;
+    let cluster, disks, processes, page, errors, leader, own, other;
 
     before(async () => {
         cluster = await configure(ids, "algorithm = paxos, admin = on, store.quota = 1m");
-        processes = Object.fromEntries(await Promise.all(ids.map(async id => [id, await cluster.start(["server", "--id", id])])));
+        disks = canHangDisks ? hangingDisks(cluster.folder) : undefined;
+        const start = id => cluster.start(["server", "--id", id], { env: disks?.env(id) });
+        processes = Object.fromEntries(await Promise.all(ids.map(async id => [id, await start(id)])));
         await fetch(`${cluster.http["1.1"]}/first`, { method: "PUT", body: "write" });
         ({ leader } = await (await fetch(`${cluster.http["1.1"]}/status`)).json());
         [own, other] = ids.filter(id => id !== leader);
         ({ page, errors } = await open(browser, cluster.http[own], laptop));
+        page.setDefaultTimeout(60_000);
         page.on("request", request => request.url().startsWith(cluster.http[own]) || foreign.push(request.url()));
     }, options);
     after(() => cluster.stop());
@@ -37,8 +67,8 @@ describe("three processes of paxos", options, () => {
     test("markup in a key and its value stays text", async () => {
         const markup = `<img src=x onerror="document.title='run'"><script>document.title='run'</script>&amp; ü`;
         await page.getByLabel("Key", { exact: true }).fill(markup);
-        await page.getByLabel("Value").fill(markup);
-        await page.getByLabel("Value").press("Enter");
+        await page.getByLabel("Value", { exact: true }).fill(markup);
+        await page.getByLabel("Value", { exact: true }).press("Enter");
         await page.getByText("set at").waitFor();
         await button(page, "Read").click();
         await page.getByText("read at").waitFor();
@@ -55,15 +85,58 @@ describe("three processes of paxos", options, () => {
         await tile(page, "Storage quota", /^[89]\d %$/).waitFor();
 
         // The page counts only between two polls that are close together, so one failure may be missed.
-        for (let left = 30; ; left--) {
+        await eventually(async () => {
             assert.match(await write("excess"), /the store is full/);
-            if (await tile(page, "Failed requests", /^[1-9]/).waitFor({ timeout: 2000 }).then(() => true, () => false)) break;
-            assert.ok(left > 0, "the page counts no failed request");
-        }
+            await tile(page, "Failed requests", /^[1-9]/).waitFor({ timeout: 2000 });
+        });
 
         await verdict(page, /Store full: .* of 1 MiB.* paxi quota SIZE/);
         await picture(page, "full");
         await fetch(`${cluster.http[own]}/large`, { method: "DELETE" });
+        await verdict(page, "Healthy");
+    });
+
+    test("keys are listed in pages, as text, and a page may end with a binary key", async () => {
+        const keys = Array.from({ length: 19 }, (_, index) => `<img src=x>${10 + index}`);
+        await Promise.all([...keys, "%FE", "%FF?ttl=900s"].map(key => put(`${cluster.http[own]}/list/${key}`, "<b>a</b>\n")));
+        await list(page, "list/");
+        await page.getByText("Page 1: 20 keys").waitFor();
+
+        assert.deepEqual(await row(page, "<b>a</b>\\n").locator("th").allTextContents(), [...keys, "\\udcfe"].map(key => `list/${key}`));
+        await button(page, "Next").click();
+        await row(page, /udcff.* of 900 s left/).waitFor();
+        assert.equal(await row(page).count(), 1);
+        assert.ok(await button(page, "Next").isDisabled());
+        await button(page, "Previous").click();
+        await page.getByText("Page 1: 20 keys").waitFor();
+    });
+
+    test("a lock shows its holder and who waits", async () => {
+        const holder = await lock(cluster, "nightly", "<i>ada</i>");
+        // It never gets the lock, and ends with the cluster.
+        lock(cluster, "nightly", "bob").catch(() => {});
+        await eventually(async () => {
+            await list(page, "", "locks");
+            await page.getByText(/Page 1:|Cannot list/).waitFor();
+            assert.equal(await row(page, "bob is waiting").count(), 1);
+        });
+
+        await row(page, "held by <i>ada</i>").waitFor();
+        assert.equal(await row(page).count(), 2);
+        await cluster.kill(holder);
+    });
+
+    test("a disk that hangs is named until it responds", { skip: !canHangDisks && "needs Linux and cc" }, async () => {
+        disks.hang(other);
+        try {
+            await put(`${cluster.http[own]}/unsynced`, "write");
+            await verdict(page, new RegExp(`Disk stalled: .* Check the stalled disk of ${other}`));
+            await replica(page, other, "stalled").waitFor();
+            await picture(page, "disk");
+        } finally {
+            disks.resume(other);
+        }
+
         await verdict(page, "Healthy");
     });
 
@@ -89,6 +162,12 @@ describe("three processes of paxos", options, () => {
     });
 
     test("after a SIGKILL of the leader the page shows the new one", async () => {
+        // On a busy machine, there may have been an election since the start.
+        await eventually(async () => {
+            const status = await (await fetch(`${cluster.http[own]}/status`)).json();
+            if (status.leader !== leader) await fetch(`${cluster.http[status.leader]}/members?leader=${leader}`, { method: "POST" });
+            assert.equal(status.leader, leader);
+        });
         await replica(page, leader, "running, leader").waitFor();
         await cluster.kill(processes[leader]);
 
@@ -124,7 +203,8 @@ describe("three processes of paxos", options, () => {
 
 test("with access control it asks for a token, keeps it for the tab, and gets no more than its rights", options, async context => {
     const cluster = await configure(["1.1", "1.2"], `algorithm = paxos, admin = on, journal = memory, access.token = of-replicas
-        access.users { replicas { token = of-replicas, may = [replicate] }, monitor { token = of-monitor, may = [read] } }`);
+        access.users { replicas { token = of-replicas, may = [replicate] }, monitor { token = of-monitor, may = [read] }
+            tenant { token = of-tenant, keys = [{ prefix = "a/", may = [read, write] }] } }`);
     context.after(() => cluster.stop());
     await cluster.start(["up"]);
     const { page } = await open(browser, cluster.http["1.1"]);
@@ -137,4 +217,38 @@ test("with access control it asks for a token, keeps it for the tab, and gets no
     await page.getByText("Crash: monitor lacks the permission faults").waitFor();
     await button(page, "Forget the token").click();
     await replica(page, "1.1").waitFor({ state: "detached" });
+
+    await put(`${cluster.http["1.1"]}/a/k`, "own", { Authorization: "Bearer of-tenant" });
+    await page.getByLabel("Token").fill("of-tenant");
+    await page.getByLabel("Token").press("Enter");
+    await list(page, "a/");
+    await row(page, "a/k").waitFor();
+    await picture(page, "tenant");
+    await list(page, "");
+    await page.getByText("Cannot list the keys: tenant lacks the permission read").waitFor();
+    assert.equal(await row(page).count(), 0);
+});
+
+test("with wpaxos it lists owners, rules and locks, and a table of nine replicas fits a laptop", options, async context => {
+    const cluster = await configure(["1.1", "2.1", "3.1"],
+        `algorithm = wpaxos, journal = memory, grid.fz = 1, placement = [{ prefix = "east/", zones = [2], fz = 0 }]`);
+    context.after(() => cluster.stop());
+    await cluster.start(["up"]);
+    await put(`${cluster.http["2.1"]}/east/session?ttl=900s`, "open");
+    await lock(cluster, "nightly", "ada");
+    const { page } = await open(browser, cluster.http["1.1"], laptop);
+    await verdict(page, /Healthy: .* A failure of 2.1 would/);
+    await list(page, "");
+
+    await row(page, /east\/session.*zone 2.*east\/ \(zones = \[2\], fz = 0\)900 s/).waitFor();
+    await row(page, /nightly.*default .*600 s.*held by ada/).waitFor();
+    await picture(page, "wpaxos");
+
+    // Nine real replicas would take much longer to start.
+    const state = await (await fetch(`${cluster.http["1.1"]}/_paxi/state`)).json();
+    state.replicas = state.replicas.flatMap(one => [1, 2, 3].map(node => ({ ...one, id: `${parseInt(one.id)}.${node}` })));
+    await page.route("**/_paxi/state", route => route.fulfill({ json: state }));
+    await replica(page, "3.3").waitFor();
+    const bottom = await page.locator(".replicas table").evaluate(table => table.getBoundingClientRect().bottom + scrollY);
+    assert.ok(bottom < 640, `the table ends at ${bottom}, and a browser's toolbars leave 640 of 768 pixels`);
 });

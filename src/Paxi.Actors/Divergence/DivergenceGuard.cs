@@ -235,6 +235,11 @@ internal sealed class DivergenceGuard(
         return (accepts, answers);
     }
 
+    /// <summary>The available voters that have sent any message within one round of idle heartbeats.</summary>
+    public IEnumerable<ReplicaId> Active(TimeSpan now) => _voters.Where(voter =>
+        _peers.TryGetValue(voter, out var peer) && now <= peer.LastHeard + (MaxSilence / 2)
+        && !IsUnavailable(voter, now));
+
     private PeerHistory Peer(ReplicaId id) =>
         _peers.TryGetValue(id, out var peer) ? peer : _peers[id] = new PeerHistory(0);
 

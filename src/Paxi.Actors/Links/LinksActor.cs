@@ -26,6 +26,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
     /// <summary>Status key: the voters that are silent or cannot vote. It is absent if there are none.</summary>
     internal const string Unavailable = "unavailable";
 
+    /// <summary>Status key: the voters that have sent a message recently. It is absent if there are none.</summary>
+    internal const string Active = "active";
+
     private const int MaxPeers = 1024;
 
     /// <summary>Requests that wait between two epochs.</summary>
@@ -661,6 +664,9 @@ public sealed partial class LinksActor : UntypedActor, IWithTimers
         new("refused", (_refused + WireExtension.Get(Context.System).Refusals.Count).ToString(CultureInfo.InvariantCulture)),
         new("missed", _missed.ToString(CultureInfo.InvariantCulture)),
         .. _guard is { IsDiverged: true } ? (KeyValuePair<string, string>[])[new("diverged", "yes")] : [],
+        .. _guard?.Active(Context.System.Scheduler.MonotonicClock).ToArray() is [_, ..] active
+            ? (KeyValuePair<string, string>[])[new(Active, string.Join(' ', active))]
+            : [],
         .. _guard?.Unavailable(Context.System.Scheduler.MonotonicClock) is [_, ..] voters
             ? (KeyValuePair<string, string>[])[new(Unavailable, string.Join(' ', voters))]
             : [],

@@ -95,11 +95,12 @@ internal sealed class ClientSampler(ITimeProvider time)
         }
     }
 
-    /// <summary>Clients detect a per-object protocol by <see cref="StoreFault.NoOrder"/>, and then continue.</summary>
+    /// <summary>Two faults only tell a client to use per-object commands, or to enable revisions first.</summary>
     private static bool IsFailure(CommandStatus status, ReadOnlySpan<byte> body) =>
         status is CommandStatus.Refused or CommandStatus.Disputed
         || (status == CommandStatus.Invalid
-            && StoreRefusals.Read(Encoding.UTF8.GetString(body), out _)?.Fault != StoreFault.NoOrder);
+            && StoreRefusals.Read(Encoding.UTF8.GetString(body), out _)?.Fault
+                is not (StoreFault.NoOrder or StoreFault.NotBegun));
 
     /// <summary>Of a command that came twice, the first time counts.</summary>
     private void End(ulong session, long sequence, bool hasFailed)

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Paxi.Actors;
 using Paxi.Actors.Configuration;
+using Paxi.Actors.Links;
 using Paxi.Actors.Replicas;
 using Paxi.Node.Cli;
 using Paxi.Node.Rest;
@@ -78,7 +79,12 @@ internal sealed record ReplicaLine(
     public ImmutableArray<string> Needed => Of("take_part")?.Split(' ') is { } needed ? [.. needed] : [];
 
     /// <summary>The voters that it has heard from recently, including itself; empty if it reports none.</summary>
-    public ImmutableArray<string> Heard => Of("heard")?.Split(' ') is { } heard ? [.. heard] : [];
+    public ImmutableArray<string> Heard => Of("heard")?.Split(' ') is { } heard ? [.. heard.Union(Active)] : [];
+
+    /// <summary>After a restart, other messages arrive seconds before a peer's next idle heartbeat.</summary>
+    private string[] Active =>
+        Status?.Roles.GetValueOrDefault(ReplicaHandle.LinksName)?.GetValueOrDefault(LinksActor.Active)?.Split(' ')
+        ?? [];
 
     /// <summary>Whether it runs and reports no problem of its own, such as a stalled disk or a divergence.</summary>
     public bool IsIntact => Status is { State: "running" } && Status.Id == Id.ToString()

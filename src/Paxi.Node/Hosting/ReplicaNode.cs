@@ -394,6 +394,7 @@ internal sealed class ReplicaNode : IAsyncDisposable
         _rest.Journal = new JournalEndpoint(system, _replica, _store, identity);
         var frozen = new FrozenStore(system, local, () => _usage.Stores);
         _rest.Frozen = new FrozenEndpoint(frozen.ReadAsync, () => _roster.Now.Deployment);
+        _rest.Browse = new Live.BrowseEndpoint(access, client.SendAsync);
         _rest.Page = Live.PageEndpoint.Start(
             system, handle, access, () => _roster.Now, local.SendAsync, _deployment.Regions?.Names ?? [],
             settings.Section);

@@ -71,6 +71,7 @@ internal sealed class PageEndpoint(IActorRef survey, Func<ReplicaId, Task<AdminE
         : !path.Segment.StartsWith(Prefix, StringComparison.Ordinal) ? null
         : path.Segment == $"{Prefix}state" ? Route.PageState
         : path.Segment == $"{Prefix}fault" ? Route.PageFault
+        : BrowseEndpoint.Serves(path) ? Route.PageKeys
         : PageFiles.Serves(path.Segment) ? Route.Page
         : null;
 

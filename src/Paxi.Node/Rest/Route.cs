@@ -26,6 +26,7 @@ internal enum Route
     /// <summary>A file of the live page. It is served before any right is asked for.</summary>
     Page,
     PageState,
+    PageKeys,
     PageFault,
 }
 
@@ -67,7 +68,7 @@ internal static class Routes
         Route.Health or Route.Status or Route.Owner or Route.History or Route.PageState => Rights.Read,
         // Every verb of paxi begins by asking who the replicas are.
         Route.Members => Rights.All,
-        Route.Keys or Route.Frozen => Rights.Read,
+        Route.Keys or Route.Frozen or Route.PageKeys => Rights.Read,
         // A journal also has deleted values and the sessions of clients, which only replicas may see.
         Route.Journal => Rights.Replicate,
         Route.ChangeMembers or Route.ChangeQuota => Rights.Members,
@@ -79,6 +80,7 @@ internal static class Routes
     private static KeyRange? KeysRead(Route route, RestPath path) => route switch
     {
         Route.Owner or Route.History when path.Parameter("key") is { } key => KeyRange.Of(key),
+        Route.PageKeys when path.Parameter("prefix") is { } prefix => KeyRange.Prefix(prefix),
         Route.Frozen => FrozenEndpoint.Query(path)?.Range,
         _ => null,
     };

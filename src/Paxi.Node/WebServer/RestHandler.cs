@@ -50,6 +50,9 @@ internal sealed class RestHandler(
     public PageEndpoint? Page { get; set; }
 
     /// <summary>Set by a node before the first request.</summary>
+    public BrowseEndpoint? Browse { get; set; }
+
+    /// <summary>Set by a node before the first request.</summary>
     public JournalEndpoint? Journal { get; set; }
 
     /// <summary>Set by a node before the first request.</summary>
@@ -93,7 +96,7 @@ internal sealed class RestHandler(
 
         var route = (Page is null ? null : PageEndpoint.RouteOf(context.Request, path)) ?? Routes.Of(path);
         return accessGuard is null
-            ? ServeAsync(context, path, route, store)
+            ? ServeAsync(context, path, route, store, caller: null)
             : GuardAsync(context, path, route, accessGuard);
     }
 
@@ -114,10 +117,10 @@ internal sealed class RestHandler(
 
         AccessGuard.Admit(context);
         var keys = caller!.May(Rights.Read | Rights.Write) ? store : store.For(caller, access);
-        return ServeAsync(context, path, route, keys);
+        return ServeAsync(context, path, route, keys, caller);
     }
 
-    private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys)
+    private Task ServeAsync(HttpContext context, RestPath path, Route route, KeyValueEndpoint keys, Caller? caller)
     {
         var refusal = route is Route.Fault or Route.PageFault or Route.ChangeMembers or Route.ChangeQuota
             or Route.Journal
@@ -142,6 +145,7 @@ internal sealed class RestHandler(
             Route.History or Route.Fault => admin.HandleAsync(context, path),
             Route.Page => PageFiles.SendAsync(context, path),
             Route.PageState => Page!.StateAsync(context, path),
+            Route.PageKeys => Browse!.HandleAsync(context, path, caller),
             Route.PageFault => Page!.FaultAsync(context, path),
             _ => throw new ArgumentOutOfRangeException(nameof(route)),
         };

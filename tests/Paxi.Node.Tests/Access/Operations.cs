@@ -121,6 +121,9 @@ internal static class Operations
         (Route.Fault, "POST /crash?t=1", "faults"),
         (Route.Page, "GET /_paxi/live.css", ""),
         (Route.PageState, "GET /_paxi/state", "read"),
+        (Route.PageKeys, "GET /_paxi/browse?prefix=a/", "read:a"),
+        (Route.PageKeys, "GET /_paxi/browse?prefix=b/&only=locks", "read:b"),
+        (Route.PageKeys, "GET /_paxi/browse?prefix=&after=a/", "read:every"),
         (Route.PageFault, "POST /_paxi/fault?at=1.1&kind=crash&t=1", "faults"),
     ];
 

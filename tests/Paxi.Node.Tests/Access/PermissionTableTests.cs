@@ -104,6 +104,7 @@ public sealed partial class PermissionTableTests(SharedStore store) : IClassFixt
     [InlineData("sender", """POST / {"Key":"b/k","Value":"eA=="}""", "")]
     [InlineData("tenant", "GET /b/k",
         "tenant lacks the permission read for the key b/k (paxi.access.users.tenant.keys)")]
+    [InlineData("tenant", "GET /_paxi/browse?prefix=a/&after=0", "after must be a key with the prefix")]
     [InlineData("tenant", "GET /status",
         "tenant lacks the permission read for all keys (paxi.access.users.tenant.may)")]
     public async Task A_response_has_only_values_that_the_user_may_read(string user, string request, string body)

@@ -110,6 +110,13 @@ public sealed class QuorumCheckTests : CommandLineSpec
     }
 
     [Fact]
+    public async Task A_restarted_replica_counts_before_its_peers_send_their_next_heartbeat()
+    {
+        Answer(new(), new() { Heard = "1.2", Active = "1.1" }, null);
+        Assert.Equal(0, await CheckAsync());
+    }
+
+    [Fact]
     public async Task A_link_that_works_in_one_direction_is_no_quorum()
     {
         Answer(new() { Heard = "1.1 1.2" }, new() { Heard = "1.2" }, null);
@@ -190,6 +197,8 @@ public sealed class QuorumCheckTests : CommandLineSpec
 
         public string Heard { get; init; } = Three;
 
+        public string Active { get; init; } = "";
+
         public string? InSync { get; init; }
 
         public string Ballot { get; init; } = "1.1.1";
@@ -206,7 +215,7 @@ public sealed class QuorumCheckTests : CommandLineSpec
               "members": [], "leader": "1.1", "ballot": "{{Ballot}}",
               "roles": {
                 "gateway": { {{(IsFull ? "\"quota_full\": \"1.1\"," : "")}} "quota": "100", "quota_used": "99" },
-                "links": { {{(IsDiverged ? "\"diverged\": \"yes\"" : "")}} },
+                "links": { {{(IsDiverged ? "\"diverged\": \"yes\"," : "")}} "active": "{{Active}}" },
                 "epochs": {
                   {{(InSync is null ? "" : $"\"take_part\": \"{InSync}\",")}}
                   "epoch": "{{Epoch}}", "deployment": "{{Cluster}}", "joint": "{{(IsJoint ? "yes" : "no")}}",

@@ -38,6 +38,7 @@ public sealed class AccessTests(RestFixture server) : IClassFixture<RestFixture>
         ("GET", "/crash?t=1", null, "faults"), ("POST", "/%63rash?t=1", "", "faults"), ("GET", "http://here/crash?t=1", null, "faults"),
         ("GET", "/drop?id=1.2&t=1", null, "faults"), ("GET", "/slow?id=1.2&ms=1&t=1", null, "faults"),
         ("GET", "/flaky?id=1.2&p=1&t=1", null, "faults"), ("GET", "/partition?ids=1.1&t=1", null, "faults"),
+        ("GET", "/_paxi/browse?prefix=k", null, "read"),
         ("GET", "/_paxi/state", null, "read"), ("POST", "/_paxi/fault?at=1.2&kind=crash&t=1", "", "faults"),
     ];
 

@@ -15,6 +15,7 @@ using Paxi.Actors.Quotas;
 using Paxi.Actors.Replicas;
 using Paxi.Actors.Revisions;
 using Paxi.Actors.Security;
+using Paxi.Actors.Store;
 using Paxi.Node.Backups;
 using Paxi.Node.Live;
 using Paxi.Node.Rest;
@@ -115,6 +116,8 @@ public sealed class RestFixture : IAsyncLifetime
             new PlacementEndpoint(access, Actors.Configuration.Reference.Section()), security.Guard)
         {
             Page = new PageEndpoint(_replica!, _ => Task.FromResult<AdminEndpoint?>(new(access, client))),
+            Browse = new BrowseEndpoint(access with { Algorithm = "paxos" }, async (_, cancellation) =>
+                await client(new Get("k"), cancellation) with { Store = new ScanResult([], 0, HasMore: false) }),
             Journal = new JournalEndpoint(_system, _replica!, new MemoryJournalStore(), new(access.Self, "paxos")),
             Frozen = new FrozenEndpoint(
                 static (_, revision, _) => new[] { new FrozenPage(revision, [], true) }.ToAsyncEnumerable(),
