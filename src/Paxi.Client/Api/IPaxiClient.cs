@@ -74,8 +74,8 @@ public partial interface IPaxiClient
 
     /// <inheritdoc cref="CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
     Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
-        string key, byte[]? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
-        CompareAndSetAsync(key, CommandValues.OrAbsent(expected), value, cancellation);
+        string key, ExpectedBytes? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
+        CompareAndSetAsync(key, (ReadOnlyMemory<byte>?)expected, value, cancellation);
 
     /// <inheritdoc cref="CompareAndSetAsync(string, ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}, CancellationToken)"/>
     Task<Swap<string?>> CompareAndSetAsync(

@@ -44,8 +44,8 @@ public sealed partial class PaxiClient
 
     /// <inheritdoc/>
     public Task<Swap<ReadOnlyMemory<byte>?>> CompareAndSetAsync(
-        string key, byte[]? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
-        CompareAndSetAsync(key, CommandValues.OrAbsent(expected), value, cancellation);
+        string key, ExpectedBytes? expected, ReadOnlyMemory<byte> value, CancellationToken cancellation = default) =>
+        CompareAndSetAsync(key, (ReadOnlyMemory<byte>?)expected, value, cancellation);
 
     /// <inheritdoc/>
     public async Task<Swap<string?>> CompareAndSetAsync(

@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Paxi.Core.Commands;
 
-/// <summary>Converts the text and the arrays that callers pass as values.</summary>
+/// <summary>Converts the text that callers pass as values.</summary>
 internal static class CommandValues
 {
     /// <summary>Lets the arguments <c>null</c> and <c>default</c> select bytes instead of being ambiguous.</summary>
@@ -13,8 +13,4 @@ internal static class CommandValues
         ArgumentNullException.ThrowIfNull(value);
         return Encoding.UTF8.GetBytes(value);
     }
-
-    /// <summary>The implicit conversion would turn a null array into an empty value.</summary>
-    public static ReadOnlyMemory<byte>? OrAbsent(byte[]? value) =>
-        value is null ? default(ReadOnlyMemory<byte>?) : new ReadOnlyMemory<byte>(value);
 }

@@ -54,8 +54,8 @@ public sealed record CompareAndSet(string Key, ReadOnlyMemory<byte>? Expected, R
     : KeyCommand(Key)
 {
     /// <summary>Compares with an array. A null array means that the key must be absent.</summary>
-    public CompareAndSet(string Key, byte[]? Expected, ReadOnlyMemory<byte> Value)
-        : this(Key, CommandValues.OrAbsent(Expected), Value)
+    public CompareAndSet(string Key, ExpectedBytes? Expected, ReadOnlyMemory<byte> Value)
+        : this(Key, (ReadOnlyMemory<byte>?)Expected, Value)
     {
     }
 

@@ -47,6 +47,10 @@ public sealed class ConvenienceTests
         Assert.False((await client.CompareAndSetAsync("empty", null, value)).Swapped);
         Assert.False((await client.CompareAndSetAsync("empty", default, value, default)).Swapped);
         Assert.True((await client.CompareAndSetAsync("empty", ReadOnlyMemory<byte>.Empty, value)).Swapped);
+        Assert.True((await client.CompareAndSetAsync("empty", new(value), value)).Swapped);
+        Assert.True((await client.CompareAndSetAsync("empty", value.AsMemory(), value)).Swapped);
+        Assert.Null(new CompareAndSet("k", (byte[]?)null, value).Expected);
+        Assert.Equal(0, new CompareAndSet("k", new(value, 0, 0), value).Expected?.Length);
     }
 
     [Theory]
