@@ -30,11 +30,14 @@ internal sealed record ClusterPicture(string Self, string[] Heard, string[] Sile
             return wasRemoved;
         }
 
-        var isApart = !Heard.Intersect(other.Heard.Concat(other.Silent)).Any() && !other.Heard.Intersect(Silent).Any();
+        // One direction suffices: a cluster may list a node that never got its welcome and has formed another one.
+        var isApart = !KnowsAny(other.Heard) || !other.KnowsAny(Heard);
         return isApart && (Heard.Length != other.Heard.Length
             ? Heard.Length < other.Heard.Length
             : string.CompareOrdinal(Heard.Min(StringComparer.Ordinal), other.Heard.Min(StringComparer.Ordinal)) > 0);
     }
+
+    private bool KnowsAny(string[] nodes) => Heard.Concat(Silent).Intersect(nodes).Any();
 
     private static string[] Names(string line) => line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 }

@@ -11,6 +11,7 @@ public sealed class ClusterPictureTests
     [InlineData("c|c|a b|", "a2|a2 b2||")] // removed, and all that saw it have restarted since
     [InlineData("c|c||a b", "b|a2 b||a c")] // each removed the other
     [InlineData("c|c||a b", "b|b||a c")] // the same, and the clusters are of one size
+    [InlineData("c|c|a b|", "a|a b2||")] // b admitted both and then restarted, and a never got its welcome
     public void Only_the_one_that_is_outside_joins_anew(string outside, string inside)
     {
         Assert.True(Picture(outside).YieldsTo(Picture(inside)));
