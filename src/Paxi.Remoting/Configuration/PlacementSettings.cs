@@ -53,7 +53,7 @@ internal static class PlacementSettings
             throw Invalid($"has the unknown field '{unknown}'");
         }
 
-        var prefix = fields.GetKey("prefix")?.GetString() ?? throw Invalid("has no prefix");
+        var prefix = HoconValues.ExactString(fields.GetKey("prefix")) ?? throw Invalid("has no prefix");
         var zones = fields.GetKey("zones") is not { } list ? []
             : HoconValues.ItemsOf(list) is [_, ..] listed ? listed.Select(zone => Number(zone, "a zone"))
             : throw Invalid("must have a list of at least one zone, or no field 'zones' for all of them");

@@ -50,14 +50,6 @@ internal static class KeyGrantsSetting
             ? next.ToString()
             : string.Create(CultureInfo.InvariantCulture, $"\\u{(int)next:X4}"))) + '"';
 
-    /// <summary>
-    /// GetString trims even a quoted string, which would widen a prefix that ends with a space. The spaces after a
-    /// value are a part of their own.
-    /// </summary>
-    private static string? ExactString(HoconValue value) => !value.IsString() ? null : string.Concat(value.Values
-        .Select(static part => part.GetString())
-        .Where((part, at) => at == 0 || at < value.Values.Count - 1 || !string.IsNullOrWhiteSpace(part)));
-
     private static KeyGrant ReadEntry(HoconValue item, int number, Rights onAllKeys)
     {
         var fields = item.GetObject()?.Items ?? throw Invalid("is not an object");
@@ -84,7 +76,7 @@ internal static class KeyGrantsSetting
                 + "user's own 'may' grants the same for all keys; remove the permission there")
             : new KeyGrant(range, rights);
 
-        string Bound(string name) => ExactString(fields[name]) switch
+        string Bound(string name) => HoconValues.ExactString(fields[name]) switch
         {
             null or "null" => throw Invalid($"needs a string as '{name}'"),
             "" when name != "from" => throw Invalid($"has an empty '{name}' (for all keys, write from = \"\")"),

@@ -22,4 +22,12 @@ internal static class HoconValues
             .Replace("\"", "\\\"", StringComparison.Ordinal);
         return $"\"{escaped.ReplaceLineEndings(" ")}\"";
     }
+
+    /// <summary>
+    /// GetString trims even a quoted string, which would widen a prefix that ends with a space. The spaces after a
+    /// value are a part of their own.
+    /// </summary>
+    internal static string? ExactString(HoconValue? value) => value?.IsString() != true ? null : string.Concat(value
+        .Values.Select(static part => part.GetString())
+        .Where((part, at) => at == 0 || at < value.Values.Count - 1 || !string.IsNullOrWhiteSpace(part)));
 }

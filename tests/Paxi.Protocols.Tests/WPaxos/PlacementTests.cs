@@ -200,6 +200,14 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    public void A_prefix_keeps_its_trailing_space()
+    {
+        using var cluster = Regions.Start(WPaxosProtocol.WPaxos, """placement = [{ zones = [1], prefix = "a " }]""");
+
+        Assert.Equal("a ", Assert.Single(cluster.Epochs.Newest.Placement!.Rules).Prefix);
+    }
+
+    [Fact]
     public void Other_protocols_refuse_a_placement()
     {
         using var cluster = Regions.Start(WPaxosProtocol.M2Paxos);
