@@ -4,6 +4,7 @@ using Paxi.Actors;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
+using Paxi.Actors.Hosting;
 using Paxi.Actors.Membership;
 using Paxi.Actors.Remoting;
 using Paxi.Node.Configuration;

@@ -23,7 +23,7 @@ public sealed class ConvenienceTests
         Assert.Null(new CompareAndSet("k", default, default).Expected);
         Assert.Null(new CompareAndSet("k", null, "v").Expected);
         Assert.Null(new CompareAndSet("k", (byte[]?)null, null).Expected);
-        Assert.NotNull(new CompareAndSet("k", [], null).Expected);
+        Assert.NotNull(new CompareAndSet("k", Array.Empty<byte>(), null).Expected);
         Assert.NotNull(new CompareAndSet("k", ReadOnlyMemory<byte>.Empty, null).Expected);
     }
 

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Epochs;
-using Paxi.Actors.Hosting;
+using Paxi.Actors.Membership;
 using Paxi.Actors.Replicas;
 
-namespace Paxi.Actors.Membership;
+namespace Paxi.Actors.Hosting;
 
 /// <summary>
 /// Asks the voters of a running cluster to add this replica, for <c>paxi server --join</c> and for embedded replicas.
