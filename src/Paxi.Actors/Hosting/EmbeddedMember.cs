@@ -43,10 +43,12 @@ internal sealed class EmbeddedMember : IReplicaObserver
             AddressBookActor.Props(_addresses, info => file?.WriteIfNeeded(info)), AddressBookActor.Name,
             "paxi-roster");
         system.EventStream.Subscribe(_addressBookActor, typeof(MembershipView));
-        if (options.Joins && !HasClusterRoles())
+        if (options.Joins)
         {
-            _whyNotJoined = $"voters that do not list {Self} find it only if it is in their Akka.Cluster with the "
-                + "roles of NodeRoles.Of";
+            _whyNotJoined = HasClusterRoles()
+                ? $"if the voters have access rules, {Self} needs the permission replicate; the log shows a denial"
+                : $"voters that do not list {Self} find it only if it is in their Akka.Cluster with the roles of "
+                    + "NodeRoles.Of";
         }
     }
 
