@@ -42,7 +42,8 @@ internal sealed partial class PaxiProcess : TestProcess
         var start = new ProcessStartInfo(program, arguments);
 
         // Profiles and a large first generation, which the test host may have, only slow down short processes.
-        start.Environment["DOTNET_TieredPGO"] = "0";
+        // A measurement runs longer, and needs the settings that users have.
+        start.Environment["DOTNET_TieredPGO"] = Environment.GetEnvironmentVariable("PAXI_MEASURE") is null ? "0" : "1";
         start.Environment.Remove("DOTNET_GCgen0size");
         foreach (var (name, value) in variables)
         {
