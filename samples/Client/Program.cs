@@ -1,4 +1,3 @@
-using System.Text;
 using Akka.Actor;
 using Paxi.Actors.Clients;
 
@@ -10,7 +9,7 @@ await paxi.TransactAsync([new Get("42"), new Delete("43")]);             // at o
 Console.WriteLine($"{swap.Swapped} {await paxi.GetStringAsync("42")}");  // True world
 
 // Underneath is an actor, for the Ask pattern.
-var written = await paxi.Actor.Ask<Reply>(new Set("42", "again"u8.ToArray()));
+var written = await paxi.Actor.Ask<Reply>(new Set("42", "again"));
 Console.WriteLine(written.Outcome);                                      // Done, Failed or Unknown
 var read = await paxi.Actor.Ask<Reply>(new Get("42"));
-Console.WriteLine(Encoding.UTF8.GetString(read.Value!.Value.Span));      // again
+Console.WriteLine(read.Text);                                            // again
