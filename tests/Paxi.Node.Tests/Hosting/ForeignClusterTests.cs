@@ -66,6 +66,9 @@ public sealed class ForeignClusterTests
         await using var larger = new TestCluster(3, "journal = memory\n epochs.beat-interval = 50ms");
         await larger.StartAsync(1, 2);
         await larger.UntilLedAsync();
+
+        // The third address is a seed, whose Akka.Cluster they would join if they had none.
+        await larger.UntilMembersAsync(2, "1.1:Up 1.2:Up");
         var address = larger.Settings.Replicas[2].Remote;
         var file = Path.Combine(larger.Directory, "single.hocon");
 
