@@ -13,7 +13,9 @@ public sealed class PartitionTests(ReplicaFixture replica) : IClassFixture<Repli
     [Trait("Category", "processes")]
     public async Task WhereBothSidesReachTheStoreTheMajorityStays()
     {
+        // The two sides detect the partition up to a few seconds apart, and the minority must not ask first.
         await using var nodes = await ThreeNodes.StartAsync(Prefix + $$"""
+            akka.cluster.split-brain-resolver.lease-majority.acquire-lease-delay-for-minority = 12s
             paxi-lease.client.replicas { "1.1" = "{{replica.Address}}" }
             """);
         await nodes.IsolateAsync(0);
