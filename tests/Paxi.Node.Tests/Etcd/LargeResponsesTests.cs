@@ -13,16 +13,16 @@ public sealed class LargeResponsesTests
         using var call = new EtcdCall(new DefaultHttpContext(), null!);
         foreach (var (mebibytes, expected) in ((int, int)[])[(12, 11), (64, 4), (12, 11)])
         {
-            using var impatience = new CancellationTokenSource();
+            using var giveUp = new CancellationTokenSource();
             Task<LargeResponses.Place> next;
-            while ((next = responses.EnterAsync(call, impatience.Token)).IsCompleted && unsent.Count <= expected)
+            while ((next = responses.EnterAsync(call, giveUp.Token)).IsCompleted && unsent.Count <= expected)
             {
                 unsent.Add(await next);
                 unsent[^1].ShrinkTo(mebibytes << 20);
             }
 
             Assert.Equal(expected, unsent.Count);
-            await impatience.CancelAsync();
+            await giveUp.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => next);
             unsent.ForEach(static place => place.Dispose());
             unsent.Clear();
