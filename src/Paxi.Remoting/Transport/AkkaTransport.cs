@@ -6,6 +6,7 @@ using Akka.Remote;
 using Paxi.Actors.Clients;
 using Paxi.Actors.Configuration;
 using Paxi.Actors.Remoting;
+using Paxi.Remoting.Transport;
 
 namespace Paxi.Actors.Links;
 
@@ -102,6 +103,11 @@ public sealed class AkkaTransport : ITransport, IClientTransport
             if (_pin is not null)
             {
                 ClusterIds.Of(_system).Expect(address, _pin);
+            }
+            else if (_system.Provider.DefaultAddress.HasGlobalScope && ClusterIds.Find(_system) is null)
+            {
+                // Only Paxi's transport has cluster IDs, and it finds unread connections itself.
+                UnreadConnections.Watch(_system, address);
             }
 
             _peers[id] = new Peer(_system, address);

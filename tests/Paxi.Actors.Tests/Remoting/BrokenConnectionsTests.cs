@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote;
+using Paxi.Actors.Links;
 using Paxi.Actors.Remoting;
 using Xunit;
 
@@ -13,7 +14,7 @@ namespace Paxi.Actors.Tests.Remoting;
 [Trait("Category", "processes")]
 public sealed class BrokenConnectionsTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     /// <summary>In the middle of a handshake too, on one side or on both, or again and again.</summary>
     [Theory]
@@ -57,11 +58,39 @@ public sealed class BrokenConnectionsTests
     {
         using var node = new Node();
         using var peer = new Node();
+        await AbandonConnectionAsync(node, peer, hasDialled, isClosed);
+    }
+
+    /// <summary>The cases run together, because each waits for its probes to time out.</summary>
+    [Fact]
+    public async Task Replicas_on_DotNetty_reconnect_after_an_abandoned_connection_and_keep_a_working_one()
+    {
+        using var healthy = new Node(usesDotNetty: true);
+        using var caller = new Node(usesDotNetty: true);
+        healthy.ListAsReplica(caller);
+        await ReachAsync(caller, healthy);
+        var closed = healthy.NextInboundAsync<DisassociatedEvent>();
+
+        await Task.WhenAll(RunAsync(true, true), RunAsync(true, false), RunAsync(false, true), RunAsync(false, false));
+
+        Assert.False(closed.IsCompleted);
+
+        static async Task RunAsync(bool hasDialled, bool isClosed)
+        {
+            using var node = new Node(usesDotNetty: true);
+            using var peer = new Node(usesDotNetty: true);
+            node.ListAsReplica(peer);
+            await AbandonConnectionAsync(node, peer, hasDialled, isClosed);
+        }
+    }
+
+    private static async Task AbandonConnectionAsync(Node node, Node peer, bool hasDialled, bool isClosed)
+    {
         var (dialler, listener) = hasDialled ? (node, peer) : (peer, node);
         await ReachAsync(dialler, listener);
         await ReachAsync(listener, dialler);
 
-        var inbound = node.NextInboundAsync();
+        var inbound = node.NextInboundAsync<AssociatedEvent>();
         using var abandoned = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         await abandoned.ConnectAsync(IPAddress.Loopback, node.Relay.InnerPort);
         var frames = new FrameBuffer();
@@ -95,8 +124,11 @@ public sealed class BrokenConnectionsTests
         private readonly ActorSystem _system;
         private volatile string? _lastHeard;
 
-        public Node()
+        public Node(bool usesDotNetty = false)
         {
+            var transport = usesDotNetty
+                ? "Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote"
+                : "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors";
             _system = ActorSystem.Create("paxi", ConfigurationFactory.ParseString($$"""
                 akka {
                   loglevel = OFF
@@ -104,7 +136,7 @@ public sealed class BrokenConnectionsTests
                   actor.provider = remote
                   remote.retry-gate-closed-for = 50ms
                   remote.dot-netty.tcp {
-                    transport-class = "Paxi.Actors.Remoting.SocketTransport, Paxi.Actors"
+                    transport-class = "{{transport}}"
                     hostname = 127.0.0.1, port = {{Relay.InnerPort}}, public-port = {{Relay.Port}}
                   }
                 }
@@ -126,12 +158,16 @@ public sealed class BrokenConnectionsTests
         public AkkaHandshake Handshake =>
             new(new Address("tcp", "paxi", "127.0.0.1", Relay.Port), (ulong)AddressUidExtension.Uid(_system), "");
 
-        /// <summary>Completes when Akka has switched to reading another inbound connection.</summary>
-        public Task NextInboundAsync()
+        public void ListAsReplica(Node other) =>
+            _ = new AkkaTransport(_system, [new(new(1, 2), new("akka.tcp", "paxi", "127.0.0.1", other.Relay.Port))]);
+
+        /// <summary>Completes when Akka has switched to reading another inbound connection, or closed one.</summary>
+        public Task NextInboundAsync<T>()
+            where T : AssociationEvent
         {
             var next = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Action<object> hear = message => _ = message is AssociatedEvent { IsInbound: true } && next.TrySetResult();
-            _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new Ear(hear))), typeof(AssociatedEvent));
+            Action<object> hear = message => _ = message is T { IsInbound: true } && next.TrySetResult();
+            _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new Ear(hear))), typeof(T));
             return next.Task;
         }
 
