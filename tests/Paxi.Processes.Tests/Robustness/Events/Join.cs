@@ -1,6 +1,6 @@
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>A new replica joins, and is removed when the event ends (docs/operations/joining.md).</summary>
+/// <summary>A new replica joins, and is removed when the event ends (docs/operations/operate.md).</summary>
 /// <param name="abandonAfter">When the new node is killed for good, or null.</param>
 internal sealed class Join(string id, TimeSpan? abandonAfter) : ClusterEvent($"join {id}{Abandoned(abandonAfter)}")
 {

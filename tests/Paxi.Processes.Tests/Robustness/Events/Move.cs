@@ -2,7 +2,7 @@ using Paxi.Tests;
 
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>A voter moves to another address with a copy of its directory (docs/operations/joining.md).</summary>
+/// <summary>A voter moves to another address with a copy of its directory (docs/operations/operate.md).</summary>
 /// <param name="abandonAfter">When the voter returns to its old address, or null.</param>
 internal sealed class Move(string id, TimeSpan? abandonAfter) : ClusterEvent($"move {id}{Abandoned(abandonAfter)}")
 {

@@ -1,6 +1,6 @@
 namespace Paxi.Processes.Tests.Robustness;
 
-/// <summary>Restarts the intact replicas one at a time (docs/operations/restart.md).</summary>
+/// <summary>Restarts the intact replicas one at a time (docs/operations/operate.md).</summary>
 /// <param name="abandonedAt">The replica that is stopped last and stays down until the event ends, or null.</param>
 internal sealed class RollingRestart(string? abandonedAt)
     : ClusterEvent(abandonedAt is null ? "rolling restart" : $"rolling restart (abandoned at {abandonedAt})")
