@@ -35,9 +35,11 @@ internal sealed record ClusterVerdict(Severity Severity, string Title, string Ca
             return new(Severity.Critical, "No quorum", quorum.Reason, repair);
         }
 
+        var scope = quorum.PrefixesAtRisk.Count == 0 ? ""
+            : $" for {ValueText.OneOf([.. quorum.PrefixesAtRisk.Select(QuorumCheck.NameOf)])}";
         var cause = quorum.Critical.Count == 0 ? quorum.Reason
             : $"{quorum.Reason}. A failure of {ValueText.OneOf([.. quorum.Critical.Select(static id => $"{id}")])} "
-                + "would lose the quorum";
+                + $"would lose the quorum{scope}";
         return OfFullStore(status) ?? quorum switch
         {
             _ when stalled.Length > 0 => new(Severity.Warning, "Disk stalled", cause, repair),

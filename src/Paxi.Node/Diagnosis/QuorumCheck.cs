@@ -20,6 +20,9 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
     /// <summary>If there is a quorum, the voters of which it cannot lose any.</summary>
     public IReadOnlyList<ReplicaId> Critical { get; init; } = [];
 
+    /// <summary>The prefixes that one more failure can stop. Empty if that applies to all prefixes.</summary>
+    public IReadOnlyList<string> PrefixesAtRisk { get; init; } = [];
+
     /// <summary>One line for the user.</summary>
     public string Summary =>
         $"{HasQuorum switch { true => "quorum", false => "no quorum", null => "quorum unknown" }}: {Reason}";
@@ -76,11 +79,15 @@ internal sealed record QuorumCheck(bool? HasQuorum, string Reason)
             + (missing.Length == 0 ? "" : $"; missing: {missing}");
         if (quorum is not null)
         {
+            var atRisk = Array.FindAll(rules, rule =>
+                quorum.Any(voter => !rule.Quorums.HasBothQuorums([.. quorum.Where(other => other != voter)])));
+
             // The status of a replica lists only the new voters of a joint epoch.
             return newest.IsJoint ? Unknown("a membership change is in progress") : new(true, count)
             {
                 Missing = [.. voters.Except(quorum)],
                 Critical = [.. voters.Where(voter => quorum.Contains(voter) && !SurvivesLossOf(voter))],
+                PrefixesAtRisk = atRisk.Length < rules.Length ? [.. atRisk.Select(static rule => rule.Prefix)] : [],
             };
         }
 

@@ -70,6 +70,7 @@ public sealed class PlacementTests
         await ExpectAsync(cluster, "^0 ok", "put", "ca/old", "1");
         await cluster.UntilAsync(
             "all have been admitted", () => Task.FromResult(cluster[1].Epoch.Identity?.Journals.Count == 3));
+        await UntilAsync(cluster, @"(?s)^0 .*lose\s+the\s+quorum\s+for\s+keys\s+under\s+.ca/.\.", "status", "--check");
         foreach (var node in (int[])[3, 2, 1])
         {
             await cluster.StopAsync(node);

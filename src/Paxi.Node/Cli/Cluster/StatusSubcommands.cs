@@ -73,7 +73,8 @@ internal static class StatusSubcommands
                 return status.Answering > 0 ? ExitStatus.Good : ExitStatus.Failed;
             }
 
-            if (!parsed.GetValue(json) && ClusterVerdict.Of(all, quorum) is { Severity: not Severity.Healthy } verdict)
+            var verdict = ClusterVerdict.Of(all, quorum);
+            if (!parsed.GetValue(json) && (verdict.Severity != Severity.Healthy || quorum.PrefixesAtRisk.Count > 0))
             {
                 context.Out.WriteLine($"\n{Styled.Wrap(context, verdict.Line)}");
             }
