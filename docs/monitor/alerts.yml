@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Each deployment is one job whose name begins with paxi; see ../operations/monitor.md.
+# Alert rules for Prometheus. Each cluster is one job whose name begins with paxi; see ../operations/monitor.md.
 groups:
   - name: paxi
     rules:

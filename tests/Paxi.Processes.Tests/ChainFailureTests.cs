@@ -69,7 +69,7 @@ public sealed class ChainFailureTests(ITestOutputHelper output)
         await cluster.StartAllAsync();
         cluster.Start(1);
         await cluster.UntilAsync("1.2 votes", () => Task.FromResult(cluster[1].Output.Any(IsVote)));
-        Assert.EndsWith("1.1 > 1.2 take part", cluster[1].Output.Single(IsVote), StringComparison.Ordinal);
+        Assert.EndsWith("1.1 > 1.2 in sync", cluster[1].Output.Single(IsVote), StringComparison.Ordinal);
         await UntilStatusAsync("1.2 is in the cluster, though the file of 1.1 lacks it", static line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["1.2", .., "up", _]);
 
         await cluster.KillAsync(0);

@@ -24,7 +24,7 @@ internal sealed class InSyncSet(
     public string? Validate(IEnumerable<ReplicaId> voters) =>
         !options.HasInSyncSet || Updated?.For([.. voters]) is not null
             ? null
-            : $"of {Current}, who take part, nobody would be left who has everything and is heard";
+            : $"none of the in-sync replicas ({Current}) that would remain is caught up and reachable";
 
     /// <summary>A member reports itself as synced. Since the epoch began, nothing was decided without it.</summary>
     public bool IsComplete(ReplicaId member) => Current.IsWhole(member) || (Current.Has(member) && IsSynced(member));

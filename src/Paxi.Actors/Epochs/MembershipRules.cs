@@ -80,7 +80,7 @@ internal sealed class MembershipRules(
         string Explain(string quorums, ImmutableArray<ReplicaId> members)
         {
             var missing = members.Except(reachable).ToArray();
-            return $"{string.Join(", ", missing.Select(Show))} {(missing.Length == 1 ? "is" : "are")} not heard, "
+            return $"{string.Join(", ", missing.Select(Show))} {(missing.Length == 1 ? "is" : "are")} unreachable, "
                 + $"and the change needs a majority and quorums of both phases ({quorums}) "
                 + $"of {string.Join(", ", members)}";
         }

@@ -143,7 +143,7 @@ internal sealed class FeatureNegotiation(ReplicaContext context, IActorRef gatew
         return "the first use of this command needs every voter, and " + (
             against.Length > 0 ? $"replica {against[0]} has paxi.store.revisions = off"
             : silent.Length > 0 ? $"replica {silent} has not answered: down, out of reach, or of an earlier Paxi"
-            : "they have not yet agreed on the id of the deployment, which follows their upgrade; retry");
+            : "they have not yet agreed on a cluster ID, which follows their upgrade; retry");
     }
 
     /// <summary>Asks the voters that have not agreed.</summary>

@@ -158,7 +158,7 @@ public sealed record Epoch
 
     public override string ToString() => string.Create(CultureInfo.InvariantCulture,
         $"epoch {Number}: {(IsJoint ? $"{Show(Before)} and {Show(Voters)} jointly" : Show(Voters))}"
-            + $"{(Lineup is null ? "" : $"; {Lineup} take part")}{(Placement is null ? "" : $"; {Placement}")}");
+            + $"{(Lineup is null ? "" : $"; {Lineup} in sync")}{(Placement is null ? "" : $"; {Placement}")}");
 
     /// <summary>The quorums of the old voters of a joint epoch, for the keys without a rule.</summary>
     internal QuorumSystem OldQuorums(Func<ImmutableArray<ReplicaId>, QuorumSystem> of) =>

@@ -21,7 +21,7 @@ internal static class Denials
             results.VarInt(sequence);
             results.Byte((byte)CommandStatus.Refused);
             // The largest block must have an answer that fits a frame.
-            results.Bytes(results.Length < MaxBytes ? Encoding.UTF8.GetBytes(reason) : "a right is lacking"u8);
+            results.Bytes(results.Length < MaxBytes ? Encoding.UTF8.GetBytes(reason) : "permission missing"u8);
         }
 
         return new ClientReplies(session, default, 0, Ballot.Zero, 0, denied.Count, results.WrittenMemory);

@@ -8,7 +8,7 @@ namespace Paxi.Actors.Tests.Epochs;
 /// <summary>A change of the members begins only where it can end: what it takes out of service it must be able to bring back.</summary>
 public sealed class HearingTests
 {
-    private const string Grid0Refusal = "3.1, 3.2, 3.3 are not heard, and the change needs a majority and quorums of both phases "
+    private const string Grid0Refusal = "3.1, 3.2, 3.3 are unreachable, and the change needs a majority and quorums of both phases "
         + "(phase 1: a majority of every zone; phase 2: a majority of 1 zone) of 1.1, 1.2, 1.3, 2.1, 2.2, 2.3, 3.1, 3.2, 3.3; the members are as before";
 
     private static readonly ImmutableArray<ReplicaId> s_nine = Zones(1, 3);
@@ -68,7 +68,7 @@ public sealed class HearingTests
         Crash(cluster, Parse("1.4 1.5"));
         var answers = cluster.Change(new ReplicaId(1, 1), [], Parse("1.3"));
         cluster.Run(2);
-        Assert.Equal("1.4, 1.5 are not heard, and the change needs a majority and quorums of both phases (phase 1: a majority; phase 2: a majority) of 1.1, 1.2, 1.4, 1.5; "
+        Assert.Equal("1.4, 1.5 are unreachable, and the change needs a majority and quorums of both phases (phase 1: a majority; phase 2: a majority) of 1.1, 1.2, 1.4, 1.5; "
             + "the members are as before", Assert.Single(answers).Error);
     }
 
@@ -120,7 +120,7 @@ public sealed class HearingTests
         cluster.Run(4);
 
         // An answer of the last moment may have been on its way.
-        Assert.EndsWith(Grid0Refusal[Grid0Refusal.IndexOf("not heard", StringComparison.Ordinal)..], Assert.Single(answers).Error, StringComparison.Ordinal);
+        Assert.EndsWith(Grid0Refusal[Grid0Refusal.IndexOf("unreachable", StringComparison.Ordinal)..], Assert.Single(answers).Error, StringComparison.Ordinal);
         Assert.All(cluster.Told.Values, Assert.Empty);
     }
 

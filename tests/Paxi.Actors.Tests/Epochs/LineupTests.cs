@@ -182,7 +182,7 @@ public sealed class LineupTests
         Assert.Equal("1.2 > 1.3", Chain(cluster, 4));
         cluster.Tell(Id(6), new Synced(cluster.Told[Id(4)][^1].Number));
         cluster.Run(20);
-        Assert.Contains("nobody would be left", Assert.Single(answers).Error, StringComparison.Ordinal);
+        Assert.Contains("none of the in-sync replicas", Assert.Single(answers).Error, StringComparison.Ordinal);
         Assert.Equal("1.2 > 1.3", Chain(cluster, 4));
     }
 

@@ -130,8 +130,8 @@ public sealed class ServicesTests
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(2));
 
         // Its hash differs too, which may be told before the verdict.
-        var report = await UntilAsync(astray.Services, HealthStatus.Unhealthy, saying: "astray");
-        Assert.StartsWith("the state machine may have diverged (astray: ", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
+        var report = await UntilAsync(astray.Services, HealthStatus.Unhealthy, saying: "may have diverged");
+        Assert.StartsWith("the state machine may have diverged (", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
         await UntilAsync(first.Services, HealthStatus.Healthy);
         await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(Patience);

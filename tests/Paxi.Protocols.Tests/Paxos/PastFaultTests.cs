@@ -196,7 +196,7 @@ public sealed class PastFaultTests : IDisposable
         cluster.World.Run(null, TimeSpan.FromSeconds(5));
         var answers = cluster.ChangeMembers(s_first, [], [s_third]);
         cluster.World.Run(() => answers.Count > 0, TimeSpan.FromSeconds(30));
-        Assert.StartsWith("1.4, 1.5 (whose journal is lost) are not heard, and the change needs a majority", Assert.Single(answers).Error, StringComparison.Ordinal);
+        Assert.StartsWith("1.4, 1.5 (whose journal is lost) are unreachable, and the change needs a majority", Assert.Single(answers).Error, StringComparison.Ordinal);
         Assert.Equal(1, cluster.Epochs.Newest.Number);
         cluster.ThrowIfFailed();
     }

@@ -42,7 +42,7 @@ public sealed class LostZoneTests
     {
         using var cluster = Lose("wpaxos", "");
         var client = cluster.AddClient(Zone(cluster, 1), static settings => settings with { Timeout = TimeSpan.FromSeconds(2) });
-        Assert.Contains("3.1, 3.2, 3.3 are not heard", Change(cluster, [], Zone(cluster, 3)).Error, StringComparison.Ordinal);
+        Assert.Contains("3.1, 3.2, 3.3 are unreachable", Change(cluster, [], Zone(cluster, 3)).Error, StringComparison.Ordinal);
         foreach (var key in s_keys)
         {
             var expected = cluster.LeaderOf(key)!.Value.Zone == 3 ? Outcome.Unknown : Outcome.Done;

@@ -159,7 +159,7 @@ public sealed class PlacementTests
         CutOffZoneOne(cluster);
         Assert.Null(Apply(cluster, new Placement(1, null, [old.Rules[0]])));
 
-        Assert.Contains("not heard", Apply(cluster, old, "1.1"));
+        Assert.Contains("unreachable", Apply(cluster, old, "1.1"));
     }
 
     [Fact]

@@ -69,7 +69,7 @@ internal sealed class PlacementApply(CliContext context, IClusterAccess cluster,
 
         if (!isStored)
         {
-            lines.Add("first placement: afterwards, replicas of release 0.3.0 or earlier cannot take part");
+            lines.Add("first placement: afterwards, replicas of release 0.3.0 or earlier cannot join");
         }
 
         return lines;

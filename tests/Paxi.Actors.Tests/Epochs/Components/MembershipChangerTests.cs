@@ -30,7 +30,7 @@ public sealed class MembershipChangerTests : EpochComponentSpec
         Assert.Null(Parts.Changer.NextEpoch());
         Host.Pass(1.5);
         Assert.Null(Parts.Changer.NextEpoch());
-        Assert.StartsWith("1.2, 1.3 are not heard", Assert.Single(_outcomes).Error);
+        Assert.StartsWith("1.2, 1.3 are unreachable", Assert.Single(_outcomes).Error);
         Assert.Empty(Host.Timers);
     }
 
