@@ -53,7 +53,7 @@ namespace Paxi.Actors.Divergence;
 // that have answered in the last 3 s count towards it.
 //
 // Detection needs evidence. A quorum without a witness accepts an old copy, and a copy that lacks only the commits
-// since the last stamp has no witness. docs/operations/recovery.md lists all limits. PendingMove.cs describes how a
+// since the last stamp has no witness. Verdict.cs lists the remaining limits. PendingMove.cs describes how a
 // replica that moves to another address makes its peers witnesses against the original.
 //
 // [1] Lamport: Paxos Made Simple. ACM SIGACT News 32(4), 2001.

@@ -2,6 +2,25 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Divergence;
 
+// The limits of the detection that DivergenceGuard.cs describes.
+//
+// A copy is not detected if it lacks only the commits since the last report that a peer has kept. Replicas report every
+// 100 ms, or every 10 s if they have nothing else to send.
+//
+// Until a peer that knows a later state stops the copy, other peers count its votes, and it answers --read any. Those
+// peers may afterwards mistake the current directory for the old one. A second copy can be stopped only once it has
+// joined Akka.Cluster.
+//
+// A VM that is restored with its memory may be missed, and so may a copy that restarts 64 times before it reaches a
+// peer. A paused original that resumes is accepted for about 100 ms.
+//
+// epaxos, wpaxos, m2paxos, kpaxos, abd and dynamo have no hash, so the effects of a missed copy stay undetected. The
+// same applies to logs that may fork (LogOptions.MayFork, as in blockchain with finality = depth) or that share a
+// LogName.
+//
+// Hashes are compared within the last 4,096 slots. A replica that lags further is checked when it has caught up, unless
+// a snapshot replaces its state first.
+
 /// <summary>Decides, from what the peers' stamps have shown, whose history is the cluster's.</summary>
 internal sealed class Verdict(ReplicaId self, IReadOnlyDictionary<ReplicaId, PeerHistory> peers, TimeSpan now)
 {

@@ -1,5 +1,8 @@
 namespace Paxi.Actors.Epochs;
 
+// A voter that was removed before it first started cannot stop the new cluster. A cluster that has stopped because it
+// is smaller resumes when enough voters return, or when the other cluster has been silent for 35 s.
+
 /// <summary>What a replica knows of the peers in other clusters, and whether it must stop serving.</summary>
 /// <remarks>
 /// <para>

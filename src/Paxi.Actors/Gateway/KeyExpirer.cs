@@ -8,6 +8,11 @@ using Paxi.Actors.Wire;
 
 namespace Paxi.Actors.StoreGates;
 
+// Counted from the execution of its last renewal, a key normally expires after its TTL, lease.max-drift, one Interval
+// and one write. A failed owner adds 1 s, 0.25 s for each further failed replica, and a takeover. A lost expiry or a
+// lost quorum adds the time until the key can be written again, and up to 2 s. If every replica that knew the key
+// restarts, add the outage and one whole TTL.
+
 /// <summary>
 /// Proposes the expiry of the keys in one queue of <see cref="KeyDeadlines"/>, one block at a time, or one block a
 /// second while answers are missing. After a restart no key has an owner, so this also limits the rate at which

@@ -8,6 +8,15 @@ using Paxi.Actors.Stamps;
 
 namespace Paxi.Actors.Links;
 
+// A replica accepts no requests, protocol messages or addresses from another cluster, and does not join its
+// Akka.Cluster. The connection is closed after 5 s and is then tried again. An application's own messages are never
+// filtered.
+//
+// A node with --join and an empty journal uses the cluster ID of the replica that answers. Any other replica with an
+// empty journal has no ID yet. It forwards REST and etcd requests only to replicas that list the same addresses as it
+// does, or that are in the cluster in which it voted before it lost its journal. Otherwise the request times out, and
+// the log and the error give the reason.
+
 /// <summary>Distinguishes a second bootstrap of this cluster from an unrelated cluster that dials a replica.</summary>
 /// <remarks>
 /// Most clusters use the same replica IDs, and addresses get reassigned, so only the two together identify a replica.

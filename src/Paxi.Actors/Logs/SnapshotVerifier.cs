@@ -5,6 +5,12 @@ using Paxi.Actors.Replicas;
 
 namespace Paxi.Actors.Logs;
 
+// The periodic verification skips log entries, and may read from the page cache instead of the disk.
+//
+// An I/O error, such as an unreadable sector, starts no repair and deletes nothing. If it affects the start or the log,
+// the replica restarts its roles. After more than eight failures in ten minutes, it reports that it has failed, and
+// tries again every 30 s.
+
 /// <summary>
 /// Reads the stored snapshot back from time to time, so that damage is found while memory still has the state. It reads
 /// one part in a turn of the learner, and the journal checks the part's checksums.

@@ -17,7 +17,7 @@ internal sealed class HealthRules(IProtocol protocol, ReplicaContext context, Di
     /// <summary>A difference from a minority does not count, or one replica would make all others unhealthy.</summary>
     private static string? FindDivergence(ReplicaStatus status) =>
         status.Find(KernelRoles.Machine, MachineActor.Astray) is { } astray and not "no"
-            ? $"the state machine may have diverged ({astray})"
+            ? $"the state machine may have diverged (rejected a command that others executed: {astray})"
             : status.Find(KernelRoles.Machine, MachineActor.Outvoted) == "yes"
                 ? $"the state machine differs from that of {status.Find(KernelRoles.Machine, MachineActor.Differs)}"
                 : null;

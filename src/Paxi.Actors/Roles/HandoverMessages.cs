@@ -4,6 +4,13 @@ namespace Paxi.Actors.Replicas;
 
 // Requests to hand over leadership. They go to the replica, which forwards them to the proposer, and never leave the
 // process.
+//
+// An orderly stop has five steps. The replica hands over its leadership, or that of each group or busy object, for at
+// most 1 s. It redirects new requests, which clients resend after about 10 ms. In wpaxos, m2paxos and kpaxos, it writes
+// a checkpoint. It closes its REST and etcd ports and finishes the requests there. Finally, it leaves Akka.Cluster.
+//
+// An embedded replica takes the first two steps in Akka's coordinated shutdown. "paxi up" skips them, because all its
+// replicas stop together. epaxos, abd, dynamo, blockchain and chain have nothing to hand over.
 
 /// <summary>Asks the leader to make another voter the leader. The reply is a <see cref="TransferResult"/>.</summary>
 /// <param name="Target">The next leader; null for the best voter that is caught up.</param>

@@ -5,6 +5,10 @@ using Paxi.Client.KeyLocks;
 
 namespace Paxi.Actors.Store;
 
+// If someone deletes the record, a new contender acquires at once and the old holder's IsHeld becomes false. It is true
+// again for both if the successor gets a lower fence. If someone overwrites the record with a value that sorts lower,
+// IsHeld stays true, also for earlier holders, until the key is deleted.
+
 /// <summary>
 /// The keys of one lock, and the commands on them. Each command names one key, so it needs only that key's owner.
 /// The keys are two levels below the name, where the locks of a protocol with a total order ignore them.

@@ -5,6 +5,12 @@ using Paxi.Actors.Revisions;
 
 namespace Paxi.Actors.Store;
 
+// Scans without a total order. A vpaxos replica has only its own zone's values, so it reads a local page with other
+// keys as a complete one. A paxos_groups replica that is not in every group does so for every local page.
+//
+// A scan normally moves no key. A key that is being written, or on which a replica lags, is read from its owner. That
+// read counts for the steal policy, and in wankeeper it recalls the key's token.
+
 /// <summary>Executes a <see cref="Scan"/>. Without a total order, it uses <see cref="ScanKeys"/>.</summary>
 internal sealed class RangeReader(StoreClient store)
 {

@@ -1,5 +1,13 @@
 namespace Paxi.Actors.Store;
 
+// A watch does not know store.revision-floor, so it may report a gap at a key's first revision above the floor, and
+// while the replicas have different floors. Of several values that were written in one slot, only the last shows its
+// lease. A replica that lags by more than MaxDeleted deletes could repeat a change.
+//
+// A replica sends its watchers elsewhere if it has no vote, has a stalled disk or is catching up. It also does so if it
+// reaches neither a majority of all voters nor one of its zone. A zone of one replica that is cut off keeps only
+// clients that watch nothing but prefixes on which it alone votes.
+
 /// <summary>
 /// The last revision of each key of one watch, where each key has its own log. It keeps the changes of a key in order,
 /// whichever scan or feed they come from, and finds the gaps between them. States without a revision have no order, so

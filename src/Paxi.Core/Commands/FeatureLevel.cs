@@ -1,5 +1,13 @@
 namespace Paxi.Actors.Revisions;
 
+// Level 1 needs only a majority, unless release 0.1.0 bootstrapped the cluster or a replica of 0.2.0 receives the
+// command. Only a write enables the larger limits of a level; until then, a Get or a read-only transaction that needs
+// them fails with TooLarge.
+//
+// In per-object protocols, these commands enable level 3: a Put, DeleteRange or Scan of a single key; a transaction
+// that compares a revision, a lease or a version other than 0, or that has a Put with a lease or a Scan with bounds on
+// revisions; watches; and leases. KeyRevisionTests checks this list.
+
 /// <summary>
 /// Which commands of the store a replica can execute. Each level includes the lower ones, and a command enters the log
 /// only after the voters have agreed on its level. To add commands, add a level here, raise <see cref="Supported"/>,

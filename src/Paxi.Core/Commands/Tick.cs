@@ -2,6 +2,12 @@ using Paxi.Actors.Store;
 
 namespace Paxi.Actors.Revisions;
 
+// The store measures the time of leases with ticks that one replica writes to the log. Counted from the execution of
+// its last renewal, a lease normally outlasts its TTL by 0.3 s, 3.5 times the write latency and 0.1%, or more if the
+// latency varies widely. A lost tick adds 1 s. If the ticking replica fails or the voters change, add the time until
+// writes succeed again, and up to 2 s. If there is no tick for over 2 s, or all replicas restart, add that whole time
+// and a grace period of 1 s for renewals.
+
 /// <summary>
 /// Advances the lease clock and expires the leases that are due. The result is a <see cref="TickResult"/>.
 /// </summary>

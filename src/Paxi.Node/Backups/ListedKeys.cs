@@ -9,6 +9,9 @@ using Paxi.Node.Export;
 
 namespace Paxi.Node.Backups;
 
+// A per-key backup stores the replicas' lists of keys in temporary files. A replica pauses to go through all its keys
+// once for about every million keys that it lists.
+
 /// <summary>All keys of a store that has no scan: enough replicas list what they know, and each of those is read as any client would.</summary>
 internal sealed class ListedKeys : IDisposable
 {

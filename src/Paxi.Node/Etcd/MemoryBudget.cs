@@ -2,6 +2,12 @@ using System.Threading.RateLimiting;
 
 namespace Paxi.Node.Etcd;
 
+// The limits of the etcd port. A node serves 64 MiB of large requests at a time, with 96 MiB waiting, and 128 MiB of
+// large responses, with 256 MiB waiting. A stalled transfer can delay others until its timeout. Large values in
+// Campaign and in Observe have 64 MiB each. Unread data is limited to 256 KiB per call and 256 MiB per connection.
+//
+// A waiting Lock or Campaign also keeps a copy of its key's existing value, which no limit counts.
+
 /// <summary>Bounds the memory of the large messages that a node receives or sends at the same time.</summary>
 /// <param name="maxBytes">For the messages that are being transferred or served.</param>
 /// <param name="maxWaitingBytes">For the memory that calls already hold while they wait for a reservation.</param>

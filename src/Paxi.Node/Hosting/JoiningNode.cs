@@ -11,6 +11,10 @@ using Paxi.Remoting.Discovery;
 
 namespace Paxi.Node.Hosting;
 
+// A node without a file stores the cluster's settings in deployment.json, beside its journal. A node with a file, or an
+// embedded replica, stores only the addresses that it was not given. With a journal in memory or a custom
+// PaxiOptions.Store, nothing is stored, and the addresses are learned from Akka.Cluster after each restart.
+
 /// <summary>
 /// A node that knows its own addresses and where to ask. It runs with what it is told there; after its first start,
 /// when nobody answers, with what it has kept.

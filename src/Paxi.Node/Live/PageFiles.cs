@@ -4,6 +4,13 @@ using Paxi.Node.Rest;
 
 namespace Paxi.Node.Live;
 
+// The page and its files need no permission, and their Content-Security-Policy forbids other origins, inline scripts
+// and framing. The state needs the permission read. A fault needs the permission faults, which the serving replica
+// checks, and admin = on at both replicas.
+//
+// A visible tab polls once per second. While no page is open, the replicas do no work for it. web/tests/live-cost.mjs
+// measures the cost of a viewer.
+
 /// <summary>The files of the live page, built from <c>web/live</c>. They hold nothing of the deployment, so they take no right.</summary>
 internal static class PageFiles
 {

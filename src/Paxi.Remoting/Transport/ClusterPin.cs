@@ -5,6 +5,10 @@ using Paxi.Actors.Epochs;
 
 namespace Paxi.Actors.Remoting;
 
+// If two IDs are equally frequent, or its own cluster may still be bootstrapping, a client sends no commands and asks
+// again after 5 s. Once it has pinned an ID, it skips a foreign replica after client.retry-interval. Watches and waits
+// for locks fail when a majority of the addresses report another cluster and no replica of the right cluster answers.
+
 /// <summary>Asks the process at an address for its cluster ID. It never throws.</summary>
 /// <returns>The default value for no answer.</returns>
 internal delegate Task<ProbeAnswer> ClusterProbe(Address replica, CancellationToken cancellation);

@@ -72,7 +72,7 @@ internal sealed class KeyStoreRun(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// Every replica has served, so all keys must be gone within the bound of docs/concepts/per-object-store.md.
+    /// Every replica has served, so all keys must be gone within the bound in KeyExpirer.cs.
     /// The first pass of reads settles writes whose outcome was unknown, which start their time to live only then.
     /// </summary>
     public bool LeasesExpire()

@@ -79,7 +79,7 @@ internal sealed class StoreRun(RunContext run, ProbeClients probes)
     }
 
     /// <summary>
-    /// As docs/concepts/store.md has it. Writes are done again, but no replica may have stepped in for one that ticked.
+    /// The bound in Tick.cs. Writes are done again, but no replica may have stepped in for one that ticked.
     /// </summary>
     private TimeSpan MaxLifetime(TimeSpan timeToLive) =>
         (timeToLive * (1 + (run.Cluster.Settings.GetLong("lease.max-drift") / 1e6))) + TimeSpan.FromSeconds(0.3 + 2)

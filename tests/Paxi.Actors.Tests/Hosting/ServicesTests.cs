@@ -131,7 +131,7 @@ public sealed class ServicesTests
 
         // Its hash differs too, which may be told before the verdict.
         var report = await UntilAsync(astray.Services, HealthStatus.Unhealthy, saying: "may have diverged");
-        Assert.StartsWith("the state machine may have diverged (", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
+        Assert.StartsWith("the state machine may have diverged (rejected", report.Entries["paxi-replica"].Description, StringComparison.Ordinal);
         await astray.Services.GetRequiredService<IPaxiClient>().InvokeAsync(CountingMachine.Add(3));
         await UntilAsync(first.Services, HealthStatus.Healthy);
         await Task.WhenAll(first.StopAsync(), second.StopAsync(), astray.StopAsync()).WaitAsync(Patience);

@@ -90,7 +90,7 @@ public sealed class KeyRevisionTests
         store.AssertSound();
     }
 
-    /// <summary>The list in docs/operations/upgrading.md. With a voter down, a command that asks for the level names it.</summary>
+    /// <summary>The list in FeatureLevel.cs. With a voter down, a command that asks for the level names it.</summary>
     [Fact]
     public void Only_commands_that_use_the_revision_of_a_key_ask_for_the_level()
     {

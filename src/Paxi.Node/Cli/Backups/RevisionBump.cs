@@ -7,6 +7,10 @@ using Paxi.Node.Cli.Coordination;
 
 namespace Paxi.Node.Backups;
 
+// The new revision is the time in microseconds since 1970. It exceeds every revision of the old cluster, even of one
+// that was itself restored, if the clocks are correct and that cluster created fewer than a million revisions a second.
+// If the clock is behind the revision of the file or the store, the command adds a billion to that revision instead.
+
 /// <summary>
 /// Moves the revision past all that clients may have seen: <c>bump-revision</c>, and the first step of <c>restore</c>.
 /// </summary>

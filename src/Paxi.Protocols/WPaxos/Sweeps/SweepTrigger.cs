@@ -2,6 +2,10 @@ using Paxi.Protocols.WPaxos.Messages;
 
 namespace Paxi.Protocols.WPaxos.Sweeps;
 
+// A sweep begins when dead keys take a quarter of the quota that the live keys leave, and at least 1/32 of the whole
+// quota. It also begins when they take more than both 8 MiB and an eighth of what the live keys take. It normally
+// erases only keys that have been dead for sessions.result-retention.
+
 /// <summary>Decides when dead keys are worth the pause of a sweep.</summary>
 /// <param name="Used">The bytes that count towards the quota, including those of dead keys.</param>
 /// <param name="Quota">Null if the replica has none.</param>
