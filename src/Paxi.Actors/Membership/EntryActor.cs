@@ -25,6 +25,11 @@ namespace Paxi.Actors.Membership;
 /// A member that stopped before its leave completed is downed too, even if no node is waiting.
 /// </para>
 /// </summary>
+/// <remarks>
+/// A node that shuts down gracefully waits only 2 s for all members to see that it is leaving. If its last messages are
+/// lost, it stays in that state until the others find it unreachable and down it. They postpone this while another
+/// member is unreachable, because Akka.Cluster could not remove it then.
+/// </remarks>
 public sealed class EntryActor : ReceiveActor, IWithTimers
 {
     /// <summary>Its name under <c>/user</c>.</summary>

@@ -17,6 +17,27 @@ namespace Paxi.Actors.OwnMachines;
 //     | SnapshotWish --------------> |     writes a snapshot, unless it has one that is late enough
 //     | <------------- SnapshotChunk |     and so on, as in a catch-up
 //
+// A majority of refusals suffices for the outcome "failed", because half of the voters then cannot have executed the
+// command. A smaller phase-2 quorum also suffices. The replica waits one retransmit-interval for the other voters, and
+// does not wait for a silent one again until it has answered. It holds up to 64 MiB of replies that wait for the
+// majority, and 64 MiB that wait for the verdict. Beyond that, clients retry.
+//
+// A replica that has diverged, or may have, keeps voting. It serves nothing from its state, does not lead, and does
+// not truncate its log. If new commands keep arriving, it pauses between repairs (see Repairs).
+//
+// The repair needs a total order, or a group of paxos_groups. It does not cover these cases:
+// - A failed command is still in the log when a replica restarts with the new state machine, which then executes it.
+// - The only voters that executed the command were down or late. The client has received "failed".
+// - All voters that executed the command have forgotten the slot. A voter remembers 4 MiB of refusals since it last
+//   loaded a snapshot. The client gets "unknown", and the replica keeps serving its state.
+// - The log needs a snapshot before the verdict: after 2 million slots without one, or when the replica has executed
+//   slots that its log lacks. After a restart from that snapshot, the replica no longer asks.
+// - The client retries a disputed command after the replica has restarted or installed a snapshot. It gets "failed"
+//   instead of "unknown", even if a minority executed the command.
+// - More than 262,144 refusals have no verdict, as when a long log is replayed. Further ones are not checked, and all
+//   refusals are "unknown" for a minute.
+// - The old state machine cannot read the new one's snapshot. The replica stays diverged until it is upgraded.
+//
 // The messages travel through the MachineActor, so they are the same in all protocols. They do not affect the log, its
 // votes or its decisions: the snapshot is never older than the last slot that the replica has executed.
 

@@ -8,6 +8,11 @@ namespace Paxi.Actors.Store;
 /// besides changes and progress is checked by a linearizable read. With a replica that does not hold reads, such as
 /// one of release 0.2.0, this amounts to polling.
 /// </summary>
+/// <remarks>
+/// A client with many channels reads each of them less often: 10,000 ranges get their changes every 50 ms. Watches that
+/// request previous values have separate channels. A replica without a vote redirects its watchers, so a client that
+/// has no other address polls with linearizable reads, which that replica forwards.
+/// </remarks>
 /// <param name="number">Unique in the client.</param>
 /// <param name="members">The watches that it serves now.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A token source without a timer holds nothing to release.")]

@@ -3,6 +3,19 @@ namespace Paxi.TestKit.Simulation;
 /// <summary>
 /// How long an operation may take in a degraded cluster. Every term comes from the run's settings, links and disks.
 /// </summary>
+/// <remarks>
+/// With nine replicas, default settings and fast disks, the failover bound is 12 s. The steady bound is 16 ms, and
+/// applies to the median of seven later writes. The check has these gaps:
+/// <para>
+/// One slow disk loosens the failover bound for all replicas, to as much as 145 s in this example. It also loosens the
+/// steady bound, to 30 s, if its replica leads or may be needed for a thrifty or fast quorum.
+/// </para>
+/// <para>
+/// A replica has no bound while its link to a working leader or owner is cut, because no replica relays requests. In
+/// hpaxos and sdpaxos, any cut link exempts it from the steady bound. A client that knows all replicas is never exempt.
+/// </para>
+/// <para>These runs have no membership changes, no ephemeral leader and no custom state machine.</para>
+/// </remarks>
 internal sealed class LatencyBounds
 {
     /// <summary>Two hops to the proposer, two rounds of a request and its answer, and two hops back.</summary>

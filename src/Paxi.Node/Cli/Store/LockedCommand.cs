@@ -10,6 +10,29 @@ namespace Paxi.Node.Cli.Coordination;
 /// Runs the command of <c>paxi lock</c>. Signals are forwarded to the command while it runs, and otherwise end the
 /// wait.
 /// </summary>
+/// <remarks>
+/// <para>
+/// On Linux, a name without a slash is looked up only in PATH. The command inherits standard input, output, the
+/// terminal and the environment. No signal is blocked, and all have their default handling, except that SIGHUP, SIGINT
+/// and SIGQUIT stay ignored if the caller ignores them, as nohup does. The .NET runtime replaces invalid UTF-8 in
+/// arguments and variables with U+FFFD, and raises the soft limit of open files to the hard limit.
+/// </para>
+/// <para>
+/// Descendants include orphans and processes in a new session. A child that this process had before an exec does not
+/// count, but an orphan that it creates while the command runs does. A process that cannot be killed is awaited.
+/// </para>
+/// <para>
+/// The command may handle a forwarded signal and let its children finish. If it dies of that signal, or ends in any way
+/// after SIGTERM, its remaining descendants get that signal and any later ones. In the foreground, the terminal
+/// delivers Ctrl-C and Ctrl-\ itself. After the command has ended, they are forwarded to descendants that have left the
+/// process group. A script's background jobs ignore both, so only SIGTERM stops them.
+/// </para>
+/// <para>
+/// On macOS, Windows, and Linux without /proc, only the command is awaited, and a lost lock kills only the descendants
+/// whose parents are still running. On macOS, only the command receives signals. On Windows, the console delivers
+/// Ctrl-C, and a name without an extension means an .exe file.
+/// </para>
+/// </remarks>
 internal sealed class LockedCommand : IDisposable
 {
     private static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(50);
